@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 from ccf_operator.api.node_status import NodeRecord, Unhealthy, UnhealthyReason
 from ccf_operator.domain.context import Context, ReadOnlyContext
 from ccf_operator.domain.membership.scaling import current_membership
-from ccf_operator.domain.nodes.scrubbing import present_check
+from ccf_operator.domain.nodes.scrubbing import damaged_volumes
 from ccf_operator.domain.quorum.service import ServiceView
 
 REPLACED_AFTER = timedelta(minutes=10)
@@ -21,14 +21,14 @@ def update_unhealthy_nodes(context: Context, observed: ServiceView) -> None:
     membership, leader = current_membership(context, observed), observed.leader
     if membership is None or leader is None or leader.consensus is None or leader.commit is None:
         return
-    primary = context.by_node_id(membership.primary)
+    primary, damaged = context.by_node_id(membership.primary), damaged_volumes(context)
     # A new node gets its ledger from the primary: where that has rotted, too, it is for a person to look.
-    has_whole_source = primary is not None and not _is_damaged(context, primary)
+    has_whole_source = primary is not None and primary.volume not in damaged
     for node in membership.following & membership.trusted:
         if (record := context.by_node_id(node)) is None:
             continue
         found = None
-        if has_whole_source and _is_damaged(context, record):
+        if has_whole_source and record.volume in damaged:
             found = Unhealthy(reason=UnhealthyReason.LEDGER_DAMAGED, since=context.now)
         elif node in membership.behind:
             lag = leader.commit.seqno - leader.consensus.acks[node].seqno
@@ -59,8 +59,3 @@ def _continued(before: Unhealthy | None, found: Unhealthy | None, now: datetime)
     if before is None or found is None or before.reason is not found.reason:
         return found
     return found if found.lag < before.lag and now - before.since >= REPLACED_AFTER / 2 else before
-
-
-def _is_damaged(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    check = present_check(context, record)
-    return check is not None and check.damage is not None

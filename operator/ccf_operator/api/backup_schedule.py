@@ -40,6 +40,7 @@ class VerifiedBackup(StatusModel):
     name: str = Field(description="Name of the CCFBackup.")
     tx_id: str = Field(alias="txID", description="The last transaction in it.")
     completed_at: Moment = Field(description="When it was there.")
+    first_service_key: str | None = Field(default=None, description="Key of the service that began its ledger.")
 
 
 class CCFBackupScheduleStatus(StatusModel):

@@ -55,6 +55,11 @@ class ServiceStatus(StatusModel):
     status: str | None = Field(default=None, description="Service status in CCF's words.")
     certificate: str | None = Field(default=None, description="PEM of the current service certificate.")
     public_key: str | None = Field(default=None, description="SHA-256 of the service's public key (DER), hex.")
+    first_public_key: str | None = Field(
+        default=None,
+        description="The same of the service that began the ledger: it stays through all recoveries and restores. "
+        "Absent before the first of them, and where it is not known.",
+    )
     previous_certificate: str | None = Field(
         default=None, description="PEM of the service certificate before the last recovery."
     )
@@ -78,6 +83,11 @@ class ServiceStatus(StatusModel):
         description="What a person has approved to be missing from it, where that is so: views and TxIDs of the lost "
         "range may then be used again, with other content.",
     )
+
+    @property
+    def first_key(self) -> str | None:
+        """Key of the service that began the ledger, be it this one; None where it is not known."""
+        return self.first_public_key or (self.public_key if self.recovery_count == 0 else None)
 
 
 class HighWaterMark(StatusModel):

@@ -146,6 +146,7 @@ def _report(network_uid: str, survey: Survey) -> ScanReport:
             next_generation=1,
             service_certificate=survey.service_certificate,
             service_key=survey.service_key,
+            first_service_key=survey.first_service_key,
             recovery_count=survey.recovery_count or 0,
             high_water_mark=survey.last_signed,
             final=True,

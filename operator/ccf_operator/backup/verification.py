@@ -64,6 +64,7 @@ def verify_volume(volume: Path, generation: int, say: Say) -> BackupReport:
         tx_id=str(survey.last_signed),
         recovery_count=survey.recovery_count or 0,
         service_key=survey.service_key,
+        first_service_key=survey.first_service_key,
         bytes=sum(file.path.stat().st_size for file in (*lineage.committed, *lineage.tail)),
         verified=True,
     )
@@ -75,6 +76,7 @@ def describe_backup(manifest: Manifest) -> BackupReport:
         tx_id=manifest.tx_id,
         recovery_count=manifest.recovery_count,
         service_key=key_fingerprint(manifest.services[-1].certificate),
+        first_service_key=key_fingerprint(manifest.services[0].certificate),
         bytes=sum(file.size for file in manifest.files),
     )
 

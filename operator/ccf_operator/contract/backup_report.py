@@ -35,6 +35,7 @@ class BackupReport:
     tx_id: str | None = None
     recovery_count: int = 0
     service_key: str | None = None
+    first_service_key: str | None = None
     bytes: int = 0
     sent_bytes: int = 0
     verified: bool | None = None

@@ -33,6 +33,7 @@ class VolumeAnnotation(StatusModel):
     service_key: str | None = Field(
         default=None, description="SHA-256 of that service's public key (DER), hex; absent: that of the certificate."
     )
+    first_service_key: str | None = Field(default=None, description="The same of the service that began the ledger.")
     recovery_count: int = Field(default=0, description="CCF's count of recoveries of that service.")
     node_id: str | None = Field(default=None, description="CCF node id of the node that wrote the last generation.")
     disk_kept: bool = Field(

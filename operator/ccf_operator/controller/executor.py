@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import secrets
-from collections.abc import Callable, Mapping, Sequence, Set
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from typing import Any
@@ -63,7 +63,7 @@ from ccf_operator.domain.effects import (
     Withdraw,
 )
 from ccf_operator.domain.observation import Observation, PodView, RefusedEffect
-from ccf_operator.domain.restore.from_backup import continues_ledger, is_recovering_backup
+from ccf_operator.domain.restore.from_backup import LedgerOrigin, continues_ledger, is_recovering_backup
 from ccf_operator.domain.service_identity import IdentityView
 from ccf_operator.kube.errors import Conflict, KubeError, MadeOtherwise, NameTaken, Newer, Unavailable, retry_after
 from ccf_operator.kube.gateway import Confirm, Gateway, Raw
@@ -252,9 +252,8 @@ class Executor:
             case CreateNode(node):
                 if is_recovering_backup(observation.spec, status):  # another may have begun since it was shown
                     service = status.service
-                    await self._refuse_second_service(
-                        network, {*(service.adopted_from or ())}, service.public_key or ""
-                    )
+                    origin = LedgerOrigin({*(service.adopted_from or ())}, service.public_key or "", service.first_key)
+                    await self._refuse_second_service(network, origin)
                 token = secrets.token_urlsafe()
                 wanted = order(self.platform, network, observation.spec, status, observation.inputs, node, token)
                 files, pod = node_objects(wanted)
@@ -388,13 +387,13 @@ class Executor:
             )
         return found
 
-    async def _refuse_second_service(self, network: NetworkRef, written_for: Set[str | None], key: str) -> None:
+    async def _refuse_second_service(self, network: NetworkRef, origin: LedgerOrigin) -> None:
         """Raises NotRenderable where another network goes on from the ledger of a backup."""
         for place in self.namespaces or (None,):
             for raw in await self.gateway.list_networks(place):
                 metadata = raw["metadata"]
                 uid = str(metadata["uid"])
-                if uid != network.uid and continues_ledger(uid, status_of(raw), written_for, key):
+                if uid != network.uid and continues_ledger(uid, status_of(raw), origin):
                     raise NotRenderable(
                         f"the service of this backup still exists, as {metadata['namespace']}/{metadata['name']}: two "
                         "would go on from one ledger. Delete the CCFNetwork that is not to; its claims stay"
@@ -405,7 +404,8 @@ class Executor:
         known = read_annotation(annotation)
         if known is None or known.service_key is None:
             raise NotRenderable(f"nothing is known of {volume}")
-        await self._refuse_second_service(network, {known.network_uid}, known.service_key)
+        origin = LedgerOrigin({known.network_uid}, known.service_key, known.first_service_key)
+        await self._refuse_second_service(network, origin)
         claim_found = await self._restored_claim(observation, network, volume)
         if claim_found is None:
             return ""

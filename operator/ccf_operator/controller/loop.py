@@ -261,7 +261,7 @@ class NetworkLoop:
 
     def _measure(self, observation: Observation, status: NetworkStatus) -> None:
         samples = measure(ReadOnlyContext(observation, status))
-        self.metrics.network_measured(self.uid, self.namespace, self.name, samples)
+        self.metrics.network_measured(self.uid, self.namespace, self.name, samples, status.service.first_key)
         known = {past.number for past in observation.status.history}
         for past in status.history:
             if past.number not in known:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
-from typing import Any
+from typing import Any, NamedTuple
 
 from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
 from prometheus_client.core import GaugeMetricFamily, Metric
@@ -25,11 +25,17 @@ from ccf_operator.model.txid import TxID
 _SECONDS = (0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 1800, 7200, 86400)
 
 
+class _Measured(NamedTuple):
+    network: tuple[str, str]
+    samples: list[Sample]
+    first_key: str | None
+
+
 class _Networks(Collector):
     """The samples of every network that is looked after."""
 
     def __init__(self) -> None:
-        self.samples: dict[str, tuple[tuple[str, str], list[Sample]]] = {}
+        self.samples: dict[str, _Measured] = {}
 
     def describe(self) -> Iterable[Metric]:
         """Names alone: they do not depend on which networks there are."""
@@ -38,7 +44,7 @@ class _Networks(Collector):
     def collect(self) -> Iterator[Metric]:
         """All samples of one metric after the other, as the text format wants them."""
         families = {family.name: family for family in self.describe()}
-        for (namespace, network), samples in self.samples.values():
+        for (namespace, network), samples, _ in self.samples.values():
             for one in samples:
                 labels = {"namespace": namespace, "network": network, **one.labels}
                 families[one.metric].add_sample(one.metric, labels, float(one.value))
@@ -68,12 +74,15 @@ class _Backups(Collector):
         )
         committed = {
             network: one.value
-            for network, samples in self._networks.samples.values()
+            for network, samples, _ in self._networks.samples.values()
             for one in samples
             if one.metric == "ccf_network_committed_seqno"
         }
         newest: dict[tuple[str, str], VerifiedBackup] = {}
+        first_keys = {one.network: one.first_key for one in self._networks.samples.values()}
         for network, backup in self.verified.values():
+            if backup.first_service_key and first_keys.get(network) not in (None, backup.first_service_key):
+                continue  # of another network that had the name before
             if network not in newest or newest[network].completed_at < backup.completed_at:
                 newest[network] = backup
         for network, backup in newest.items():
@@ -182,9 +191,11 @@ class Metrics:
         """The API server has answered a request with this status code; 0: it did not."""
         self._requests.labels(method, str(code)).inc()
 
-    def network_measured(self, uid: str, namespace: str, name: str, samples: Iterable[Sample]) -> None:
-        """A pass has left a network like this."""
-        self._networks.samples[uid] = (namespace, name), list(samples)
+    def network_measured(
+        self, uid: str, namespace: str, name: str, samples: Iterable[Sample], first_key: str | None = None
+    ) -> None:
+        """A pass has left a network like this. `first_key` is of the service that began its ledger."""
+        self._networks.samples[uid] = _Measured((namespace, name), list(samples), first_key)
 
     def network_gone(self, uid: str) -> None:
         """A network is not looked after any more."""

@@ -60,6 +60,7 @@ def scan_volume(volume: Path, say: Say = _in_silence, reading: Reading | None = 
                     next_generation=numbers[0] + 1,
                     service_certificate=found.service_certificate,
                     service_key=found.service_key,
+                    first_service_key=found.first_service_key,
                     recovery_count=found.recovery_count or 0,
                 ),
             )

@@ -13,12 +13,15 @@ from obstore.store import LocalStore
 
 from ccf_operator.backup.copying import copy_ledger
 from ccf_operator.backup.object_store import BackupStore, RateLimit
+from ccf_operator.backup.restoring import restore
 from ccf_operator.ccf.ledger.files import read_lineage
 from ccf_operator.contract.backup_order import Retention
 from ccf_operator.contract.backup_report import dump_report
+from ccf_operator.model.identity import key_fingerprint
 from ccf_operator.stage.reading import Reading
+from ccf_operator.stage.scan import scan_volume
 from ccf_operator.stage.surveying import survey_and_remember
-from unit.backup.copies import NOON, chunk, copy, order, store_in, written_on
+from unit.backup.copies import NOON, chunk, copy, order, store_in, wanted, written_on
 from unit.ccf.written_service import WrittenService
 from unit.stage.volumes import COMMITTED, fingerprints, put_ledger, silent, with_snapshots
 
@@ -103,6 +106,10 @@ def test_the_chain_of_services_is_in_the_manifest(tmp_path: Path) -> None:
     assert (report.verified, report.recovery_count) == (True, 1)
     services = [one.certificate for one in store.manifest("first").services]
     assert services == [before.service_certificate, after.service_certificate]
+    (tmp_path / "new").mkdir()
+    restored, scanned = restore(tmp_path / "new", wanted(), store, silent).annotation, scan_volume(volume).annotation
+    first_keys = [one.first_service_key if one is not None else None for one in (report, restored, scanned)]
+    assert first_keys == [key_fingerprint(before.service_certificate)] * 3
 
 
 def test_what_was_changed_in_the_store_is_found_by_reading_it(volume: Path, tmp_path: Path) -> None:
@@ -237,8 +244,8 @@ def test_rot_that_an_earlier_backup_has_sent_is_not_handed_on(rotten: Path, tmp_
 
 
 def test_a_chunk_that_nobody_closes_is_not_waited_for_for_ever(volume: Path, tmp_path: Path) -> None:
-    wanted = order("first", awaited_seqno=168, progress_deadline=0.1)
-    assert copy(volume, store_in(tmp_path / "store"), wanted).tx_id == "2.167"
+    awaiting = order("first", awaited_seqno=168, progress_deadline=0.1)
+    assert copy(volume, store_in(tmp_path / "store"), awaiting).tx_id == "2.167"
 
 
 def test_a_copy_that_does_not_read_back_is_no_backup(volume: Path, tmp_path: Path) -> None:

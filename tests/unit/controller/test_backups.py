@@ -104,13 +104,15 @@ async def test_the_newest_verified_backup_of_a_network_is_measured(server: ApiSe
     for hours, tx_id in ((2, "2.20"), (1, "2.10")):
         completed = (START + timedelta(hours=hours)).isoformat()
         conditions = [{"type": kind, "status": "True", "reason": "Whole"} for kind in ("Complete", "Verified")]
-        status = {"conditions": conditions, "txID": tx_id, "completedAt": completed}
+        status = {"conditions": conditions, "txID": tx_id, "completedAt": completed, "firstServiceKey": "first"}
         backups.backup_seen(backup(tx_id, status))
     where = {"namespace": "default", "network": "bank"}
     assert metrics.registry.get_sample_value("ccf_backup_verified_seqno", where) == 20
     metrics.backup_gone("2.20")
     assert metrics.registry.get_sample_value("ccf_backup_verified_seqno", where) == 10
-    metrics.network_measured("uid", "default", "bank", [Sample("ccf_network_committed_seqno", 25)])
+    metrics.network_measured("uid", "default", "bank", [], "of a network created anew")
+    assert metrics.registry.get_sample_value("ccf_backup_verified_timestamp_seconds", where) is None
+    metrics.network_measured("uid", "default", "bank", [Sample("ccf_network_committed_seqno", 25)], "first")
     assert metrics.registry.get_sample_value("ccf_backup_lag_transactions", where) == 15
     conditions[-1] |= {"status": "False", "reason": "Damaged"}
     backups.backup_seen(backup("2.10", status))

@@ -12,7 +12,7 @@ import hashlib
 import json
 import os
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import astuple, dataclass, replace
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -164,16 +164,13 @@ def load(content: bytes) -> VerifiedLedger:
 
 
 def _checkpoint_to_json(one: Checkpoint) -> dict[str, Any]:
-    service = one.service
     return {
         "files": one.files,
         "lastSigned": str(one.last_signed),
         "peaks": [[height, digest.hex()] for height, digest in one.peaks],
         "nodes": dict(one.nodes),
         "configurations": [[it.seqno, sorted(it.nodes)] for it in one.configurations],
-        "service": None
-        if service is None
-        else [service.key, service.certificate, service.recovery_count, service.status, service.opened_at],
+        "service": None if one.service is None else astuple(one.service),
         "evidence": one.evidence,
         "endorser": one.endorser,
     }

@@ -30,7 +30,8 @@ class Unreadable(ValueError):
 class ServiceRow:
     """The service as its last row gives it, its certificate as PEM.
 
-    `opened_at`: where this service (this key) was first `Open`.
+    `opened_at`: where this service (this key) was first `Open`. `first_key`: that of the service which began the
+    ledger; None after a checkpoint that does not say.
     """
 
     key: str
@@ -38,6 +39,7 @@ class ServiceRow:
     recovery_count: int
     status: str
     opened_at: int | None
+    first_key: str | None = None
 
 
 @dataclass(frozen=True)
@@ -136,4 +138,5 @@ class PublicState:
         opened_at = before.opened_at if before is not None and before.key == key else None
         if opened_at is None and status == ServiceState.OPEN:
             opened_at = seqno
-        return ServiceRow(key, str(fields["cert"]), int(fields.get("recovery_count", 0)), status, opened_at)
+        first_key = key if before is None else before.first_key
+        return ServiceRow(key, str(fields["cert"]), int(fields.get("recovery_count", 0)), status, opened_at, first_key)

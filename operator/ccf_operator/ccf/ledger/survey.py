@@ -46,7 +46,8 @@ class Survey:
     configurations: the Trusted nodes after their last changes, signed or not. recovery_count, service_key,
     service_certificate (PEM), opened: of the service as of last_signed; opened: it was `Open` before that signature, so
     it may have been open to clients, and opened_at says where. snapshots: digests (SHA-256, hex) of states that the
-    ledger tells of, by their seqnos. verified: what the next survey need not read again.
+    ledger tells of, by their seqnos. verified: what the next survey need not read again. first_service_key: of the
+    service that began the ledger.
     """
 
     last_signed: TxID | None
@@ -62,6 +63,7 @@ class Survey:
     opened_at: int | None = None
     snapshots: Mapping[int, str] = field(default_factory=dict)
     verified: VerifiedLedger = field(default=NOTHING, compare=False)
+    first_service_key: str | None = None
 
 
 def survey(ledgers: Sequence[Path], progress: Progress = lambda _file, _offset: None) -> Survey:
@@ -105,6 +107,7 @@ def survey_lineage(
         opened_at=None if service is None else service.opened_at,
         snapshots={one.seqno: one.digest for one in walk.state.snapshots if one.told_at <= walk.signed_seqno},
         verified=walk.verified,
+        first_service_key=None if service is None else service.first_key,
     )
 
 

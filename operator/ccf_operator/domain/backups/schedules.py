@@ -126,7 +126,9 @@ def verified_backup(name: str, status: CCFBackupStatus) -> VerifiedBackup | None
     verified = status.condition(BackupCondition.VERIFIED)
     if verified is None or verified.status != "True" or status.tx_id is None or status.completed_at is None:
         return None
-    return VerifiedBackup(name=name, tx_id=status.tx_id, completed_at=status.completed_at)
+    return VerifiedBackup(
+        name=name, tx_id=status.tx_id, completed_at=status.completed_at, first_service_key=status.first_service_key
+    )
 
 
 def _expired_volume_snapshots(view: ScheduleView) -> set[str]:

@@ -260,6 +260,7 @@ def adopt_prior_network(context: Context) -> None:
 
 def _replace_service(context: Context, key: str, certificate: str, recovery_count: int) -> None:
     service = context.status.service
+    service.first_public_key = service.first_key
     service.previous_certificate, service.certificate = service.certificate, certificate
     service.public_key, service.recovery_count = key, recovery_count
     service.create_tx_id, service.status = None, None

@@ -7,6 +7,7 @@ From there on all is as for volumes that were found: a person approves what may 
 from __future__ import annotations
 
 from collections.abc import Iterator, Set
+from dataclasses import dataclass
 from datetime import timedelta
 
 from ccf_operator.api.spec import CCFNetworkSpec
@@ -80,13 +81,26 @@ def is_recovering_backup(spec: CCFNetworkSpec, status: NetworkStatus) -> bool:
     return spec.restore is not None and status.adopted is not None and attempt is not None and attempt.winner is None
 
 
-def continues_ledger(network_uid: str, status: NetworkStatus, written_for: Set[str | None], key: str) -> bool:
-    """Whether a network goes on from the ledger that the service with this key wrote for these networks (UIDs).
+@dataclass(frozen=True)
+class LedgerOrigin:
+    """Whose the ledger of a backup is: UIDs of the networks that it was written for, and keys of its last service and
+    of its first."""
+
+    network_uids: Set[str | None]
+    key: str
+    first_key: str | None
+
+
+def continues_ledger(network_uid: str, status: NetworkStatus, origin: LedgerOrigin) -> bool:
+    """Whether a network goes on from a ledger, however many recoveries and restores lie between them.
 
     One whose nodes have all ended does, too: it may be recovered at any time.
     """
-    service = status.service
-    if written_for & {network_uid, *(service.adopted_from or ())} or service.public_key == key:
+    service, key = status.service, origin.key
+    if origin.first_key is not None and service.first_key == origin.first_key:
+        return True
+    # What an earlier operator has recovered does not know its first service.
+    if origin.network_uids & {network_uid, *(service.adopted_from or ())} or service.public_key == key:
         return True
     try:
         return service.previous_certificate is not None and key_fingerprint(service.previous_certificate) == key

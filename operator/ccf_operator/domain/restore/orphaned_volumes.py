@@ -140,7 +140,7 @@ def adopt_volumes(context: Context, decision: DecisionView) -> str:
     status, service = context.status, context.status.service
     service.public_key, service.certificate = key, newest.service_certificate
     service.recovery_count, service.opened_at = newest.recovery_count, context.now
-    service.versions = newest.versions
+    service.versions, service.first_public_key = newest.versions, annotated_first_key(key, of_service.values())
     status.recoveries = newest.recovery_count
     status.configuration = newest.configuration or Configuration(seqno=0, nodes=[], service=key, seen_at=context.now)
     status.high_water_mark = annotated_high_water_mark(context, key, of_service.values()) or status.high_water_mark
@@ -159,6 +159,11 @@ def adopt_volumes(context: Context, decision: DecisionView) -> str:
     if context.uid in status.adopted.network_uids:  # only the status was lost: tokens of its attempts are about
         status.counters.next_attempt = max(status.counters.next_attempt, newest.recovery_count + GAP)
     return f"the service with public key {key[:16]}… is recovered from {', '.join(sorted(of_service))}"
+
+
+def annotated_first_key(service: str, annotated: Iterable[VolumeAnnotation]) -> str | None:
+    """Key of the service that began the ledger of the one with this key, where claims tell of it."""
+    return next((it.first_service_key for it in annotated if it.service_key == service and it.first_service_key), None)
 
 
 def annotated_high_water_mark(

@@ -19,6 +19,7 @@ from ccf_operator.domain.observation import ClaimView, PodView, annotation_on, o
 from ccf_operator.domain.quorum.service import ServiceView, view_service
 from ccf_operator.domain.restore.given_numbers import GAP, counters_above_all_seen
 from ccf_operator.domain.restore.orphaned_volumes import (
+    annotated_first_key,
     annotated_high_water_mark,
     has_begun,
     orphaned_claims,
@@ -229,6 +230,7 @@ def _write(
     service.public_key, service.certificate, service.opened_at = observed.key, network.service_certificate, context.now
     service.previous_certificate = observed.leader.previous_identity if observed.leader is not None else None
     service.approved_loss = loss
+    service.first_public_key = annotated_first_key(observed.key, annotated.values())
     service.versions = next((known.versions for known in annotated.values() if known.versions is not None), None)
     status.recoveries = network.recovery_count
     status.volumes, status.nodes = volumes, [*records, *left]

@@ -68,6 +68,7 @@ def annotation_of(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeAnnot
         next_volume=status.counters.next_volume,
         service_certificate=service.certificate,
         service_key=service.public_key,
+        first_service_key=service.first_public_key,
         recovery_count=service.recovery_count,
         node_id=writer.node_id if writer is not None else known.node_id if known is not None else None,
         disk_kept=_disk_kept(writer) if writer is not None else known is not None and known.disk_kept,

@@ -107,7 +107,8 @@ def _last_word(known: VolumeAnnotation | None, scanner: PodView) -> VolumeAnnota
         return None
     found = report.annotation
     if known is not None and found is not None and found.service_key == known.service_key:
-        known = known.model_copy(update={"recovery_count": found.recovery_count})
+        first = found.first_service_key or known.first_service_key
+        known = known.model_copy(update={"recovery_count": found.recovery_count, "first_service_key": first})
     if known is not None and (found is None or found.recovery_count <= known.recovery_count):
         unused = [known.lineage[-1] + 1, known.next_generation or 0]
         # A volume that shows nothing does not tell either which of its generations were given away.

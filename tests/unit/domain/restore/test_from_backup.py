@@ -15,7 +15,7 @@ from ccf_operator.domain.effects import CreateNode, DeletePod, FillVolume, ShowV
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.pipeline import decide
 from ccf_operator.domain.plan import Plan
-from ccf_operator.domain.restore.from_backup import continues_ledger
+from ccf_operator.domain.restore.from_backup import LedgerOrigin, continues_ledger
 from ccf_operator.model import labels, names
 from unit.ccf.written_service import certificate
 from unit.domain.given import (
@@ -108,4 +108,20 @@ def test_which_network_goes_on_from_a_backup_though_none_of_its_nodes_runs(
     uid: str, adopted_from: list[str] | None, key: str, continues: bool
 ) -> None:
     known = status(record("a", ended=end()), service=service(adopted_from=adopted_from))
-    assert continues_ledger(uid, known, {UID}, key) is continues
+    assert continues_ledger(uid, known, LedgerOrigin({UID}, key, None)) is continues
+
+
+@pytest.mark.parametrize(
+    ("recoveries", "its_first", "first_of_backup", "continues"),
+    [
+        pytest.param(3, "first", "first", True, id="restored from a restored one"),
+        pytest.param(0, None, OLD, True, id="the first service runs, and the backup is of what was restored elsewhere"),
+        pytest.param(3, "another", "first", False, id="a stranger"),
+        pytest.param(3, None, None, False, id="neither knows its first service"),
+    ],
+)
+def test_a_ledger_is_known_by_its_first_service(
+    recoveries: int, its_first: str | None, first_of_backup: str | None, continues: bool
+) -> None:
+    known = status(service=service(recovery_count=recoveries, first_public_key=its_first))
+    assert continues_ledger("another", known, LedgerOrigin({UID}, NEW, first_of_backup)) is continues

@@ -29,7 +29,7 @@ def test_a_backup_holds_the_last_write_and_comes_back_under_another_name(
     again = network(name="again", nodes=1, consortium=bank.consortium, client=bank.client)
     bank.kubectl.apply(*bank.consortium.config_maps(again.name))
     (tmp_path / "again.json").write_text(json.dumps(again.manifest()))
-    at.ccf("restore", str(tmp_path / "again.json"), "--from", "pvc://kept/bank")
+    at.ccf("restore", "again", "-f", str(tmp_path / "again.json"), "--from", "pvc://kept/bank")
     again.adopt()
     again.wait_for("a person is asked", lambda status: status["reason"] == "ApprovalRequired")
     again.approve_as_told()

@@ -69,6 +69,7 @@ def main(rclone: str, megabytes: int = 1000, rounds: int = 3) -> None:
             for number in range(rounds):
                 _rclone(rclone, volume, str(number), "10 MB more").print()
                 _copier(place, endpoint, str(number), "10 MB more", verify=False).print()
+            _copier(place, endpoint, "verified", "10 MB more, read back", incremental=True).print()
 
 
 def _write(service: WrittenService, size: int) -> None:
@@ -88,13 +89,13 @@ def _rclone(program: str, volume: Path, to: str, what: str) -> Run:
     return _measured(f"rclone: {what}", command)
 
 
-def _copier(place: Path, endpoint: str, to: str, what: str, *, verify: bool) -> Run:
+def _copier(place: Path, endpoint: str, to: str, what: str, **options: bool) -> Run:
     keys, scratch = place / "keys", place / "scratch"
     for directory in (keys, scratch):
         directory.mkdir(exist_ok=True)
     (keys / "AWS_ACCESS_KEY_ID").write_text(KEY)
     (keys / "AWS_SECRET_ACCESS_KEY").write_text(SECRET)
-    wanted = order(f"{to}-{time.time_ns()}", location=Location(f"copier/{to}", BUCKET, endpoint), verify=verify)
+    wanted = order(f"{to}-{time.time_ns()}", location=Location(f"copier/{to}", BUCKET, endpoint), **options)
     command = [sys.executable, "-m", "ccf_operator.backup", "copy", "--order", dump_order(wanted)]
     command += ["--volume", str(place / "volume"), "--scratch", str(scratch), "--store", str(keys)]
     return _measured(f"copier: {what}", [*command, "--termination-log", str(place / "report")])

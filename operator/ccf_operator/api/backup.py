@@ -22,6 +22,7 @@ class Verification(StrEnum):
     """Whether a backup is read back."""
 
     FULL = "Full"
+    INCREMENTAL = "Incremental"
     NONE = "None"
 
 
@@ -48,11 +49,14 @@ class CopyOptions(ApiModel):
     destination: Destination = Field(description="Where the copy goes.")
     verify: Verification = Field(
         default=Verification.FULL,
-        description="Full: all of the copy is read back, its signatures verified. None: it is not read.",
+        description="Full: all of the copy is read back, its signatures verified. Incremental: so is what is new "
+        "since the last backup to this place, and all of it once a day; of a VolumeSnapshot always all. None: it is "
+        "not read.",
     )
     verify_interval: Duration = Field(
         default=Duration("168h"),
-        description="With Full: after how long it is read back again, for as long as the object exists. 0s: never.",
+        description="After how long all of it is read back again, for as long as the object exists. Never with 0s, or "
+        "with verify: None.",
     )
     bytes_per_second: int = Field(
         default=50_000_000,

@@ -5,15 +5,25 @@ from __future__ import annotations
 import hashlib
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
 
-from ccf_operator.backup.manifest import BadManifest, Manifest, StoredFile
+from ccf_operator.backup.incremental import NO_BASE, Base, find_base, with_checkpoint
+from ccf_operator.backup.manifest import BadManifest, Manifest, StoredFile, digest_end
 from ccf_operator.backup.object_store import BackupStore, Corrupted, StoredObject, StoreFailed
 from ccf_operator.backup.parallel import map_in_parallel
 from ccf_operator.backup.retention import GRACE, expired, unreferenced
-from ccf_operator.backup.verification import Fetch, describe_backup, fetched_from, service_chain, verify
+from ccf_operator.backup.verification import (
+    BackupDamaged,
+    Fetch,
+    describe_backup,
+    fetched_from,
+    read_back,
+    service_chain,
+    verify,
+)
 from ccf_operator.ccf.ledger.files import Lineage, chain, read_lineage
 from ccf_operator.ccf.ledger.snapshots import complete_snapshots, is_proven
 from ccf_operator.ccf.ledger.survey import Survey
@@ -23,11 +33,7 @@ from ccf_operator.stage.generations import recorded_lineage
 from ccf_operator.stage.history import ledger_directories, snapshot_directories
 from ccf_operator.stage.ownership import refuse_files_of_another
 from ccf_operator.stage.reading import Reading
-from ccf_operator.stage.surveying import Say, survey_on_volume, survey_whole
-
-_END = 1 << 16
-"""Bytes at the end of a chunk that tell it from all others: it ends with a signature over all that is before."""
-
+from ccf_operator.stage.surveying import Say, survey_on_volume, survey_whole, survey_with_progress
 
 CLOSED_WITHIN = 30.0
 """Seconds for which a chunk is waited for that the operator's member wants closed: members may have to vote on it."""
@@ -94,23 +100,31 @@ def _make_backup(
     """Send the files and read them back: the manifest, and how many bytes were sent. Raises _NotCopied."""
     refuse_files_of_another(volume)
     _await_closed_chunk(volume, order, say)
-    survey = survey_on_volume(volume, lineage := _committed(volume, order.generation), say, _PacedReading(store))
+    lineage, stored, now = _committed(volume, order.generation), store.files(), clock()
+    base = find_base(others, chain(lineage.committed), stored, now) if order.incremental else NO_BASE
+    if base.chunks:
+        survey = survey_with_progress(lineage, say, _PacedReading(store), base.verified)
+    else:
+        survey = survey_on_volume(volume, lineage, say, _PacedReading(store))
     if not survey.sound:  # damage is what is found twice
-        survey = _require_whole(lineage := _committed(volume, order.generation), store, say)
+        base, survey = NO_BASE, _require_whole(lineage := _committed(volume, order.generation), store, say)
     if survey.last_signed is None or not survey.opened:
         raise _NotCopied("no committed file shows that the service was opened")
     lineage = replace(lineage, committed=tuple(chain(lineage.committed)))
-    made, sent = _send(volume, order, store, lineage, survey, _Known.of(store.files(), others, clock()), clock, say)
-    fetch = _mended_from(volume, order.generation, store, say)
-    if not order.verify or verify(fetch, made, scratch, say) is None:
+    made, sent = _send(volume, order, store, lineage, survey, _Known.of(stored, others, base, now), clock, say)
+    if not order.verify:
         return made, sent
+    fetch = _mended_from(volume, order.generation, store, say)
+    with suppress(BackupDamaged):
+        return with_checkpoint(made, read_back(fetch, made, base, scratch, say), base), sent
     # A chunk had rotted before it was sent: here, since it was last verified, or where an earlier backup took it from.
-    _require_whole(lineage, store, say)
-    by_digest_alone = _Known({}, frozenset(file.digest for file in made.files))
+    survey = _require_whole(lineage, store, say)
+    by_digest_alone = _Known({}, frozenset(file.digest for file in made.files), NO_BASE)
     made, again = _send(volume, order, store, lineage, survey, by_digest_alone, clock, say)
-    if (problem := verify(fetch, made, scratch, say)) is not None:
-        raise _NotCopied(f"the store does not give back what it was sent: {problem}")
-    return made, sent + again
+    try:
+        return with_checkpoint(made, read_back(fetch, made, NO_BASE, scratch, say), NO_BASE), sent + again
+    except BackupDamaged as damage:
+        raise _NotCopied(f"the store does not give back what it was sent: {damage}") from damage
 
 
 def _manifests(store: BackupStore) -> tuple[list[Manifest], list[str]]:
@@ -191,13 +205,15 @@ def _require_whole(lineage: Lineage, store: BackupStore, say: Say) -> Survey:
 
 @dataclass(frozen=True)
 class _Known:
-    """What need not be sent: files of other backups by name, size and end, and digests that are in the store."""
+    """What need not be sent: files of other backups by name, size and end, digests that are in the store, and the
+    chunks of the base."""
 
     files: Mapping[tuple[str, int, str], str]
     stored: frozenset[str]
+    base: Base
 
     @classmethod
-    def of(cls, stored: Mapping[str, StoredObject], manifests: Iterable[Manifest], now: datetime) -> _Known:
+    def of(cls, stored: Mapping[str, StoredObject], manifests: Iterable[Manifest], base: Base, now: datetime) -> _Known:
         """Files that no backup needs count only if they are young: others may just be about to be removed."""
         oldest_first = sorted(manifests, key=lambda one: one.created_at)
         files = {(it.name, it.size, it.end): it for one in oldest_first for it in one.files}
@@ -207,7 +223,7 @@ class _Known:
             for digest, one in stored.items()
             if sizes.get(digest) == one.size or (digest not in sizes and now - one.written_at < GRACE / 2)
         }
-        return cls({key: it.digest for key, it in files.items() if it.digest in there}, frozenset(there))
+        return cls({key: it.digest for key, it in files.items() if it.digest in there}, frozenset(there), base)
 
 
 def _send(
@@ -226,7 +242,7 @@ def _send(
     sent: list[int] = []
 
     def stored(path: Path) -> StoredFile:
-        size, end = path.stat().st_size, _digest(path, _END)
+        size, end = path.stat().st_size, digest_end(path)
         digest = known.files.get((path.name, size, end)) or _digest(path)
         if digest not in known.stored:
             say("sending", file=path.name, size=size)
@@ -234,7 +250,8 @@ def _send(
             sent.append(size)
         return StoredFile(name=path.name, size=size, digest=digest, end=end)
 
-    chunks = [file.path for file in lineage.committed]
+    new = lineage.committed[len(known.base.chunks) :]
+    chunks = [file.path for file in new]
     files = tuple(map_in_parallel(stored, [*chunks, *([snapshot] if snapshot is not None else [])]))
     manifest = Manifest(
         backup=order.backup,
@@ -247,18 +264,15 @@ def _send(
         created_at=clock(),
         tx_id=str(survey.last_signed),
         recovery_count=survey.recovery_count or 0,
-        services=service_chain(lineage.committed),
-        chunks=files[: len(chunks)],
+        services=(*known.base.services, *service_chain(new)),
+        chunks=(*known.base.chunks, *files[: len(chunks)]),
         snapshots=files[len(chunks) :],
     )
     return manifest, sum(sent)
 
 
-def _digest(path: Path, last: int | None = None) -> str:
-    """SHA-256 of a file, or of its last bytes only."""
+def _digest(path: Path) -> str:
     with path.open("rb") as reading:
-        if last is not None:
-            reading.seek(max(0, path.stat().st_size - last))
         return hashlib.file_digest(reading, "sha256").hexdigest()
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 from datetime import UTC
 from pathlib import Path
 from typing import Annotated
@@ -14,6 +15,9 @@ from ccf_operator.ccf.ledger.snapshots import snapshot_file
 from ccf_operator.model.txid import TxID
 
 VERSION = 1
+
+_END = 1 << 16
+"""Bytes at the end of a chunk that tell it from all others: it ends with a signature over all that is before."""
 
 
 class BadManifest(ValueError):
@@ -49,6 +53,13 @@ class StoredFile(_Model):
     end: Digest
 
 
+def digest_end(path: Path) -> str:
+    """What `StoredFile.end` is of a file. Raises OSError."""
+    with path.open("rb") as reading:
+        reading.seek(max(0, path.stat().st_size - _END))
+        return hashlib.file_digest(reading, "sha256").hexdigest()
+
+
 class ServiceIdentity(_Model):
     """A service that wrote a part of the ledger, from the entry `since` on."""
 
@@ -58,7 +69,11 @@ class ServiceIdentity(_Model):
 
 
 class Manifest(_Model):
-    """A backup. `tx_id` is the last transaction in it, `services` all that wrote it, the oldest first."""
+    """A backup. `tx_id` is the last transaction in it, `services` all that wrote it, the oldest first.
+
+    `checkpoint` is where the next incremental backup goes on (`backup.incremental`). Neither a restore nor a full
+    verification trusts it.
+    """
 
     version: int = VERSION
     backup: str
@@ -74,6 +89,7 @@ class Manifest(_Model):
     services: tuple[ServiceIdentity, ...] = Field(min_length=1)
     chunks: tuple[StoredFile, ...] = Field(min_length=1)
     snapshots: tuple[StoredFile, ...] = ()
+    checkpoint: str | None = None
 
     @property
     def files(self) -> tuple[StoredFile, ...]:

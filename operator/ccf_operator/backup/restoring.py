@@ -4,22 +4,25 @@ from __future__ import annotations
 
 import json
 import shutil
+import time
 from collections.abc import Iterable
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 
-from ccf_operator.backup.manifest import Manifest, StoredFile
+from ccf_operator.backup.manifest import Manifest
 from ccf_operator.backup.object_store import BackupStore
-from ccf_operator.backup.parallel import map_in_parallel
+from ccf_operator.backup.parallel import transfers
 from ccf_operator.backup.verification import (
     broken_chain,
+    chunk_files,
     contradiction,
     service_chain,
     unproven_snapshot,
     verify_volume,
 )
-from ccf_operator.ccf.ledger.files import read_lineage
-from ccf_operator.ccf.ledger.survey import Survey
+from ccf_operator.ccf.ledger.files import LedgerFile, Lineage, read_lineage
+from ccf_operator.ccf.ledger.survey import Survey, survey_lineage
 from ccf_operator.contract.backup_order import RestoreOrder
 from ccf_operator.contract.layout import LEDGER, SNAPSHOTS, VERIFIED, generation
 from ccf_operator.contract.scan_report import ScanReport
@@ -30,7 +33,7 @@ from ccf_operator.stage.durable_files import create_file, make_directory, sync_d
 from ccf_operator.stage.generations import MANIFEST, read_manifest
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.scan import scan_volume
-from ccf_operator.stage.surveying import Say, survey_on_volume, survey_whole
+from ccf_operator.stage.surveying import Say, survey_on_volume
 
 UNFINISHED = "restoring"
 """Directory of a volume whose files do not count yet."""
@@ -60,18 +63,7 @@ def restore(volume: Path, order: RestoreOrder, store: BackupStore, say: Say) -> 
     shutil.rmtree(unfinished, ignore_errors=True)
     for directory in (unfinished, unfinished / LEDGER, unfinished / SNAPSHOTS):
         make_directory(directory)
-    _fetch(store, manifest.chunks, unfinished / LEDGER, say)
-    _fetch(store, manifest.snapshots, unfinished / SNAPSHOTS, say)
-    survey = survey_whole(lineage := read_lineage([unfinished / LEDGER]), say, Reading())
-    problem = (
-        contradiction(manifest, survey, service_chain(lineage.committed))
-        if survey.sound
-        else "; ".join(survey.problems)
-    )
-    if problem is None:
-        problem = unproven_snapshot((unfinished / SNAPSHOTS / one.name for one in manifest.snapshots), survey)
-    if problem is not None:
-        raise NotRestored(f"backup {manifest.backup} is damaged: {problem}")
+    survey = _fetch_and_verify(store, manifest, unfinished, say)
     create_file(unfinished / MANIFEST, json.dumps(_claim(order, manifest), indent=1, sort_keys=True).encode())
     unfinished.rename(target)
     sync_directory(volume)
@@ -111,13 +103,33 @@ def _named(names: Iterable[str]) -> str:
     return ", ".join(sorted(names)[-5:]) or "none"
 
 
-def _fetch(store: BackupStore, files: Iterable[StoredFile], into: Path, say: Say) -> None:
-    def fetch(file: StoredFile) -> None:
-        say("fetching", file=file.name, size=file.size)
-        store.read_file(file.digest, into / file.name)
+def _fetch_and_verify(store: BackupStore, manifest: Manifest, into: Path, say: Say) -> Survey:
+    """Each chunk is read while the next ones are fetched. Raises NotRestored, Corrupted, StoreFailed, OSError."""
+    chunks, began = chunk_files(manifest, into / LEDGER), time.time()
+    snapshots = [into / SNAPSHOTS / one.name for one in manifest.snapshots]
+    files = dict(zip((*(chunk.path for chunk in chunks), *snapshots), manifest.files, strict=True))
 
-    map_in_parallel(fetch, files)
-    sync_directory(into)
+    def fetch(target: Path) -> None:
+        say("fetching", file=target.name, size=files[target].size)
+        store.read_file(files[target].digest, target)
+
+    with transfers(fetch, files) as under_way:
+        fetched = dict(zip(files, under_way, strict=True))
+
+        def await_chunk(chunk: LedgerFile, offset: int) -> None:
+            if offset == 0:
+                fetched[chunk.path].result()
+                say("surveying", file=chunk.path.name)
+
+        survey = survey_lineage(Lineage(chunks, ()), await_chunk)
+        for one in under_way:  # to a survey, a full disk is damage
+            one.result()
+    problem = contradiction(manifest, survey, service_chain(chunks)) if survey.sound else "; ".join(survey.problems)
+    if problem := problem or unproven_snapshot(snapshots, survey):
+        raise NotRestored(f"backup {manifest.backup} is damaged: {problem}")
+    sync_directory(into / LEDGER)
+    sync_directory(into / SNAPSHOTS)
+    return replace(survey, verified=replace(survey.verified, read_at=began))
 
 
 def _claim(order: RestoreOrder, manifest: Manifest) -> dict[str, object]:

@@ -9,10 +9,11 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from ccf_operator.backup.incremental import NO_BASE, Base
 from ccf_operator.backup.manifest import BadManifest, Manifest, ServiceIdentity, StoredFile
 from ccf_operator.backup.object_store import BackupStore, Corrupted
 from ccf_operator.backup.parallel import map_in_parallel
-from ccf_operator.ccf.ledger.checkpoints import NOTHING
+from ccf_operator.ccf.ledger.checkpoints import VerifiedLedger
 from ccf_operator.ccf.ledger.entries import Entry, read_entries
 from ccf_operator.ccf.ledger.files import LedgerFile, Lineage, chain, ledger_file, read_lineage
 from ccf_operator.ccf.ledger.public_tables import SERVICE_TABLE, PublicState
@@ -33,8 +34,8 @@ AT_A_TIME = 64 << 20
 """Bytes of chunks that are fetched before they are read."""
 
 
-class _Unreadable(Exception):
-    """A file of the backup is gone, or another than it was."""
+class BackupDamaged(Exception):
+    """A file of the backup is gone or another than it was, or the ledger is not what the manifest says."""
 
 
 def verify_stored(store: BackupStore, backup: str, scratch: Path, say: Say) -> BackupReport:
@@ -87,57 +88,69 @@ def fetched_from(store: BackupStore) -> Fetch:
 
 
 def verify(fetch: Fetch, manifest: Manifest, scratch: Path, say: Say) -> str | None:
-    """What is wrong with a backup; None: it is whole, and holds what its manifest says.
+    """What is wrong with a backup, all of which is read back; None: nothing. Raises StoreFailed, OSError."""
+    try:
+        read_back(fetch, manifest, NO_BASE, scratch, say)
+    except BackupDamaged as damage:
+        return str(damage)
+    return None
 
-    `scratch` is a directory without chunks in it, and is left so. Raises StoreFailed, OSError.
+
+def read_back(fetch: Fetch, manifest: Manifest, base: Base, scratch: Path, say: Say) -> VerifiedLedger:
+    """Verify what a backup has beyond its base, and that it holds what its manifest says.
+
+    `scratch` is a directory without chunks in it, and is left so. Raises BackupDamaged, StoreFailed, OSError.
     """
+    fetched: list[Path] = []
 
     def fetch_named(file: StoredFile) -> None:
+        fetched.append(scratch / file.name)
         try:
             fetch(file, scratch / file.name)
         except (Corrupted, FileNotFoundError) as error:
-            raise _Unreadable(f"{file.name}: {error}") from error
+            raise BackupDamaged(f"{file.name}: {error}") from error
 
-    fetched: list[Path] = []
-    services: list[ServiceIdentity] = []
-    files = [file for chunk in manifest.chunks if (file := ledger_file(scratch / chunk.name)) is not None]
-    if (wrong := broken_chain(manifest)) is not None:
-        return wrong
-    verified, survey, read = NOTHING, None, 0
+    _refuse(broken_chain(manifest))
+    files, services, read = chunk_files(manifest, scratch), list(base.services), len(base.chunks)
+    survey = survey_lineage(Lineage(files[:read], ()), verified=base.verified)
     try:
-        for batch in _batches(manifest.chunks):
-            fetched += [scratch / chunk.name for chunk in batch]
+        for batch in _batches(manifest.chunks[read:]):
             map_in_parallel(fetch_named, batch)
             read += len(batch)
-            survey = survey_lineage(Lineage(tuple(files[:read]), ()), verified=verified)
+            survey = survey_lineage(Lineage(files[:read], ()), verified=survey.verified)
             if not survey.sound:
-                return "; ".join(survey.problems)
+                raise BackupDamaged("; ".join(survey.problems))
             say("verified", backup=manifest.backup, chunks=read, of=len(files))
             services += service_chain(files[read - len(batch) : read])
-            verified = survey.verified
-            done = {file.path for file in files[: verified.skipped]}
-            for path in [path for path in fetched if path in done]:
+            for path in {*fetched} - {file.path for file in files[survey.verified.skipped : read]}:
                 path.unlink()
                 fetched.remove(path)
-        if survey is None or (wrong := contradiction(manifest, survey, services)):
-            return "it has no chunks" if survey is None else wrong
+        _refuse(contradiction(manifest, survey, services))
         for snapshot in manifest.snapshots:
-            fetched.append(scratch / snapshot.name)
-            fetch_named(snapshot)
-            if (wrong := unproven_snapshot(fetched[-1:], survey)) is not None:
-                return wrong
-    except _Unreadable as error:
-        return str(error)
+            if snapshot not in base.snapshots:
+                fetch_named(snapshot)
+                _refuse(unproven_snapshot([scratch / snapshot.name], survey))
     finally:
         for path in fetched:
             path.unlink(missing_ok=True)
-    return None
+    return survey.verified
+
+
+def _refuse(problem: str | None) -> None:
+    if problem is not None:
+        raise BackupDamaged(problem)
+
+
+def chunk_files(manifest: Manifest, directory: Path) -> tuple[LedgerFile, ...]:
+    """The chunks of a backup, as they are once they have been fetched into a directory."""
+    return tuple(file for chunk in manifest.chunks if (file := ledger_file(directory / chunk.name)) is not None)
 
 
 def broken_chain(manifest: Manifest) -> str | None:
     """What is wrong with the names of the chunks: nobody verifies one beside the ledger."""
-    files = [file for chunk in manifest.chunks if (file := ledger_file(Path(chunk.name))) is not None]
-    return None if chain(files) == files else "the manifest does not name one ledger from its first entry on"
+    named = [file.path.name for file in chain(chunk_files(manifest, Path()))]
+    is_one = named == [chunk.name for chunk in manifest.chunks]
+    return None if is_one else "the manifest does not name one ledger from its first entry on"
 
 
 def _batches(chunks: tuple[StoredFile, ...]) -> Iterator[list[StoredFile]]:

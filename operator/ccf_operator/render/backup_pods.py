@@ -63,7 +63,8 @@ def copier_pod(
         network_uid=network.uid,
         node=node.name,
         generation=node.generation,
-        verify=wanted.verify is Verification.FULL,
+        verify=wanted.verify is not Verification.NONE,
+        incremental=wanted.verify is Verification.INCREMENTAL,
         bytes_per_second=wanted.bytes_per_second,
         schedule=wanted.schedule.name if wanted.schedule is not None else None,
         retention=Retention(wanted.schedule.keep_last, wanted.schedule.keep_daily)
@@ -88,7 +89,7 @@ def copier_pod(
     if awaited_seqno is not None:
         manifest["metadata"]["labels"][labels.AWAITED_SEQNO] = str(awaited_seqno)
     _mount_scratch(manifest, spec)
-    mount_store(manifest, wanted.destination)
+    _mount_store(manifest, wanted.destination)["readOnly"] = wanted.destination.s3 is not None
     return manifest
 
 
@@ -120,7 +121,7 @@ def verifier_pod(
     schedule_like_nodes(manifest, spec)
     if destination.volume_snapshot is None:
         _mount_scratch(manifest, spec)
-        mount_store(manifest, destination)
+        _mount_store(manifest, destination)
     else:
         storage_class = destination.volume_snapshot.storage_class_name
         _mount_snapshot(manifest, backup.name, restore_size or spec.storage.size, storage_class)
@@ -192,7 +193,7 @@ def restorer_pod(spec: CCFNetworkSpec, network: NetworkRef, image: str, volume: 
         container["command"] = list(_PROGRAM)
     else:
         container["volumeMounts"] = [{"name": "ledger", "mountPath": layout.STAGE_VOLUME}]
-        mount_store(manifest, spec.restore.source)
+        _mount_store(manifest, spec.restore.source)
     return manifest
 
 
@@ -227,14 +228,17 @@ def _sources(bucket: Bucket) -> list[dict[str, Any]]:
     return sources
 
 
-def mount_store(manifest: Mapping[str, Any], of: BackupLocation) -> None:
-    """Have a pod reach the place: with what is needed for a bucket as files, or with the volume. It runs `backup`."""
+def _mount_store(manifest: Mapping[str, Any], of: BackupLocation) -> dict[str, Any]:
+    """Have a pod reach the place: with what is needed for a bucket as files, or with the volume. It runs `backup`.
+
+    Returns the mount, which is read-only.
+    """
     body = manifest["spec"]
     [container] = body["containers"]
     container["command"] = list(_PROGRAM)
     container["args"] += ["--store", STORE]
-    writes = of.s3 is None and container["args"][0] == "copy"
-    container["volumeMounts"].append({"name": "store", "mountPath": STORE, "readOnly": not writes})
+    mount = {"name": "store", "mountPath": STORE, "readOnly": True}
+    container["volumeMounts"].append(mount)
     if of.s3 is not None:
         body["volumes"].append({"name": "store", "projected": {"defaultMode": 0o440, "sources": _sources(of.s3)}})
         if of.s3.service_account_name is not None:
@@ -242,3 +246,4 @@ def mount_store(manifest: Mapping[str, Any], of: BackupLocation) -> None:
     elif of.persistent_volume_claim is not None:
         claim = {"claimName": of.persistent_volume_claim.claim_name}
         body["volumes"].append({"name": "store", "persistentVolumeClaim": claim})
+    return mount

@@ -43,7 +43,13 @@ ServiceAccount = Annotated[
     str | None,
     typer.Option("--service-account", metavar="NAME", help="Instead: the ServiceAccount that the cloud gives them to."),
 ]
-Manifest = Annotated[Path, typer.Argument(metavar="FILE", help="Manifest of the CCFNetwork, YAML or JSON.")]
+NewName = Annotated[str, typer.Argument(metavar="NAME", help="Name of the CCFNetwork that is created.")]
+Manifest = Annotated[
+    Path,
+    typer.Option(
+        "--filename", "-f", metavar="FILE", help="Manifest of a CCFNetwork, YAML or JSON: its image, nodes, storage."
+    ),
+]
 BackupName = Annotated[str, typer.Argument(metavar="BACKUP", help="Name of the CCFBackup.")]
 Which = Annotated[str | None, typer.Option("--backup", metavar="NAME", help="One that is not the newest.")]
 
@@ -125,6 +131,7 @@ async def backups(kubectl: Kubectl, output: Output = Format.TEXT) -> None:
 @on_cluster
 async def restore(
     kubectl: Kubectl,
+    name: NewName,
     manifest: Manifest,
     source: From,
     endpoint: Endpoint = None,
@@ -137,17 +144,12 @@ async def restore(
     """Create a network that goes on from a backup.
 
     What was committed after the backup is lost: a person approves that before the service is recovered."""
-    try:
-        network: dict[str, Any] = yaml.safe_load(manifest.read_text())
-        name = network["metadata"]["name"]
-        spec = network["spec"]
-    except (OSError, ValueError, yaml.YAMLError, KeyError, TypeError) as error:
-        raise Failure(Exit.USAGE, f"{manifest} is no CCFNetwork: {error!r}", "name its manifest") from error
+    network = _new_network(name, manifest)
     if source.startswith(_SNAPSHOT):
         place = {"volumeSnapshot": {"name": source.removeprefix(_SNAPSHOT)}}
     else:
         place = location(source, endpoint, secret, service_account, region)
-    spec["restore"] = {"source": place, **({"backup": which} if which else {})}
+    network["spec"]["restore"] = {"source": place, **({"backup": which} if which else {})}
     if dry_run:
         write(network, Format.YAML)
         return
@@ -155,11 +157,30 @@ async def restore(
     try:
         if await kubectl.get(f"{labels.PLURAL}.{labels.GROUP}", name) is not None:
             why = f"there is a CCFNetwork {name}: a backup is restored as a new one"
-            raise Failure(Exit.REFUSED, why, "give the manifest another name, or delete that network if it is lost")
+            raise Failure(Exit.REFUSED, why, "choose another name, or delete that network if it is lost")
         out.print((await kubectl.create(network)).strip())
     except KubectlFailed as error:
         raise cluster_failure(error) from error
     out.print(f"once the backup is on a volume: kubectl ccf recovery adopt {name}")
+
+
+def _new_network(name: str, manifest: Path) -> dict[str, Any]:
+    """The one CCFNetwork of a file under this name, without what a cluster has added to it. Raises Failure."""
+    try:
+        documents = yaml.safe_load_all(manifest.read_text())
+        found = [one for one in documents if isinstance(one, dict) and one.get("kind") == labels.KIND]
+    except (OSError, ValueError, yaml.YAMLError) as error:
+        raise Failure(Exit.USAGE, f"{manifest} does not read: {error}", "name the manifest of the network") from error
+    match found:
+        case [{"metadata": dict(metadata), "spec": dict(spec)}]:
+            kept = {key: metadata[key] for key in ("namespace", "labels", "annotations") if key in metadata}
+            return {
+                "apiVersion": labels.API_VERSION,
+                "kind": labels.KIND,
+                "metadata": {"name": name, **kept},
+                "spec": spec,
+            }
+    raise Failure(Exit.USAGE, f"{manifest} does not hold exactly one CCFNetwork", "name the manifest of the network")
 
 
 def location(

@@ -20,7 +20,7 @@ LONGEST_PAUSE = timedelta(hours=6)
 def is_verification_pending(spec: CCFBackupSpec, status: CCFBackupStatus, request: str | None) -> bool:
     """Whether a backup is being read, or is to be at once: for a new `request`, or as a VolumeSnapshot just taken."""
     last = status.verification
-    unread = status.snapshot_source is not None and spec.verify is Verification.FULL and not last.attempts
+    unread = status.snapshot_source is not None and spec.verify is not Verification.NONE and not last.attempts
     return status.completed_at is not None and (last.pod is not None or request not in (None, last.request) or unread)
 
 

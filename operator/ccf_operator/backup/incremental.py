@@ -1,0 +1,65 @@
+"""The base of an incremental backup: an earlier one whose chunks are not read again, here or in the store."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
+
+from ccf_operator.backup.manifest import Manifest, ServiceIdentity, StoredFile, digest_end
+from ccf_operator.backup.object_store import StoredObject
+from ccf_operator.ccf.ledger import checkpoints
+from ccf_operator.ccf.ledger.checkpoints import NOTHING, VerifiedFile, VerifiedLedger
+from ccf_operator.ccf.ledger.files import LedgerFile
+
+GOOD_FOR = timedelta(days=1)
+"""After how long all of a ledger is read back again: stores lose bits, too."""
+
+
+@dataclass(frozen=True)
+class Base:
+    """What a backup has that was read back, and the state of the survey at its end."""
+
+    chunks: tuple[StoredFile, ...] = ()
+    snapshots: tuple[StoredFile, ...] = ()
+    services: tuple[ServiceIdentity, ...] = ()
+    verified: VerifiedLedger = NOTHING
+
+
+NO_BASE = Base()
+"""Of a backup that is read from its first entry on."""
+
+
+def find_base(
+    manifests: Iterable[Manifest], ledger: Sequence[LedgerFile], stored: Mapping[str, StoredObject], now: datetime
+) -> Base:
+    """The newest backup that these chunks of a volume go on from, whose files are all in the store (`stored`, by
+    digest), and were all read back lately. Raises OSError."""
+    for one in sorted(manifests, key=lambda it: it.created_at, reverse=True):
+        verified = _verified(one)
+        is_recent = 0 <= now.timestamp() - verified.read_at < GOOD_FOR.total_seconds()
+        is_stored = all(file.digest in stored and stored[file.digest].size == file.size for file in one.files)
+        if is_recent and is_stored and verified.skipped == len(one.chunks) and _begins_with(ledger, one.chunks):
+            return Base(one.chunks, one.snapshots, one.services, verified)
+    return NO_BASE
+
+
+def with_checkpoint(manifest: Manifest, verified: VerifiedLedger, base: Base) -> Manifest:
+    """The manifest of a backup that was read back from its base on, so that it can be the base of the next."""
+    read_at = base.verified.read_at if base.chunks else manifest.created_at.timestamp()
+    last = replace(verified, files=(), checkpoints=verified.checkpoints[-1:], read_at=read_at)
+    return manifest.model_copy(update={"checkpoint": checkpoints.dump(last).decode()})
+
+
+def _verified(manifest: Manifest) -> VerifiedLedger:
+    try:
+        found = checkpoints.load((manifest.checkpoint or "").encode())
+    except ValueError:
+        return NOTHING
+    return replace(found, files=tuple(VerifiedFile(one.name, one.size, 0, one.end) for one in manifest.chunks))
+
+
+def _begins_with(ledger: Sequence[LedgerFile], chunks: Sequence[StoredFile]) -> bool:
+    """The last of the chunks ends with a signature over them all, which tells another branch with the same names."""
+    same_names = [file.path.name for file in ledger[: len(chunks)]] == [chunk.name for chunk in chunks]
+    return same_names and digest_end(ledger[len(chunks) - 1].path) == chunks[-1].end

@@ -1,0 +1,91 @@
+"""Incremental backups: what they pass over, and when they do not."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from datetime import timedelta
+from pathlib import Path
+
+import pytest
+
+from ccf_operator.backup.verification import verify_stored
+from ccf_operator.contract.backup_report import BackupReport
+from unit.backup.copies import NOON, chunk, copy, order, store_in, written_on
+from unit.ccf.written_service import WrittenService
+from unit.stage.volumes import silent
+
+
+@pytest.fixture
+def service(tmp_path: Path) -> Iterator[WrittenService]:
+    """One that was backed up at noon, and has written a chunk since."""
+    with written_on(tmp_path / "volume") as written:
+        chunk(written)
+        assert back_up(tmp_path, 0).verified
+        chunk(written)
+        yield written
+
+
+def back_up(place: Path, hour: int, volume: str = "volume") -> BackupReport:
+    wanted = order(f"hour-{hour}", incremental=True)
+    return copy(place / volume, store_in(place / "store"), wanted, NOON + timedelta(hours=hour))
+
+
+def is_whole(place: Path, hour: int) -> bool | None:
+    return verify_stored(store_in(place / "store"), f"hour-{hour}", place / "scratch", silent).verified
+
+
+def first_stored_chunk(place: Path) -> Path:
+    return place / "store" / "files" / store_in(place / "store").manifest("hour-0").chunks[0].digest
+
+
+def rot(file: Path) -> None:
+    content = bytearray(file.read_bytes())
+    content[100] ^= 1
+    file.write_bytes(content)
+
+
+def test_old_chunks_are_not_read_on_the_volume(service: WrittenService, tmp_path: Path) -> None:
+    next(tmp_path.glob("volume/gen-0/ledger/ledger_1-*")).write_bytes(b"")
+    grown, unchanged = back_up(tmp_path, 1), back_up(tmp_path, 2)
+    assert 0 == unchanged.sent_bytes < grown.sent_bytes
+    assert (grown.verified, unchanged.verified, is_whole(tmp_path, 1), is_whole(tmp_path, 2)) == (True,) * 4
+
+
+def test_old_chunks_are_read_back_once_a_day_however_many_backups_lie_between(
+    service: WrittenService, tmp_path: Path
+) -> None:
+    rot(first_stored_chunk(tmp_path))
+    assert back_up(tmp_path, 23).verified
+    assert is_whole(tmp_path, 23) is False
+    assert back_up(tmp_path, 24).verified
+    assert is_whole(tmp_path, 23)
+
+
+def test_a_chunk_that_is_gone_from_the_store_is_sent_again_at_once(service: WrittenService, tmp_path: Path) -> None:
+    first_stored_chunk(tmp_path).unlink()
+    assert back_up(tmp_path, 1).verified
+    assert is_whole(tmp_path, 1)
+
+
+def test_a_new_chunk_that_is_damaged_is_not_copied(service: WrittenService, tmp_path: Path) -> None:
+    rot(next(tmp_path.glob("volume/gen-0/ledger/ledger_26-*")))
+    assert "ledger_26-" in (back_up(tmp_path, 1).damage or "")
+
+
+def test_another_ledger_with_the_same_names_has_no_base(service: WrittenService, tmp_path: Path) -> None:
+    with written_on(tmp_path / "other") as other:
+        chunk(other)
+        report = back_up(tmp_path, 1, "other")
+    assert report.sent_bytes == report.bytes > 0
+
+
+@pytest.mark.parametrize("checkpoint", [None, "of a later version"])
+def test_a_backup_that_nobody_has_read_is_no_base(
+    service: WrittenService, tmp_path: Path, checkpoint: str | None
+) -> None:
+    manifest = tmp_path / "store" / "backups" / "hour-0.json"
+    manifest.write_text(json.dumps({**json.loads(manifest.read_text()), "checkpoint": checkpoint}))
+    rot(first_stored_chunk(tmp_path))
+    assert back_up(tmp_path, 1).verified
+    assert is_whole(tmp_path, 1)

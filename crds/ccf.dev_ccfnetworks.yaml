@@ -1132,6 +1132,11 @@ spec:
                 minimum: 0
                 maximum: 64
                 format: int32
+              ignoreFirstSigterm:
+                description: A primary whose pod is evicted or deleted names its successor before it ends, which spares clients
+                  an election. The image must have /bin/sh and sleep. Without effect before CCF 7.
+                type: boolean
+                default: false
               idleConnectionTimeout:
                 description: After how long without a word a client's connection is closed; CCF's default is a minute.
                 type: string
@@ -1688,6 +1693,10 @@ spec:
                   publicKey:
                     description: SHA-256 of the service's public key (DER), hex.
                     type: string
+                  firstPublicKey:
+                    description: 'The same of the service that began the ledger: it stays through all recoveries and restores.
+                      Absent before the first of them, and where it is not known.'
+                    type: string
                   previousCertificate:
                     description: PEM of the service certificate before the last recovery.
                     type: string
@@ -2091,6 +2100,7 @@ spec:
                           enum:
                           - Lagging
                           - LedgerDamaged
+                          - ClockSkewed
                           - Other
                         since:
                           description: Since when.
@@ -2456,6 +2466,10 @@ spec:
                           format: int64
                         newestSnapshot:
                           description: Seqno of the newest snapshot that the ledger proves.
+                          type: integer
+                          format: int64
+                        clockSkewSeconds:
+                          description: How far the clock of its machine was ahead, or behind; absent below five minutes.
                           type: integer
                           format: int64
                         ledgerBytes:

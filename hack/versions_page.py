@@ -41,6 +41,9 @@ Any releases of one major version work together. From 6.0 to 7.0 (CCF's own guid
 3. Let nodes of 7.0 join. Each starts from that snapshot, or a later one: if it copied the ledger from its first entry,
    it would divide it into other files than its peers.
 
+A recovery with an image of 7.0 needs no snapshot: no node of 6.0 is left beside its nodes. Backups in a store say which
+versions wrote them; of a VolumeSnapshot, or a volume that another hand made, nobody knows, and no image is refused.
+
 What is refused, and what helps:
 
 | refusal | why | next step |

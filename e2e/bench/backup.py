@@ -28,11 +28,13 @@ from e2e.harness.network import Network
 from integration.bucket import BUCKET, KEYS, rclone_configuration, serving_bucket
 
 QUIET_SECONDS = 20
+RESTORES = 3
 WITHIN = 900
 
 
 def measure(environment: Environment, size: int) -> Iterator[str]:
-    """Back up a ledger of so many bytes while a client writes, delete its network, and restore it."""
+    """Back up a ledger of so many bytes while a client writes, delete its network, recover it from one of its
+    volumes, and restore it."""
     if shutil.which("rclone") is None:
         raise NotReady("install rclone: the restore is compared with it")
     with (
@@ -48,14 +50,19 @@ def measure(environment: Environment, size: int) -> Iterator[str]:
             "prefix": "b",
         }
         yield from _back_up(bank, place)
+        others = bank.volumes() - {bank.volume_of(bank.primary())}
         bank.kubectl.delete("ccfnetwork", [bank.name])
+        bank.kubectl.delete("pvc", sorted(others))
         began = time.monotonic()
         download = ["rclone", "copy", "--config", "", f"bucket:{BUCKET}", f"{scratch}/downloaded"]
         subprocess.run(download, env={"PATH": os.environ["PATH"], **rclone_configuration(endpoint)}, check=True)
         yield f"download by rclone: {time.monotonic() - began:.1f} s"
         os.sync()  # rclone leaves that to whoever comes next
         yield f"the same, on the disk: {time.monotonic() - began:.1f} s"
-        yield from _restore(replace(bank, name="again", spec={**bank.spec, "restore": {"source": place}}))
+        yield from _open_again("recovery of one volume", bank)
+        for number in range(RESTORES):
+            again = replace(bank, name=f"again-{number}", spec={**bank.spec, "restore": {"source": place}})
+            yield from _open_again("restore", again)
 
 
 def _back_up(bank: Network, place: dict[str, Any]) -> Iterator[str]:
@@ -76,21 +83,26 @@ def _describe(latencies: list[float]) -> str:
     return f"{len(latencies)} commits; {said}"
 
 
-def _restore(again: Network) -> Iterator[str]:
+def _open_again(how: str, again: Network) -> Iterator[str]:
+    again.setting.faults.recycle_volumes()
+    os.sync()
     began = time.monotonic()
 
     def reached(step: str) -> str:
-        return f"restore: {step} after {time.monotonic() - began:.1f} s"
+        return f"{how}: {step} after {time.monotonic() - began:.1f} s"
 
     again.create()
     again.adopt(WITHIN)
-    yield reached("downloaded, verified and adopted")
+    yield reached("on a volume, and adopted")
     again.wait_for("a person is asked", lambda status: status["reason"] == "ApprovalRequired", WITHIN)
     yield reached("recovered")
     again.approve_as_told()
     yield reached("approved")
     again.let_members_act_until("it is open", lambda status: status["recoveries"] == 1, WITHIN)
     yield reached("open on three nodes")
+    volumes = sorted(again.volumes())
+    again.kubectl.delete("ccfnetwork", [again.name])
+    again.kubectl.delete("pvc", volumes)
 
 
 if __name__ == "__main__":

@@ -2,11 +2,13 @@
 
 The script does, without a pause, what members do by hand where there are no rollouts and no snapshots: it asks for a
 fourth node, trusts it, waits until it serves, and removes an old one; three times. Its consortium is one member.
+`EARLIER_OPERATOR` names the checkout of another build for it to run on.
 """
 
 from __future__ import annotations
 
 import json
+import os
 import sys
 import tempfile
 import time
@@ -18,7 +20,7 @@ sys.path.append(str(Path(__file__).parents[2] / "tests"))
 from e2e.bench.filled_network import NEVER, main, new_network, open_with_ledger, snapshot_interval
 from e2e.harness.cli_user import CliUser, prepare_cli_user
 from e2e.harness.consortium import Consortium
-from e2e.harness.environment import Environment
+from e2e.harness.environment import Environment, install, install_checkout
 from e2e.harness.network import Network
 from e2e.harness.operator_member import add_operator_member
 from members import generate_member
@@ -33,12 +35,17 @@ def measure(environment: Environment, size: int) -> Iterator[str]:
         add_operator_member(bank, environment)
         open_with_ledger(bank, size, snapshot_interval(size))
         yield f"rollout: {_timed(bank, lambda: bank.kubectl.apply(bank.manifest(historicalCacheSoftLimit='500MB')))}"
-    with new_network(environment) as bank, tempfile.TemporaryDirectory() as keys:
-        bank.spec["pods"] = {"hostSpread": "Preferred"}
-        bank.consortium = Consortium(threshold=1, members=[generate_member("alice")])
-        open_with_ledger(bank, size, NEVER)
-        at = prepare_cli_user(bank, Path(keys))
-        yield f"script: {_timed(bank, lambda: _replace_by_hand(at))}"
+    if earlier := os.environ.get("EARLIER_OPERATOR"):
+        install_checkout(environment, Path(earlier))
+    try:
+        with new_network(environment) as bank, tempfile.TemporaryDirectory() as keys:
+            bank.spec["pods"] = {"hostSpread": "Preferred"}
+            bank.consortium = Consortium(threshold=1, members=[generate_member("alice")])
+            open_with_ledger(bank, size, NEVER)
+            at = prepare_cli_user(bank, Path(keys))
+            yield f"script: {_timed(bank, lambda: _replace_by_hand(at))}"
+    finally:
+        install(environment)
 
 
 def _timed(bank: Network, replace: Callable[[], object]) -> str:

@@ -50,10 +50,12 @@ def test_the_winner_killed_before_the_opening_is_committed(network: NewNetwork) 
         every=0.02,
     )
     bank.kill(winner["node"])
-    bank.kubectl.apply(bank.manifest())
+    version = CCFVersion.parse(bank.status()["service"]["versions"]["newest"])
+    if not (survives := supports(version, Capability.OPENING_SURVIVES_ELECTION)):
+        bank.kubectl.apply(bank.manifest())  # of nodes that stay this would begin a rollout
     status = bank.let_members_recover(within=180)
     results = [past["result"] for past in status["history"]]
-    if supports(CCFVersion.parse(status["service"]["versions"]["newest"]), Capability.OPENING_SURVIVES_ELECTION):
+    if survives:
         assert results == ["Succeeded"]
     else:
         assert results == ["Succeeded", "Superseded"], "the opening was committed before the winner was killed"

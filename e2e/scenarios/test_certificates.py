@@ -64,5 +64,25 @@ def test_the_operator_proposes_the_renewal_while_clients_write(governed: NewNetw
     bank.check_nothing_is_missing()
 
 
+@pytest.mark.extended
+def test_the_operator_proposes_the_renewal_while_members_are_awaited(governed: NewNetwork) -> None:
+    bank = governed()
+    bank.kill(*bank.trusted()[:2])
+    winner = bank.wait_for_phase("AwaitingMembers")["attempt"]["winner"]
+    interface = bank.interface(winner["node"], winner["serviceCertificate"])
+    since = gov_api.certificate_time(time.time() - 8 * DAY)
+    aged = [gov_api.set_service_certificate_validity(since, 10), gov_api.set_all_nodes_certificate_validity(since, 10)]
+    patiently("the certificates age", lambda: bank.consortium.pass_actions(interface, aged))
+
+    def renewals(status: dict[str, Any]) -> list[str]:
+        return [one["id"] for one in status["governance"]["proposals"] if len(one["actions"]) == len(aged)]
+
+    [renewal] = renewals(bank.wait_for("the renewal is proposed", renewals))
+    patiently("the members vote", lambda: bank.consortium.vote(interface, renewal))
+    bank.wait_for("all is well with the certificates", lambda s: _expiry(s)["status"] == "False")
+    bank.let_members_recover()
+    bank.check_nothing_is_missing()
+
+
 def _expiry(status: dict[str, Any]) -> dict[str, Any]:
     return next((c for c in status["conditions"] if c["type"] == "CertificatesExpiring"), {"status": "Unknown"})

@@ -11,6 +11,9 @@ from typing import Any
 
 import pytest
 
+from ccf_operator.ccf.governance.actions import add_virtual_host_data
+from ccf_operator.ccf.versions.capabilities import Capability, supports
+from ccf_operator.ccf.versions.version import CCFVersion
 from e2e.harness.cli_user import prepare_cli_user
 from e2e.harness.kubectl import KubectlFailed
 from e2e.harness.network import Network, bent
@@ -57,6 +60,33 @@ def test_members_replace_the_nodes_by_their_own_commands(network: NewNetwork, tm
 
     bank.wait_for("all nodes are replaced", vote_if_asked, within=400)
     _check_replaced(bank, before)
+
+
+def test_members_are_told_the_host_data_that_they_must_allow(governed: NewNetwork) -> None:
+    """There is one image: the members take back that they had allowed it."""
+    bank = governed(1)
+    policy = bank.interface().ask(lambda client: client.get("/gov/service/join-policy?api-version=2024-07-01"))
+    [allowed] = policy["virtual"]["hostData"]
+    bank.consortium.pass_actions(
+        bank.interface(), [{"name": "remove_virtual_host_data", "args": {"host_data": allowed}}]
+    )
+    before = _change(bank, workerThreads=1)
+    bank.wait_for("members are told it", lambda status: allowed in status.get("nextStep", ""))
+    bank.consortium.pass_actions(bank.interface(), [add_virtual_host_data(allowed)])
+    bank.wait_for("the node is replaced", _is_complete)
+    _check_replaced(bank, before)
+
+
+def test_a_primary_whose_pod_is_deleted_names_its_successor(network: NewNetwork) -> None:
+    """Nobody would begin an election by itself while the scenario lasts."""
+    bank = network(spec={"ignoreFirstSigterm": True, "consensus": {"electionTimeout": "600s"}}).busy()
+    if not supports(CCFVersion.parse(bank.status()["service"]["versions"]["newest"]), Capability.HANDOVER_ON_STOP):
+        pytest.skip("this version of CCF does not hand over")
+    old = bank.primary()
+    bank.kubectl.delete("pod", [old], "--wait=false")
+    bank.wait_for("it has ended, and another leads", lambda _: bank.record(old).get("ended") and bank.primary() != old)
+    assert bank.record(old)["ended"]["exitCode"] == 0
+    bank.check_nothing_is_missing()
 
 
 def test_nodes_that_crash_replace_none(governed: NewNetwork, tmp_path: Path) -> None:

@@ -1,4 +1,7 @@
-"""What nodes of one version of CCF do and those of another do not (`simulator/versions.py` has the sources)."""
+"""What nodes of one version of CCF do and those of another do not (`simulator/versions.py` has the sources).
+
+What was neither measured nor seen in the source of that very version has `inferred` in its name.
+"""
 
 from __future__ import annotations
 
@@ -89,7 +92,15 @@ async def test_what_it_serves(sandbox: Sandbox, version: str) -> None:
     assert {mode(path) == 0o600 for path in made} == {version == LATEST}
 
 
-async def test_a_chunk_is_looked_for_at_the_next_node_and_at_the_primary(sandbox: Sandbox) -> None:
+@pytest.mark.parametrize(("version", "length"), [("7.0.0-dev9", 10), ("7.0.0-dev10", 11)])
+async def test_inferred_from_when_on_a_range_includes_its_end(sandbox: Sandbox, version: str, length: int) -> None:
+    sandbox.build = Build.of(version)
+    node = await service_with_snapshots(sandbox, "SnapshotRead")
+    path = f"/node/snapshot/{snapshots_of(node)[-1][1].name}"
+    assert len((await node.ask(path, interface="primary", headers={"range": "bytes=10-20"})).content) == length
+
+
+async def test_inferred_a_chunk_is_looked_for_at_the_next_node_and_at_the_primary(sandbox: Sandbox) -> None:
     sandbox.build = Build.of(LATEST)
     service = await service_with_snapshots(sandbox, "SnapshotRead", "LedgerChunkRead")
     host = sandbox.new_host()
@@ -141,7 +152,7 @@ class TestJoining:
         await until(lambda: is_pending(service, joiner))
         assert (joiner.node.startup_seqno > 50) == (outcome == "from a snapshot")
 
-    async def test_an_empty_node_that_would_fetch_waits_for_a_snapshot_to_be_had(
+    async def test_inferred_an_empty_node_that_would_fetch_waits_for_a_snapshot_to_be_had(
         self, sandbox: Sandbox, caplog: pytest.LogCaptureFixture
     ) -> None:
         caplog.set_level(logging.INFO)
@@ -176,7 +187,7 @@ class TestJoining:
         await until(lambda: service.caught_up_with(joiner))
         assert joiner.node.startup_seqno == seqno
 
-    @pytest.mark.parametrize("version", [FIRST, LATEST])
+    @pytest.mark.parametrize("version", [FIRST, pytest.param(LATEST, id="the abort is inferred")])
     async def test_from_7_0_8_on_the_target_must_be_certified_for_its_name(
         self, sandbox: Sandbox, version: str
     ) -> None:
@@ -295,7 +306,7 @@ class TestRecovery:
         rows = (await recovered.get("/node/network/nodes"))["nodes"]
         assert sorted(row["status"] for row in rows) == statuses
 
-    async def test_a_snapshot_of_the_service_before_the_last(self, sandbox: Sandbox) -> None:
+    async def test_a_snapshot_of_the_service_before_the_last_inferred_for_6_0(self, sandbox: Sandbox) -> None:
         first = await service_with_snapshots(sandbox)
         seqno, snapshot = snapshots_of(first)[-1]
         certificate = await first.service_certificate()

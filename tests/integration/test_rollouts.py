@@ -14,6 +14,8 @@ from integration.rollouts import NEW_IMAGE, complete
 from integration.world.consortium import NotWritten
 from integration.world.world import World
 from members import generate_operator_member
+from simulator.quote import host_data
+from simulator.versions import Build
 
 LAST_OF_6, NEWEST_OF_7 = (f"registry.example/ccf-simulator:{version}" for version in ("6.0.28", "7.0.22"))
 MEMBER = {"operatorMember": {"secretRef": {"name": SECRET}}}
@@ -91,7 +93,7 @@ async def test_code_that_is_not_allowed_waits_for_the_members(governed: World) -
     [first] = world.watch.nodes(serving=True)
     await world.api.patch(world.path, {"spec": {"image": NEWEST_OF_7}})
     await world.watch.until("members are asked", lambda s: "add_virtual_host_data" in s.status.get("nextStep", ""))
-    assert f"--image={NEWEST_OF_7} --command -- sha256sum" in world.watch.status["nextStep"]
+    await world.watch.until("with its value", lambda s: host_data(Build.of("7.0.22")) in s.status.get("nextStep", ""))
     await world.consortium.allow_code(world.node(first["name"]), world.certificate(), NEWEST_OF_7)
     await world.watch.until("the node is replaced", complete)
 

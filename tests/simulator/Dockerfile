@@ -14,7 +14,7 @@ COPY requirements-dev.lock /build/requirements-dev.lock
 RUN awk '/^[a-z]/ { keep = /^(cffi|cryptography|h11|pycparser|quickjs-ng)==/ } keep' /build/requirements-dev.lock > /build/requirements.lock && \
     python3 -m pip install --no-cache-dir --disable-pip-version-check --root-user-action ignore --only-binary :all: \
       --require-hashes --no-deps --target /opt/ccf-simulator --requirement /build/requirements.lock
-COPY tests/simulator/*.py /opt/ccf-simulator/simulator/
+COPY tests/simulator/*.py tests/simulator/js_generic /opt/ccf-simulator/simulator/
 RUN python3 -m compileall -q /opt/ccf-simulator
 COPY --chmod=755 tests/simulator/js_generic /opt/ccf/bin/js_generic
 # Its name up to CCF 6.
@@ -22,6 +22,7 @@ RUN ln -s js_generic /opt/ccf/bin/cchost
 ARG CCF_VERSION=7.0.0-dev5
 ARG SIGN_MODE=Dual
 RUN printf '{"version": "%s", "sign_mode": "%s"}' "${CCF_VERSION}" "${SIGN_MODE}" > /opt/ccf-simulator/build.json && \
+    echo "# ${CCF_VERSION} ${SIGN_MODE}" >> /opt/ccf/bin/js_generic && \
     PYTHONPATH=/opt/ccf-simulator /opt/ccf/bin/js_generic --version
 
 FROM ${BASE}

@@ -17,11 +17,15 @@ MEASUREMENT = "Insecure hard-coded virtual measurement v1"
 FORMAT = "Insecure_Virtual"
 
 
+def executable(build: Build) -> bytes:
+    """The program as the Dockerfile makes it, another for each build."""
+    return Path(__file__).with_name("js_generic").read_bytes() + f"# {build.version} {build.sign_mode}\n".encode()
+
+
 @functools.cache
 def host_data(build: Build) -> str:
-    """SHA-256 of the running executable, another for each build; `CCF_SIM_HOST_DATA` stands in for another binary."""
-    executable = Path("/proc/self/exe").read_bytes() + f"{build.version} {build.sign_mode}".encode()
-    return os.environ.get("CCF_SIM_HOST_DATA") or hashlib.sha256(executable).hexdigest()
+    """SHA-256 of the executable; `CCF_SIM_HOST_DATA` stands in for another binary."""
+    return os.environ.get("CCF_SIM_HOST_DATA") or hashlib.sha256(executable(build)).hexdigest()
 
 
 def quote_info(node_id: str, build: Build) -> dict[str, str]:

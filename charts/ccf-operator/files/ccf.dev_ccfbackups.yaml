@@ -278,14 +278,18 @@ spec:
                   message: 'write exactly one of configMapKeyRef: {name: <ConfigMap>, key: <key>} and secretKeyRef: {name:
                     <Secret>, key: <key>}'
               verify:
-                description: 'Full: all of the copy is read back, its signatures verified. None: it is not read.'
+                description: 'Full: all of the copy is read back, its signatures verified. Incremental: so is what is new
+                  since the last backup to this place, and all of it once a day; of a VolumeSnapshot always all. None: it
+                  is not read.'
                 type: string
                 enum:
                 - Full
+                - Incremental
                 - None
                 default: Full
               verifyInterval:
-                description: 'With Full: after how long it is read back again, for as long as the object exists. 0s: never.'
+                description: 'After how long all of it is read back again, for as long as the object exists. Never with 0s,
+                  or with verify: None.'
                 type: string
                 maxLength: 32
                 default: 168h
@@ -396,6 +400,9 @@ spec:
                 format: int64
               serviceKey:
                 description: SHA-256 of the service's public key (DER), hex.
+                type: string
+              firstServiceKey:
+                description: The same of the service that began the ledger.
                 type: string
               bytes:
                 description: Size of all that the backup needs.

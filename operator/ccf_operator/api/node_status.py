@@ -206,6 +206,8 @@ class UnhealthyReason(OpenEnum):
     """It lacks what is committed, and does not come nearer."""
     LEDGER_DAMAGED = "LedgerDamaged"
     """The ledger on its volume has rotted."""
+    CLOCK_SKEWED = "ClockSkewed"
+    """The clock of its machine is wrong."""
     OTHER = "Other"
     """A word that this version does not know."""
 

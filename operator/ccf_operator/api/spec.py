@@ -464,6 +464,11 @@ class CCFNetworkSpec(ApiModel):
     worker_threads: int | None = Field(
         default=None, ge=0, le=64, description="Threads that answer requests, besides the first. Experimental in CCF."
     )
+    ignore_first_sigterm: bool = Field(
+        default=False,
+        description="A primary whose pod is evicted or deleted names its successor before it ends, which spares "
+        "clients an election. The image must have /bin/sh and sleep. Without effect before CCF 7.",
+    )
     idle_connection_timeout: Duration | None = Field(
         default=None,
         description="After how long without a word a client's connection is closed; CCF's default is a minute.",

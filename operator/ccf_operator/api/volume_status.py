@@ -36,6 +36,9 @@ class LedgerCheck(StatusModel):
     newest_snapshot: int | None = Field(
         default=None, description="Seqno of the newest snapshot that the ledger proves."
     )
+    clock_skew_seconds: int | None = Field(
+        default=None, description="How far the clock of its machine was ahead, or behind; absent below five minutes."
+    )
     ledger_bytes: int | None = Field(default=None, description="Size of the ledger's committed files.")
     free_bytes: int | None = Field(default=None, description="Room that was left on the volume.")
     size_bytes: int | None = Field(default=None, description="Size of the volume.")

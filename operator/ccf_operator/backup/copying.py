@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
 
+from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.backup.incremental import NO_BASE, Base, find_base, with_checkpoint
 from ccf_operator.backup.manifest import BadManifest, Manifest, StoredFile, digest_end
 from ccf_operator.backup.object_store import BackupStore, Corrupted, StoredObject, StoreFailed
@@ -267,6 +268,7 @@ def _send(
         services=(*known.base.services, *service_chain(new)),
         chunks=(*known.base.chunks, *files[: len(chunks)]),
         snapshots=files[len(chunks) :],
+        versions=LedgerVersions.model_validate(order.versions) if order.versions else None,
     )
     return manifest, sum(sent)
 

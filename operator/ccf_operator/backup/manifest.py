@@ -10,6 +10,7 @@ from typing import Annotated
 from pydantic import AfterValidator, AwareDatetime, ConfigDict, Field, ValidationError
 
 from ccf_operator.api.base import ApiModel
+from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.ccf.ledger.files import ledger_file
 from ccf_operator.ccf.ledger.snapshots import snapshot_file
 from ccf_operator.model.txid import TxID
@@ -89,6 +90,7 @@ class Manifest(_Model):
     services: tuple[ServiceIdentity, ...] = Field(min_length=1)
     chunks: tuple[StoredFile, ...] = Field(min_length=1)
     snapshots: tuple[StoredFile, ...] = ()
+    versions: LedgerVersions | None = None
     checkpoint: str | None = None
 
     @property

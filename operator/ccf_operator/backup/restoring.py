@@ -5,10 +5,11 @@ from __future__ import annotations
 import json
 import shutil
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 from ccf_operator.backup.manifest import Manifest
 from ccf_operator.backup.object_store import BackupStore
@@ -54,7 +55,7 @@ def restore(volume: Path, order: RestoreOrder, store: BackupStore, say: Say) -> 
     if done.get("restoredFrom") and order.backup in (None, done.get("backup")):
         # The store is not asked: there may be a newer backup by now, and this one none any more.
         survey = survey_on_volume(volume, read_lineage([target / LEDGER]), say, Reading())
-        return _report(str(done["network"]["uid"]), survey)
+        return _report(done, survey)
     manifest = _find(store, order.backup)
     if target.exists():
         raise NotRestored(f"the volume has a {target.name} that is not of this backup")
@@ -70,7 +71,7 @@ def restore(volume: Path, order: RestoreOrder, store: BackupStore, say: Say) -> 
     (volume / VERIFIED).mkdir(mode=0o700, exist_ok=True)
     with suppress(OSError):  # the recovery takes longer, no more
         write_verified(volume / VERIFIED, survey.verified)
-    return _report(manifest.network_uid, survey)
+    return _report(read_manifest(volume, 0), survey)
 
 
 def read_restored_snapshot(volume: Path, say: Say) -> ScanReport:
@@ -145,16 +146,18 @@ def _claim(order: RestoreOrder, manifest: Manifest) -> dict[str, object]:
         "recoveryCount": manifest.recovery_count,
         "restoredFrom": manifest.backup_uid,
         "backup": manifest.backup,
+        "ccfVersions": manifest.versions.model_dump(by_alias=True) if manifest.versions is not None else None,
     }
 
 
-def _report(network_uid: str, survey: Survey) -> ScanReport:
-    """What the ledger on the volume says, and which network wrote it. Raises NotRestored."""
+def _report(claimed: Mapping[str, Any], survey: Survey) -> ScanReport:
+    """What the ledger on the volume says, and its generation's manifest of who wrote it. Raises NotRestored."""
     if not survey.sound or survey.service_certificate is None or survey.last_signed is None:
         raise NotRestored(f"the volume is damaged: {'; '.join(survey.problems)}")
     return ScanReport(
         VolumeAnnotation(
-            network_uid=network_uid,
+            network_uid=claimed["network"]["uid"],
+            versions=claimed.get("ccfVersions"),
             next_generation=1,
             service_certificate=survey.service_certificate,
             service_key=survey.service_key,

@@ -52,7 +52,8 @@ class CopyOrder:
     more of it than is new since an earlier one.
 
     `retention` is of the schedule, if there is one. `progress_deadline`: for how many seconds it may come no further.
-    `awaited_seqno`: a transaction whose chunk is about to be closed, which is waited for a while.
+    `awaited_seqno`: a transaction whose chunk is about to be closed, which is waited for a while. `versions`: of CCF,
+    which have written the ledger, as in the network's status.
     """
 
     location: Location
@@ -70,6 +71,7 @@ class CopyOrder:
     retention: Retention | None = None
     progress_deadline: float = 600.0
     awaited_seqno: int | None = None
+    versions: Mapping[str, Any] | None = None
 
 
 @dataclass(frozen=True)

@@ -182,7 +182,8 @@ class Backups:
         spec = with_volume_user(spec_of(raw_network), status)
         match effect:
             case StartCopier(node):
-                return copier_pod(spec, network, self.image, node, backup, await _seqno_to_await(status))
+                awaited = await _seqno_to_await(status)
+                return copier_pod(spec, network, self.image, node, backup, awaited, status.service.versions)
             case TakeSnapshot(volume):
                 return backup_snapshot(network, volume, backup)
             case StartVerifier(pod):

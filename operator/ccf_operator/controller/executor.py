@@ -231,7 +231,7 @@ class Executor:
                 image = self.platform.stage_image
                 return await self.objects.create(scanner_pod(observation.spec, network, image, volume, claim_uid))
             case ProbeImage():
-                return await self.objects.create(image_probe_pod(observation.spec, network))
+                return await self.objects.create(image_probe_pod(observation.spec, network, effect))
             case FillVolume(volume):
                 return await self._fill(observation, network, volume)
             case ShowVolume(volume, annotation):

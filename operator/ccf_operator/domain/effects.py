@@ -72,6 +72,8 @@ class ProbeImage:
     """Create the pod that asks the spec's image which version of CCF it holds, unless it exists."""
 
     pod: str
+    command: tuple[str, ...] = ()
+    """What it runs in the image, if it asks something else."""
 
 
 @dataclass(frozen=True)

@@ -110,6 +110,7 @@ from ccf_operator.domain.restore.stale_status import (
 from ccf_operator.domain.restore.volume_annotations import annotation_changes
 from ccf_operator.domain.rollout.drained_machines import evictable_nodes
 from ccf_operator.domain.rollout.fallback import update_fallback
+from ccf_operator.domain.rollout.host_data import host_data_probe
 from ccf_operator.domain.rollout.progress import add_replacement, plan_rollout, suspend_rollout
 from ccf_operator.domain.spec_digests import storage_digest
 from ccf_operator.domain.volume_user import volume_user
@@ -315,7 +316,7 @@ def ensure_kubernetes_objects(context: Context, service: ServiceView, outcome: N
         context.request(*pod_changes(context))
         context.request(*sender_changes(context))
         context.request(*scrub_changes(context))
-        context.request(*probe_changes(context))
+        context.request(*probe_changes(context, host_data_probe(context)))
         stop_joiners_without_spec(context)
         context.request(*claim_changes(context))
         context.request(*expansion_changes(context))

@@ -83,6 +83,11 @@ def image_probe(network: str, digest: str) -> str:
     return f"{network}-version-{digest[:8]}"
 
 
+def host_data_probe(network: str, digest: str) -> str:
+    """The pod that asks an image for the digest of its application; `digest` as of `image_probe`."""
+    return f"{network}-digest-{digest[:8]}"
+
+
 def client_service(network: str) -> str:
     """The Service that clients use."""
     return network

@@ -9,6 +9,7 @@ from typing import Any
 from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus, Verification
 from ccf_operator.api.backup_location import BackupLocation, Bucket
 from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.contract import layout
 from ccf_operator.contract.backup_order import (
@@ -51,8 +52,9 @@ def copier_pod(
     node: NodeRecord,
     backup: BackupOrder,
     awaited_seqno: int | None = None,
+    versions: LedgerVersions | None = None,
 ) -> dict[str, Any]:
-    """A pod on the node's machine, which mounts its volume read-only; `awaited_seqno` as in `CopyOrder`."""
+    """A pod on the node's machine, which mounts its volume read-only; the last two as in `CopyOrder`."""
     wanted, uid = backup.spec, backup.uid
     order = CopyOrder(
         location=location(wanted.destination, network),
@@ -72,6 +74,7 @@ def copier_pod(
         else None,
         progress_deadline=wanted.progress_deadline.total_seconds(),
         awaited_seqno=awaited_seqno,
+        versions=versions.model_dump() if versions is not None else None,
     )
     manifest = pod_beside_node(
         spec,

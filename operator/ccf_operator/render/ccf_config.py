@@ -114,6 +114,7 @@ def _variables(order: NodeOrder) -> dict[str, Any]:
         "host_data_transparent_statement_path": spec.attestation.host_data_transparent_statement_path,
         "jwt": _with_milliseconds(spec.jwt, "key_refresh_interval"),
         "log_format": spec.log_format.value if spec.log_format is not LogFormat.TEXT else None,
+        "hands_over": order.hands_over if spec.ignore_first_sigterm else None,
         "worker_threads": spec.worker_threads,
         "max_uncommitted_tx_count": spec.consensus.max_uncommitted_tx_count,
         "idle_connection_ms": _milliseconds(spec.idle_connection_timeout),

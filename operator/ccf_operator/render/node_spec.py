@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from ccf_operator.api.node_status import Command, EndEvidence, NodeRecord
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.releases import ASSUMED, support
 from ccf_operator.ccf.versions.settings import unsupported_settings
 from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
@@ -57,6 +58,11 @@ class NodeOrder:
     """Of the CCF in its image; None if nobody knows it."""
     peer_versions: frozenset[CCFVersion] = frozenset()
     """Of the CCF of other nodes that run."""
+
+    @property
+    def hands_over(self) -> bool:
+        """Whether the node, if it leads, names its successor when it is asked to end."""
+        return self.spec.ignore_first_sigterm and supports(self.version, Capability.HANDOVER_ON_STOP)
 
     @property
     def host(self) -> str:

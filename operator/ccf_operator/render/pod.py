@@ -24,6 +24,10 @@ GRACE_SECONDS = 30
 
 TERMINATION_LOG = "/dev/termination-log"
 
+_HAND_OVER = "kill -TERM 1; sleep 0.5; kill -HUP 1"
+"""After the first SIGTERM another node leads within 0.1 s; process 1 ignores all further ones, the kubelet's too, and
+ends at SIGHUP (CCF facts §10, §14.6)."""
+
 _TOLERATED = ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable")
 _HOST = "kubernetes.io/hostname"
 _ZONE = "topology.kubernetes.io/zone"
@@ -153,6 +157,8 @@ def ccf_container(order: NodeOrder) -> dict[str, Any]:
             {"name": "work", "mountPath": layout.WORK},
         ],
     }
+    if order.hands_over:
+        container["lifecycle"] = {"preStop": {"exec": {"command": ["/bin/sh", "-c", _HAND_OVER]}}}
     if spec.env:
         container["env"] = [{"name": variable.name, "value": variable.value} for variable in spec.env]
     if spec.image_pull_policy is not None:

@@ -30,6 +30,7 @@ from simulator.config import ConfigError, parse
 from simulator.exits import NodeExit, abort
 from simulator.faults import Faults
 from simulator.node import SimulatedNode
+from simulator.quote import executable
 
 KILLED = 137
 
@@ -167,7 +168,11 @@ class PodRun:
             self._status = {"phase": "Pending", "containerStatuses": [status]}
             self._told.set()
             return
-        started = command(container["image"], *container["args"])
+        started = command(container["image"], *container.get("args", ()))
+        if container["command"][0] == "sha256sum":
+            self.directory.mkdir(parents=True, exist_ok=True)
+            (self.directory / "program").write_bytes(executable(program(container["image"])))
+            started = ("sha256sum", str(self.directory / "program"))
         process = await asyncio.create_subprocess_exec(*started, stdout=PIPE, stderr=STDOUT)
         output, _ = await process.communicate()
         self.printed[container["name"]] = output.decode()

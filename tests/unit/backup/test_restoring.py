@@ -9,6 +9,7 @@ from pathlib import Path
 import ccf.ledger
 import pytest
 
+from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.backup.__main__ import main
 from ccf_operator.backup.object_store import BackupStore
 from ccf_operator.backup.restoring import NotRestored, read_restored_snapshot, restore
@@ -149,3 +150,12 @@ def test_the_backup_of_a_network_created_anew_does_not_pass_for_the_newest(
     with pytest.raises(NotRestored, match=r"several ledgers.* first \(up to 2\.167\), nothing-in-it"):
         restore(empty, wanted(), store, silent)
     assert restore(empty, wanted("first"), store, silent).annotation is not None
+
+
+def test_a_restored_volume_says_which_versions_wrote_it(store: BackupStore, empty: Path, tmp_path: Path) -> None:
+    """By that an image that is too old for it is refused."""
+    versions = LedgerVersions(oldest="6.0.28", newest="7.0.22", running="7.0.22", running_since=50)
+    copy(tmp_path / "volume", store, order("second", versions=versions.model_dump()))
+    annotation = restore(empty, wanted("second"), store, silent).annotation
+    assert annotation is not None
+    assert annotation.versions == versions

@@ -69,6 +69,7 @@ SPEC: dict[str, Any] = {
     "jwt": {"keyRefreshInterval": "10m", "keyRefreshMaxResponseSize": "2MB"},
     "idleConnectionTimeout": "5m",
     "workerThreads": 0,
+    "ignoreFirstSigterm": True,
     "memory": {"circuitSize": "32MB", "maxMsgSize": "128MB", "maxFragmentSize": "512KB"},
     "historicalCacheSoftLimit": "1GB",
     "logFormat": "Json",

@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.domain.effects import ProbeImage
 from ccf_operator.domain.spec_digests import probe_digest
 from ccf_operator.model import labels, names
 from ccf_operator.model.names import NetworkRef
@@ -20,7 +21,7 @@ def test_a_probe_runs_the_command_of_a_node_where_a_node_may_run_and_mounts_noth
         "pods": {"nodeSelector": {"disk": "fast"}, "tolerations": [{"operator": "Exists"}]} | COMMON,
     }
     spec = CCFNetworkSpec.model_validate(wanted)
-    made = image_probe_pod(spec, NETWORK)
+    made = image_probe_pod(spec, NETWORK, ProbeImage(names.image_probe(NETWORK.name, probe_digest(spec))))
     [container] = made["spec"]["containers"]
     assert (container["image"], container["command"], container["args"]) == (spec.image, ["/app/bank"], ["--version"])
     assert container["securityContext"]["readOnlyRootFilesystem"] is True

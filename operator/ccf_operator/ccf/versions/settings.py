@@ -76,6 +76,7 @@ FIELDS: Final[Mapping[str, str]] = {
     "identity_history_fetch.max_attempts": "identityHistoryFetch.maxAttempts",
     "identity_history_fetch.retry_interval": "identityHistoryFetch.retryInterval",
     "idle_connection_timeout": "idleConnectionTimeout",
+    "ignore_first_sigterm": "ignoreFirstSigterm",
     "worker_threads": "workerThreads",
     "memory.circuit_size": "memory.circuitSize",
     "memory.max_msg_size": "memory.maxMsgSize",
@@ -103,8 +104,6 @@ OWNED: Final[Mapping[str, str]] = {
     "enclave": "the application is an argument of `command`: `--enclave-file`",
     "node_data_json_file": "it names the pod",
     "node_client_interface": "a pod has one network interface",
-    "ignore_first_sigterm": "a node that is stopped as planned has retired before, and with that a primary names its "
-    "successor; one that ignores signals would only end late",
     "pending_node_timeout": "nodes that wait for the members ask on, which keeps their place",
     "ledger": "each node writes a generation of its own",
     "snapshots": "each node writes a generation of its own, and backups fetch the primary's snapshots",

@@ -83,16 +83,16 @@ def refused_candidate(image: CCFVersion | None, ledger: CCFVersion) -> Refused |
 
 
 def refused_joiner(
-    image: CCFVersion | None, nodes: Collection[CCFVersion], ledger: CCFVersion, snapshot: CCFVersion | None
+    image: CCFVersion | None, nodes: Collection[CCFVersion], snapshot: CCFVersion | None
 ) -> Refused | None:
     """Why nodes of an image may not join a network; None if they may.
 
-    `nodes` are the versions of all that run, at least one; `ledger` is the oldest version that has written the ledger;
-    `snapshot` is the oldest that ran when the newest snapshot was made, None if there is none. Who copies what an
-    earlier major version has written divides it into other files than its peers, and so has to start after it.
+    `nodes` are the versions of all that run, at least one; `snapshot` is the oldest that ran when the newest snapshot
+    was made, None if there is none. Who copies what an earlier major version has written divides it into other files
+    than its peers, and so has to start after it. Once the last of those has left, the primary sees to that itself.
     """
     refused = _refused(image, nodes)
-    if refused is not None or image is None or ledger.major == image.major:
+    if refused is not None or image is None or min(nodes).major == image.major:
         return refused
     if snapshot is None or not _is_upgradable(snapshot, image):
         return Refused(Refusal.NEEDS_SNAPSHOT, Step(Action.MAKE_SNAPSHOT))

@@ -49,7 +49,8 @@ from ccf_operator.domain.recovery.recovered_network import were_members_asked
 from ccf_operator.model.digests import digest
 
 TRUST = "transition_node_to_trusted"
-RENEWALS = frozenset({"set_service_certificate_validity", "set_all_nodes_certificate_validity"})
+RENEW_SERVICE = "set_service_certificate_validity"
+RENEWALS = frozenset({RENEW_SERVICE, "set_all_nodes_certificate_validity"})
 OURS = frozenset({OPENING, TRUST, "remove_node", "trigger_snapshot", *RENEWALS})
 """The actions of all that the operator ever proposes."""
 
@@ -75,6 +76,8 @@ class _Due:
     fair: tuple[Action, ...] = ()
     after: tuple[str, ...] = ()
     """What tells this proposal from an earlier one of the same actions, which has been carried out."""
+    renewals: tuple[Action, ...] = ()
+    """What is proposed on its own once `actions` are: neither waits for the members' votes on the other."""
 
 
 def ensure_proposals(
@@ -158,6 +161,12 @@ def _next_message(due: _Due, said: GovernanceState, member: MemberState, now: da
     if member.status == MemberStatus.ACCEPTED:
         token = digest([due.service, member.member_id, "ack"])
         return AcknowledgeState(due.through, member.member_id, token)
+    if due.renewals:
+        renewing = tuple(p for p in said.proposals if all(action.get("name") in RENEWALS for action in p.actions))
+        others = tuple(p for p in said.proposals if p not in renewing)
+        first, second = replace(due, renewals=()), _Due(due.through, due.service, due.renewals)
+        message = _next_message(first, replace(said, proposals=others), member, now)
+        return message or _next_message(second, replace(said, proposals=renewing), member, now)
     own = _own(said, member)
     if (outdated := next((p for p in own if _is_outdated(p, due, now)), None)) is not None:
         token = digest([due.service, member.member_id, "withdraw", outdated.proposal_id])
@@ -228,7 +237,15 @@ def _opening(context: ReadOnlyContext, recovering: ServiceView | None) -> _Due |
     if leader.previous_identity is None or leader.previous_identity_key != attempt.base_service:
         return None
     action = transition_service_to_open(leader.network.service_certificate, leader.previous_identity)
-    return _Due(recovering.primary, recovering.key, (action,))
+    return _Due(recovering.primary, recovering.key, (action,), renewals=_renewals_beside_opening(context))
+
+
+def _renewals_beside_opening(context: ReadOnlyContext) -> tuple[Action, ...]:
+    """An opening names the service's certificate: that stays once members have begun to vote, or they vote in vain."""
+    said = context.observation.governance
+    voted = (action for one in (said.proposals if said is not None else ()) if one.ballots for action in one.actions)
+    has_ballots = any(action.get("name") == OPENING for action in voted)
+    return tuple(one for one in early_renewals(context) if not (has_ballots and one["name"] == RENEW_SERVICE))
 
 
 def _node_change(context: ReadOnlyContext, observed: ServiceView, asked: MembershipChanges) -> _Due | None:

@@ -50,15 +50,15 @@ def update_images(context: Context) -> None:
         _write(context, _judge(context, known, _probe(context)))
 
 
-def probe_changes(context: ReadOnlyContext) -> Iterator[Effect]:
-    """The pod that asks the image, where it is to be asked; it goes once it has served, or cannot."""
-    wanted = _probe_name(context) if is_asked(context) and _is_time(context) else None
-    if wanted is not None and wanted not in context.observation.pods:
-        yield ProbeImage(pod=wanted)
+def probe_changes(context: ReadOnlyContext, another: ProbeImage | None = None) -> Iterator[Effect]:
+    """The pod that asks the image, where it is to be asked, and `another`; each goes once it has served, or cannot."""
+    for_version = ProbeImage(_probe_name(context)) if is_asked(context) and _is_time(context) else None
+    wanted = {probe.pod: probe for probe in (for_version, another) if probe is not None}
+    yield from (probe for name, probe in wanted.items() if name not in context.observation.pods)
     for pod in context.observation.pods.values():
         if not is_image_probe(pod) or pod.owner_uid != context.uid or pod.deleting:
             continue
-        if pod.name != wanted or (_is_ended_from_outside(pod) and context.now - pod.created_at >= PAUSE):
+        if pod.name not in wanted or (_is_ended_from_outside(pod) and context.now - pod.created_at >= PAUSE):
             yield DeletePod(pod=pod.name, uid=pod.uid)
 
 

@@ -53,7 +53,7 @@ def joiner_refusal(context: ReadOnlyContext) -> Refused | None:
     """Why a node of the spec's image does not join; None also while its version is awaited."""
     if _is_not_judged(context):
         return None
-    version, written = judged_version(context), context.status.service.versions
+    version = judged_version(context)
     running = {
         found
         for record in context.live_nodes()
@@ -63,10 +63,7 @@ def joiner_refusal(context: ReadOnlyContext) -> Refused | None:
         return None if has_run(context) else refused_first_node(version)
     if running == {version}:
         return None
-    oldest = version_or_none(written.oldest) if written is not None else None
-    # A recovering network makes no snapshot: its joiners copy all of the ledger.
-    ledger = min(running) if oldest is None or context.status.attempt is not None else oldest
-    return refused_joiner(version, running, ledger, _snapshot_version(context))
+    return refused_joiner(version, running, _snapshot_version(context))
 
 
 def judged_version(context: ReadOnlyContext) -> CCFVersion | None:

@@ -19,6 +19,7 @@ from ccf_operator.domain.cluster.pod_release import claim_held_by
 from ccf_operator.domain.context import Context, ReadOnlyContext
 from ccf_operator.domain.effects import DeletePod, Effect, ScrubVolume
 from ccf_operator.domain.image_versions import least_snapshot_of_joiners
+from ccf_operator.domain.nodes.clock_skew import clock_skew
 from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES
 from ccf_operator.domain.nodes.volume_use import has_grown_since, transactions_left
 from ccf_operator.domain.observation import PodView, is_copier, is_scrubber
@@ -41,11 +42,14 @@ def update_ledger_checks(context: Context) -> None:
             continue
         ended = pod.scanner.terminated
         given_up_at = pod.created_at + context.spec.recovery.start_deadline
-        at = (ended.finished_at if ended is not None else None) or given_up_at
+        finished_at = ended.finished_at if ended is not None else None
+        skew = clock_skew(finished_at, pod.created_at, context.now) if finished_at is not None else None
+        at = pod.created_at if skew is not None else finished_at or given_up_at
         if volume.check is not None and volume.check.at >= at:
             continue
         report = parse_report(ended.message) if ended is not None else None
         volume.check = _updated_check(context, record, pod, report, at)
+        volume.check.clock_skew_seconds = skew
         if report is not None and report.removed:
             gone = ", ".join(f"gen-{number}" for number in report.removed)
             context.record_event("GenerationsRemoved", f"{volume.name}: {gone}, which its ledger does not need")
@@ -122,7 +126,10 @@ def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
 
 
 def _needs_measuring(context: ReadOnlyContext, record: NodeRecord, check: LedgerCheck, since: int) -> bool:
-    """Whether a quarter of the room that a volume had may be gone after so many transactions, or it has grown."""
+    """Whether a quarter of the room that a volume had may be gone after so many transactions, or it has grown, or a
+    clock that was wrong may have been set."""
+    if check.clock_skew_seconds is not None:
+        return True
     volume, room = context.status.volume(record.volume), transactions_left(check)
     if volume is not None and has_grown_since(context, volume, check):
         return True

@@ -10,6 +10,7 @@ from ccf_operator.domain.image_versions import refused_return
 from ccf_operator.domain.presentation.next_step import NextStep, for_members, for_person
 from ccf_operator.domain.presentation.summary import plugin_of
 from ccf_operator.domain.rollout.failures import awaits_permission
+from ccf_operator.domain.rollout.host_data import application_file, is_virtual, probed_host_data
 from ccf_operator.domain.rollout.progress import describe_revisions
 
 
@@ -49,18 +50,18 @@ def advise_on_rollout(context: ReadOnlyContext) -> NextStep | None:
 
 
 def _action_that_allows(context: ReadOnlyContext) -> str:
-    """By what CCF has refused. Without SEV-SNP host data is the SHA-256 of the node's program (CCF facts §3)."""
+    """By what CCF has refused."""
     spec, failures = context.spec, context.status.join_failures
     said = (failures.said or "").lower() if failures is not None else ""
     if "measurement" in said:
         return "add_snp_measurement, with the launch measurement of the machines' utility VM as measurement"
     if "uvm" in said:
         return "add_snp_uvm_endorsement, with did, feed and svn of the machines' utility VM"
-    if spec.attestation.model_dump(exclude_defaults=True):
+    if not is_virtual(spec):
         return "add_snp_host_data, with the new pods' security_policy, and its SHA-256 as host_data"
-    hashing = f"kubectl -n {context.namespace} run host-data --rm -i --restart=Never --image={spec.image} --command"
-    hashing += f" -- sha256sum {spec.command[0]}"
-    return f'add_virtual_host_data, with metadata "" and as host_data what this prints: {hashing}'
+    value = probed_host_data(context)
+    digest = f"the SHA-256 of {application_file(spec)} in the image"
+    return f'add_virtual_host_data, with metadata "" and as host_data {digest}{f": {value}" if value else ""}'
 
 
 def _end(context: ReadOnlyContext, rollout: RolloutStatus) -> NextStep:

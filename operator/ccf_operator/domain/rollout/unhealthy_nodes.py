@@ -7,7 +7,8 @@ from datetime import datetime, timedelta
 from ccf_operator.api.node_status import NodeRecord, Unhealthy, UnhealthyReason
 from ccf_operator.domain.context import Context, ReadOnlyContext
 from ccf_operator.domain.membership.scaling import current_membership
-from ccf_operator.domain.nodes.scrubbing import damaged_volumes
+from ccf_operator.domain.nodes.scrubbing import damaged_volumes, present_check
+from ccf_operator.domain.quorum.loss import majority
 from ccf_operator.domain.quorum.service import ServiceView
 
 REPLACED_AFTER = timedelta(minutes=10)
@@ -24,6 +25,7 @@ def update_unhealthy_nodes(context: Context, observed: ServiceView) -> None:
     primary, damaged = context.by_node_id(membership.primary), damaged_volumes(context)
     # A new node gets its ledger from the primary: where that has rotted, too, it is for a person to look.
     has_whole_source = primary is not None and primary.volume not in damaged
+    skewed = _with_wrong_clocks(context)
     for node in membership.following & membership.trusted:
         if (record := context.by_node_id(node)) is None:
             continue
@@ -33,6 +35,8 @@ def update_unhealthy_nodes(context: Context, observed: ServiceView) -> None:
         elif node in membership.behind:
             lag = leader.commit.seqno - leader.consensus.acks[node].seqno
             found = Unhealthy(reason=UnhealthyReason.LAGGING, since=context.now, lag=lag)
+        elif record in skewed:
+            found = Unhealthy(reason=UnhealthyReason.CLOCK_SKEWED, since=context.now)
         record.unhealthy = _continued(record.unhealthy, found, context.now)
 
 
@@ -52,6 +56,13 @@ def is_worth_replacing(context: ReadOnlyContext, record: NodeRecord) -> bool:
         and record.planned_at >= last.started_at
     )
     return is_unhealthy_for_long(context, record) and not (was_tried and context.now - record.planned_at < AGAIN_AFTER)
+
+
+def _with_wrong_clocks(context: ReadOnlyContext) -> list[NodeRecord]:
+    """Nobody, unless most clocks are known to be right: the one that is wrong may be the operator's."""
+    checks = [(record, check) for record in context.live_nodes() if (check := present_check(context, record))]
+    wrong = [record for record, check in checks if check.clock_skew_seconds is not None]
+    return wrong if len(checks) - len(wrong) >= majority(context.spec.nodes) else []
 
 
 def _continued(before: Unhealthy | None, found: Unhealthy | None, now: datetime) -> Unhealthy | None:

@@ -57,27 +57,25 @@ NEEDS_SNAPSHOT = refused(Refusal.NEEDS_SNAPSHOT, Action.MAKE_SNAPSHOT)
 
 
 @pytest.mark.parametrize(
-    ("image", "nodes", "ledger", "snapshot", "expected"),
+    ("image", "nodes", "snapshot", "expected"),
     [
-        ("7.0.22", ["7.0.22", "7.0.5"], "7.0.5", None, None),
-        ("6.0.28", ["6.0.3"], "6.0.0", None, None),
-        ("7.0.22", ["6.0.28", "6.0.21"], "6.0.0", "6.0.21", None),
-        ("7.0.22", ["6.0.28", "7.0.22"], "6.0.0", "7.0.22", None),
-        ("7.0.22", ["6.0.28", "6.0.20"], "6.0.0", "6.0.20", refused(Refusal.TOO_OLD_TO_UPGRADE, USE, "6.0.28")),
-        ("7.0.22", ["6.0.28"], "6.0.28", None, NEEDS_SNAPSHOT),
-        ("7.0.22", ["6.0.28"], "6.0.0", "6.0.20", NEEDS_SNAPSHOT),
-        ("7.0.22", ["7.0.22"], "6.0.28", None, NEEDS_SNAPSHOT),
-        ("7.0.5", ["7.0.22", "7.0.5"], "7.0.5", None, None),
-        ("7.0.0-rc1", ["7.0.22"], "7.0.22", None, refused(Refusal.OLDER_THAN_LEDGER, USE, "7.0.22")),
-        ("6.0.28", ["6.0.28", "7.0.22"], "6.0.28", "6.0.28", refused(Refusal.OLDER_THAN_LEDGER, USE, "7.0.22")),
-        (None, ["7.0.22"], "7.0.22", None, refused(Refusal.UNKNOWN_VERSION, Action.NAME_VERSION)),
+        ("7.0.22", ["7.0.22", "7.0.5"], None, None),
+        ("6.0.28", ["6.0.3"], None, None),
+        ("7.0.22", ["6.0.28", "6.0.21"], "6.0.21", None),
+        ("7.0.22", ["6.0.28", "7.0.22"], "7.0.22", None),
+        ("7.0.22", ["6.0.28", "6.0.20"], "6.0.20", refused(Refusal.TOO_OLD_TO_UPGRADE, USE, "6.0.28")),
+        ("7.0.22", ["6.0.28"], None, NEEDS_SNAPSHOT),
+        ("7.0.22", ["6.0.28"], "6.0.20", NEEDS_SNAPSHOT),
+        ("7.0.22", ["7.0.5"], None, None),
+        ("7.0.5", ["7.0.22", "7.0.5"], None, None),
+        ("7.0.0-rc1", ["7.0.22"], None, refused(Refusal.OLDER_THAN_LEDGER, USE, "7.0.22")),
+        ("6.0.28", ["6.0.28", "7.0.22"], "6.0.28", refused(Refusal.OLDER_THAN_LEDGER, USE, "7.0.22")),
+        (None, ["7.0.22"], None, refused(Refusal.UNKNOWN_VERSION, Action.NAME_VERSION)),
     ],
 )
-def test_who_may_join(
-    image: str | None, nodes: list[str], ledger: str, snapshot: str | None, expected: Refused | None
-) -> None:
+def test_who_may_join(image: str | None, nodes: list[str], snapshot: str | None, expected: Refused | None) -> None:
     running = [CCFVersion.parse(node) for node in nodes]
-    assert refused_joiner(version(image), running, CCFVersion.parse(ledger), version(snapshot)) == expected
+    assert refused_joiner(version(image), running, version(snapshot)) == expected
 
 
 @pytest.mark.parametrize(

@@ -623,3 +623,18 @@ def test_an_opening_with_a_certificate_that_was_renewed_since_is_replaced() -> N
     renewed = {"name": sent.actions[0]["name"], "args": {**sent.actions[0]["args"], "next_service_identity": "before"}}
     [message] = signed(recovering(consortium(is_open(renewed))))
     assert isinstance(message, Withdraw)
+
+
+def test_certificates_are_renewed_beside_an_opening_that_waits_for_votes() -> None:
+    network = configuration("a", "b").model_copy(update={"service": NEW})
+
+    def next_signed(*proposals: ProposalState) -> list[SignAsMember]:
+        return signed(recovering(consortium(*proposals), network=network, expires_at=SOON))
+
+    [first] = next_signed()
+    assert isinstance(first, Propose)
+    assert [action["name"] for action in first.actions] == ["transition_service_to_open"]
+    [second] = next_signed(opening := is_open(*first.actions, votes=[OTHER]))
+    assert isinstance(second, Propose)
+    assert second.actions == (RENEWED,)
+    assert next_signed(opening, is_open(RENEWED, number=2)) == []

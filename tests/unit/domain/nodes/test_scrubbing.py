@@ -293,3 +293,15 @@ def test_only_who_has_read_all_of_a_ledger_says_that_its_damage_is_gone(whole: b
     work = looked(network(check(damage="rot"), check()), ended(report(whole=whole)))
     update_ledger_checks(work)
     assert damaged_volumes(work) == damaged
+
+
+@pytest.mark.parametrize(("finished", "skew"), [(30, None), (-300, None), (360, None), (-900, -900), (HOUR + 60, 3600)])
+def test_a_scrubber_that_ends_before_it_was_made_or_in_the_future_shows_a_wrong_clock(
+    finished: float, skew: int | None
+) -> None:
+    ended = ContainerView(terminated=Terminated(0, finished_at=at(finished)))
+    work = looked(network(check(at=at(-600)), None), scrubber(phase="Succeeded", scanner=ended, created_at=START))
+    update_ledger_checks(work)
+    found = work.status.volumes[0].check
+    assert found is not None
+    assert (found.clock_skew_seconds, found.at) == (skew, START if skew else at(finished))

@@ -33,3 +33,13 @@ def test_a_node_that_comes_nearer_is_given_its_time(lag: int, replaced: bool) ->
     work = context(status(record("a"), record("b"), slow, high_water_mark=mark), answers=said)
     update_unhealthy_nodes(work, view(work))
     assert is_unhealthy_for_long(work, work.status.nodes[2]) is replaced
+
+
+@pytest.mark.parametrize(("wrong", "unhealthy"), [("", ""), ("a", "a"), ("b", "b"), ("ab", ""), ("abc", "")])
+def test_a_wrong_clock_counts_where_most_are_right(wrong: str, unhealthy: str) -> None:
+    nodes = [record(name) for name in "abc"]
+    checks = {n: LedgerCheck(at=at(0), generation=0, clock_skew_seconds=-900 if n in wrong else None) for n in "abc"}
+    volumes = [volume(one.volume, check=checks[one.name]) for one in nodes]
+    work = context(status(*nodes, volumes=volumes), answers=quorum("a", "b", "c"))
+    update_unhealthy_nodes(work, view(work))
+    assert "".join(one.name for one in work.status.nodes if one.unhealthy) == unhealthy

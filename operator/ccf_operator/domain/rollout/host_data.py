@@ -1,0 +1,43 @@
+"""The host data that members must allow before nodes of new code can join: the image is asked for it.
+
+Without SEV-SNP it is the SHA-256 of the application (CCF facts §3).
+"""
+
+from __future__ import annotations
+
+import re
+
+from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.effects import ProbeImage
+from ccf_operator.domain.rollout.failures import awaits_permission
+from ccf_operator.domain.spec_digests import probe_digest
+from ccf_operator.model import names
+
+
+def is_virtual(spec: CCFNetworkSpec) -> bool:
+    """Whether its nodes run without confidential hardware."""
+    return not spec.attestation.model_dump(exclude_defaults=True)
+
+
+def application_file(spec: CCFNetworkSpec) -> str:
+    """Path of the application in the image: the program, or up to CCF 6 the library that this loads."""
+    words = [word for argument in spec.command for word in argument.split("=", 1)]
+    return words[words.index("--enclave-file") + 1] if "--enclave-file" in words[:-1] else spec.command[0]
+
+
+def host_data_probe(context: ReadOnlyContext) -> ProbeImage | None:
+    """The pod that asks. It stays, and so does its answer, for as long as the members are waited for."""
+    if not awaits_permission(context) or not is_virtual(context.spec) or context.observation.namespace_terminating:
+        return None
+    name = names.host_data_probe(context.name, probe_digest(context.spec))
+    return ProbeImage(name, ("sha256sum", application_file(context.spec)))
+
+
+def probed_host_data(context: ReadOnlyContext) -> str | None:
+    """What it has answered, hex; None before that, and of an image without `sha256sum`."""
+    probe = host_data_probe(context)
+    pod = context.observation.pods.get(probe.pod) if probe is not None else None
+    said = context.observation.probes.get(pod.uid) if pod is not None else None
+    found = re.match(r"[0-9a-f]{64}\b", said.text or "") if said is not None else None
+    return found.group() if found is not None else None

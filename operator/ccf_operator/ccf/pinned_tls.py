@@ -13,6 +13,7 @@ from __future__ import annotations
 import ssl
 from collections.abc import AsyncIterator, Iterable
 from datetime import datetime
+from functools import cache
 from typing import Protocol, cast
 
 import httpcore
@@ -183,6 +184,7 @@ class _Unproven(httpcore.AsyncNetworkStream):
         await self._stream.aclose()
 
 
+@cache
 def handshake_only() -> ssl.SSLContext:
     """A TLS context that leaves it to the caller to check whom it has connected to, before anything is sent."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)

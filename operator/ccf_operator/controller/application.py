@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import functools
 from dataclasses import dataclass, field
 from typing import Any, cast
 
@@ -29,6 +28,7 @@ from ccf_operator.controller.orphaned_pods import OrphanedPods
 from ccf_operator.controller.pass_queue import PassQueue
 from ccf_operator.controller.reachability import Reachability
 from ccf_operator.controller.settings import Settings
+from ccf_operator.controller.standby import Standby
 from ccf_operator.controller.wake_event import WakeEvent
 from ccf_operator.controller.watch_gaps import WatchGaps
 from ccf_operator.domain.observation import OperatorView
@@ -53,6 +53,9 @@ class Operator:
     clock: Clock = now
     metrics: Metrics = field(default_factory=Metrics)
     gaps: WatchGaps = field(default_factory=WatchGaps)
+    standby: Standby = field(default_factory=Standby)
+    _started: asyncio.Event = field(default_factory=asyncio.Event)
+    _closing: bool = False
     _pass_queue: PassQueue = field(default_factory=PassQueue)
     _gateway: Gateway | None = None
     _watchers: NetworkLoops = field(init=False)
@@ -88,12 +91,30 @@ class Operator:
         self._awaited = AwaitedConfigMaps(self._gateway)
         self._awaiting = asyncio.create_task(self._awaited.run(), name="awaited ConfigMaps")
         self.definitions.listeners.add(self._watchers.wake_all)
+        self._started.set()
+
+    async def lead(self, ended: asyncio.Event) -> None:
+        """Look after the networks once it has started and holds the Lease, if there is one, until cancelled.
+
+        `ended` is set when the Lease is lost.
+        """
+        await self._started.wait()
+        await (self.leadership.lead(self._work, ended) if self.leadership is not None else self._work(ended))
+
+    async def _work(self, ended: asyncio.Event) -> None:
+        assert self._gateway is not None
+        if ended.is_set() or self._closing:
+            return
         if self.settings.role_binding:
             rights = NamespaceRights(self._gateway, self.settings.role_binding, self.settings.namespaces)
             self._rights = asyncio.create_task(rights.run(), name="rights")
+        with self.metrics.leading():
+            self.standby.take_over()
+            await asyncio.Future()
 
     async def close(self) -> None:
         """End every loop, let another operator go on, and disconnect."""
+        self._closing = True
         self.definitions.listeners.discard(self._watchers.wake_all)
         await cancel_and_wait(self._rights)
         await self._watchers.close()
@@ -219,13 +240,15 @@ async def serve(settings: Settings, stop: asyncio.Event | None = None, clock: Cl
             operator = Operator(settings, definitions, leadership, clock=clock, metrics=metrics)
             allowed = await asyncio.gather(*map(gateway.may_list, CLUSTER_KINDS))
             listable = frozenset(kind for kind, may in zip(CLUSTER_KINDS, allowed, strict=True) if may)
-            handlers = registry(operator, settings.shard, listable)
+            handlers = registry(operator, operator.standby, settings.shard, listable)
 
             @kopf.on.startup(registry=handlers, id="signals")
             async def handle_signals(**_: Any) -> None:
                 asyncio.get_running_loop().call_soon(lives.handle_signals)  # kopf takes them over once this has begun
 
-            with metrics.leading():
+            leading = asyncio.create_task(operator.lead(ended), name="leading")  # before kopf, which would wait for it
+            leading.add_done_callback(lambda done: None if done.cancelled() else ended.set())
+            try:
                 await kopf.operator(
                     registry=handlers,
                     standalone=True,
@@ -235,8 +258,12 @@ async def serve(settings: Settings, stop: asyncio.Event | None = None, clock: Cl
                     namespaces=settings.namespaces,
                     stop_flag=ended,
                 )
+                if leading.done():
+                    leading.result()
+            finally:
+                await cancel_and_wait(leading)
 
         async with health.serving(
             settings.health_port, lambda: operator.watched(), lambda: lives.problems, metrics.registry
         ):
-            await lives.run(functools.partial(leadership.lead, live) if leadership is not None else live)
+            await lives.run(live)

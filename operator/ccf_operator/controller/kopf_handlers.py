@@ -8,13 +8,14 @@ begin, and pods would be left that nobody releases.
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Set
+from collections.abc import Iterator, Mapping, Set
 from pathlib import Path
 from typing import Any, Protocol
 
 import kopf
 
 from ccf_operator.controller.sharding import Shard
+from ccf_operator.controller.standby import Handler, Standby
 from ccf_operator.kube.connection import in_cluster
 from ccf_operator.kube.gateway import Raw
 from ccf_operator.kube.ownership import network_name
@@ -89,7 +90,9 @@ class Backoffs:
             yield 10.0
 
 
-def registry(application: Application, shard: Shard, cluster_kinds: Set[str] = frozenset()) -> kopf.OperatorRegistry:
+def registry(
+    application: Application, standby: Standby, shard: Shard, cluster_kinds: Set[str] = frozenset()
+) -> kopf.OperatorRegistry:
     """The handlers of an operator that looks after the networks of one shard; `cluster_kinds` are those of
     `CLUSTER_KINDS` that it may watch."""
     handlers = kopf.OperatorRegistry()
@@ -106,6 +109,14 @@ def registry(application: Application, shard: Shard, cluster_kinds: Set[str] = f
     def pod_in_shard(body: Any, **_: Any) -> bool:
         return in_shard(body, network_name(body))
 
+    def once_leading(handler: Handler) -> Any:
+        """For those that start work. The others only wake it, and there is none while the operator stands by."""
+
+        async def deliver(event: kopf.RawEvent, **_: Any) -> None:
+            standby.deliver(event, handler)
+
+        return deliver
+
     kopf.on.startup(registry=handlers, id="start")(_starter(application))
     kopf.on.login(registry=handlers, id="login")(login)
 
@@ -114,7 +125,8 @@ def registry(application: Application, shard: Shard, cluster_kinds: Set[str] = f
         await application.close()
 
     @kopf.on.event(labels.GROUP, "v1alpha1", labels.PLURAL, registry=handlers, id="network", when=network_in_shard)
-    async def network(event: kopf.RawEvent, **_: Any) -> None:
+    @once_leading
+    def network(event: Mapping[str, Any]) -> None:
         raw: Any = event["object"]
         if event["type"] is None:
             application.listed()
@@ -130,7 +142,8 @@ def registry(application: Application, shard: Shard, cluster_kinds: Set[str] = f
             application.wake(raw["metadata"]["namespace"], (raw.get("spec") or {}).get("network") or "")
 
     @kopf.on.event(labels.GROUP, "v1alpha1", labels.BACKUP_PLURAL, registry=handlers, id="backup", when=backup_in_shard)
-    async def backup(event: kopf.RawEvent, **_: Any) -> None:
+    @once_leading
+    def backup(event: Mapping[str, Any]) -> None:
         raw: Any = event["object"]
         if event["type"] == _GONE:
             application.backup_gone(raw)
@@ -140,7 +153,8 @@ def registry(application: Application, shard: Shard, cluster_kinds: Set[str] = f
     @kopf.on.event(
         labels.GROUP, "v1alpha1", labels.SCHEDULE_PLURAL, registry=handlers, id="schedule", when=backup_in_shard
     )
-    async def schedule(event: kopf.RawEvent, **_: Any) -> None:
+    @once_leading
+    def schedule(event: Mapping[str, Any]) -> None:
         if event["type"] != _GONE:
             raw: Any = event["object"]
             application.schedule_seen(raw)
@@ -157,7 +171,8 @@ def registry(application: Application, shard: Shard, cluster_kinds: Set[str] = f
         )
 
     @kopf.on.event("v1", "pods", registry=handlers, id="orphans", when=pod_in_shard)
-    async def orphans(event: kopf.RawEvent, **_: Any) -> None:
+    @once_leading
+    def orphans(event: Mapping[str, Any]) -> None:
         if event["type"] != _GONE:  # those that are there at the start, too
             raw: Any = event["object"]
             application.pod_seen(raw)
@@ -165,11 +180,20 @@ def registry(application: Application, shard: Shard, cluster_kinds: Set[str] = f
     return handlers
 
 
+class _NoDiffBase(kopf.AnnotationsDiffBaseStorage):
+    """kopf copies each object of each event to tell what has changed, which no handler here asks."""
+
+    def build(self, **_: Any) -> kopf.BodyEssence:
+        """Nothing."""
+        return {}
+
+
 def configure(settings: kopf.OperatorSettings) -> None:
     """Settings of kopf itself."""
     settings.posting.enabled = False
     settings.scanning.disabled = True  # needs no right to list CustomResourceDefinitions or Namespaces
     settings.persistence.finalizer = _NOT_OURS
+    settings.persistence.diffbase_storage = _NoDiffBase()
     settings.process.ultimate_exiting_timeout = None  # kopf's end is not that of the process: `lives`
     settings.networking.error_backoffs = Backoffs()
     settings.networking.connect_timeout = 10.0

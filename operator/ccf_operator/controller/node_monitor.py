@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import random
+import time
 from collections.abc import AsyncIterator, Callable
 from contextlib import ExitStack, asynccontextmanager
 from dataclasses import dataclass
@@ -79,10 +80,17 @@ class NodeMonitor:
             for node in nodes:
                 ends.callback(node.connection.close)
             while not missed() and not self._is_mark_old(network.mark):
-                await asyncio.sleep(random.uniform(*self.interval))
+                await asyncio.sleep(self._pause())
                 if not all(await asyncio.gather(*(self._is_as_before(node, network) for node in nodes))):
                     return False
         return True
+
+    def _pause(self) -> float:
+        """It ends together with those of some other networks: to wake up costs more than to ask."""
+        shortest, longest = self.interval
+        step, began = (longest - shortest) / 8, time.monotonic()
+        due = began + random.uniform(shortest + step, longest)
+        return due - (due % step if step else 0) - began
 
     def _is_mark_old(self, mark: HighWaterMark) -> bool:
         committed = self.committed
@@ -93,8 +101,9 @@ class NodeMonitor:
     async def _is_as_before(self, node: _Watched, network: SteadyNetwork) -> bool:
         """Whether a node still says what it has said in the last pass; that it has committed more is no change."""
         try:
-            async with asyncio.timeout(CONNECT_SECONDS):
-                await node.connection.open()
+            if node.tx_id is None:
+                async with asyncio.timeout(CONNECT_SECONDS):
+                    await node.connection.open()
             async with asyncio.timeout(ANSWER_SECONDS):
                 tx_id = response_parsing.parse_commit(await node.connection.get("/node/commit"))
                 moved, node.tx_id = tx_id != node.tx_id, tx_id

@@ -20,7 +20,7 @@ from ccf_operator.domain.requeue import STEADY, requeue_after
 LONGEST_REST = timedelta(minutes=5)
 """After how long the clock is looked at: what is due by it alone is late by no more than that."""
 RESYNC = timedelta(hours=1)
-"""After how long all is read anew, though nothing has shown a change."""
+"""After how long all is read anew, though nothing has shown a change: none shows of the member's Secret."""
 
 
 @dataclass(frozen=True)
@@ -68,11 +68,8 @@ def steady_network(context: ReadOnlyContext) -> SteadyNetwork | None:
 
 
 def stays_steady(seen: Observation, now: datetime) -> bool:
-    """Whether the time since a steady network was `seen` has made nothing due, so that no pass is needed.
-
-    Never where the operator has a member: no watch shows that its Secret has changed.
-    """
-    if seen.spec.governance.operator_member is not None or now - seen.now >= RESYNC:
+    """Whether the time since a steady network was `seen` has made nothing due, so that no pass is needed."""
+    if now - seen.now >= RESYNC:
         return False
     later = replace(seen, now=now)
     plan = decide(later)

@@ -19,6 +19,7 @@ from typing import Any, Literal, Self
 from kubernetes.aio.utils import DEFAULT_RETRY, on_error
 
 from ccf_operator.kube.api_requests import Answered, ApiRequests, Outcome, Raw, is_out_of_date, resource_path
+from ccf_operator.kube.applied import is_as_applied, with_digest
 from ccf_operator.kube.connection import connect
 from ccf_operator.kube.errors import (
     AlreadyExists,
@@ -393,7 +394,7 @@ class Gateway(ApiRequests):
     ) -> Raw:
         """Server-side apply as `ccf-operator`, taking over fields others set; the object as it is then.
 
-        Applying the same again changes nothing, not even the resourceVersion. The object is written at the version
+        What is still as it was applied is not written again. The object is written at the version
         that was read before `confirm` was called, which raises what it must if the manifest is not wanted any more:
         so that no writer, however late, takes back what another has written since. `instead_of` is called with what
         exists, if anything, and raises what it must if the manifest is not to take its place. One that was made for the
@@ -406,11 +407,13 @@ class Gateway(ApiRequests):
         if existing is not None and not owned and not may_be_taken_over(existing, owner, lives):
             raise NameTaken(kind, name)
         instead_of(existing)
+        body = with_digest(manifest)
+        if existing is not None and is_as_applied(existing, body):
+            return existing
         if confirm is not None:
             await confirm()
         if existing is not None and not owned:
             existing = await self._own(existing, api_version, kind, owner)
-        body = dict(manifest)
         if existing is not None:
             body["metadata"] = {**body["metadata"], "resourceVersion": existing["metadata"]["resourceVersion"]}
         return await self._request(

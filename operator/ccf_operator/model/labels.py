@@ -45,6 +45,8 @@ VERIFY_REQUEST = f"{GROUP}/verify-request"
 JOIN_TARGET = f"{GROUP}/join-target"
 """Annotation of a joiner's pod: the node it joins through, which it asks for as long as it runs."""
 
+APPLIED_DIGEST = f"{GROUP}/applied-digest"
+"""Annotation of an object that is applied: digest of its manifest."""
 SPEC_DIGEST = f"{GROUP}/spec-digest"
 """Annotation of a pod, and of a node's ConfigMap: digest of what it is made of (`domain.spec_digests`)."""
 

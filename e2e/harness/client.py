@@ -150,14 +150,16 @@ def lengthen_ledger(interface: NodeInterface, entries: int, size: int) -> None:
     """
     left = iter(range(entries))
 
-    async def write(journal: Journal) -> None:
-        async def one_after_the_other() -> None:
+    async def one_after_the_other(address: str) -> None:
+        async with connect(interface, address, patience=60) as journal:  # a pool of many takes longer than the node
             for number in left:
                 await journal.write(f"long-{number % KEYS}", f"{number:x}".zfill(size))
 
-        await asyncio.gather(*(one_after_the_other() for _ in range(AT_ONCE)))
+    async def write(address: str) -> None:
+        await asyncio.gather(*(one_after_the_other(address) for _ in range(AT_ONCE)))
 
-    _converse(interface, write, patience=60)
+    with interface.reach.to(interface.kubectl, interface.pod, CLIENT_PORT) as address:
+        asyncio.run(write(address))
 
 
 def commit_latencies(interface: NodeInterface, is_over: Callable[[], bool]) -> list[float]:
@@ -186,9 +188,9 @@ def missing(interface: NodeInterface, entries: Sequence[Written]) -> list[Writte
     return _converse(interface, look)
 
 
-def _converse(interface: NodeInterface, talk: Callable[[Journal], Awaitable[T]], patience: float = 10) -> T:
+def _converse(interface: NodeInterface, talk: Callable[[Journal], Awaitable[T]]) -> T:
     async def conversation(address: str) -> T:
-        async with connect(interface, address, patience) as journal:
+        async with connect(interface, address) as journal:
             return await talk(journal)
 
     with interface.reach.to(interface.kubectl, interface.pod, CLIENT_PORT) as address:

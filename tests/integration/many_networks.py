@@ -3,13 +3,14 @@
 Prints how long an operator in a process of its own takes to start; its processor time, memory, requests to the API
 server and TLS handshakes with nodes at rest; and how soon candidates are created when one network is lost, and a tenth
 of all. Before that, start and rest of another build on the same networks: OTHER is its directory `operator`.
-The API server, kubelets and CCF nodes are those of the integration tests. Not a test: its numbers are for
-docs/performance.md.
+The API server, kubelets and CCF nodes are those of the integration tests. Networks that are not to be lost are copies
+of one, and share its nodes. Not a test: its numbers are for docs/performance.md.
 """
 
 from __future__ import annotations
 
 import asyncio
+import gc
 import os
 import resource
 import subprocess
@@ -24,6 +25,7 @@ from typing import Any
 
 import httpx
 
+from ccf_operator.domain.requeue import STEADY
 from ccf_operator.model import labels
 from ccf_operator.model.cancellation import cancel_and_wait
 from integration.control_plane import ControlPlane, running
@@ -33,17 +35,21 @@ from integration.world.api import Api, Raw
 from integration.world.cluster_dns import ClusterDns
 from integration.world.consortium import Consortium
 from integration.world.kubelet import Kubelet
+from integration.world.network_copies import copy_network, read_network
 from integration.world.proxy import ApiProxy, Call, kubeconfig
 from members import generate_member
 from simulator import http1
 
 REPOSITORY = Path(__file__).resolve().parents[2]
-NAMESPACE = "default"
+NAMESPACE, COPIES = "default", "copies"
 SECONDS = 60.0
-SETTLING = 30.0
-"""Seconds after which an operator that has just come, or has just been busy, has nothing more to do."""
-OPENED_AT_ONCE = 8
+SETTLING = 120.0
+"""Seconds for which an operator that has read all networks is waited for to have nothing more to do."""
+OPENED_AT_ONCE = 16
+READ_WITHIN = 180.0
+"""Seconds for which an operator is waited for to read all networks."""
 _NETWORKS = f"/apis/ccf.dev/v1alpha1/namespaces/{NAMESPACE}/ccfnetworks"
+_PASS = "GET ccfnetworks NAME"
 _TICKS = os.sysconf("SC_CLK_TCK")
 
 
@@ -68,19 +74,30 @@ async def _measure(control_plane: ControlPlane, scratch: Path, number: int, node
             hosting = asyncio.create_task(kubelet.run())
             for config_map in consortium.config_maps("bank"):
                 await api.ask("POST", f"/api/v1/namespaces/{NAMESPACE}/configmaps", config_map)
-            names, turns = [f"bank-{one}" for one in range(number)], asyncio.Semaphore(OPENED_AT_ONCE)
+            names, turns = (
+                [f"bank-{one}" for one in range(min(number, 2 + number // 10))],
+                asyncio.Semaphore(OPENED_AT_ONCE),
+            )
 
             async def open_in_turn(name: str) -> None:
                 async with turns:
                     await _open(api, kubelet, consortium, name, nodes)
+                proxy.calls.clear()
                 print(f"\r{name} is open", end="", file=sys.stderr)
 
             with operator(config, NAMESPACE, scratch / "operator.log"):
                 await asyncio.gather(*map(open_in_turn, names))
                 await _reached(api, names[-1], "Running")
+            original = await read_network(api, NAMESPACE, names[-1])
+            await api.ask("POST", "/api/v1/namespaces", {"metadata": {"name": COPIES}})
+            for one in range(len(names), number):
+                await copy_network(api, original, COPIES, f"copy-{one}")
+                print(f"\rcopy-{one} is made", end="", file=sys.stderr)
+            with operator(config, "", scratch / "operator.log") as process:  # it makes their Services and budgets
+                await _until_idle(process, proxy, number)
             for build in (*others, OPERATOR):
                 print(f"\n{build}: {number} networks of {nodes} node(s)")
-                with operator(config, NAMESPACE, scratch / "operator.log", PYTHONPATH=str(build)) as process:
+                with operator(config, "", scratch / "operator.log", PYTHONPATH=str(build)) as process:
                     await _start(process, proxy, number)
                     await _at_rest(process, proxy, number)
                     if build is OPERATOR:
@@ -90,23 +107,42 @@ async def _measure(control_plane: ControlPlane, scratch: Path, number: int, node
     await proxy.close()
 
 
-async def _start(process: OperatorProcess, proxy: ApiProxy, number: int) -> None:
-    """Print how long it takes until the operator watches, and has read, every network."""
-    proxy.calls.clear()
-    began = time.monotonic()
+async def _until_watched(process: OperatorProcess, number: int) -> None:
     async with httpx.AsyncClient(trust_env=False) as http:
         watched = 0
         while watched < number:
             await asyncio.sleep(0.5)
             with suppress(httpx.TransportError):
                 watched = (await http.get(f"http://127.0.0.1:{process.health_port}/healthz")).json()["networks"]
+
+
+async def _until_idle(process: OperatorProcess, proxy: ApiProxy, number: int, within: float | None = None) -> None:
+    """Until it makes no request for longer than lies between two passes, or for so many seconds at most."""
+    with suppress(TimeoutError):
+        async with asyncio.timeout(within):
+            await _until_watched(process, number)
+            before = -1
+            while before < (before := len(proxy.calls)):  # noqa: ASYNC110
+                await asyncio.sleep(STEADY + 1)
+
+
+async def _start(process: OperatorProcess, proxy: ApiProxy, number: int) -> None:
+    """Print how long it takes until the operator watches, and has read, every network."""
+    proxy.calls.clear()
+    began = time.monotonic()
+    await _until_watched(process, number)
     print(f"start: all are watched after {time.monotonic() - began:.0f} s")
-    while len({call.path for call in proxy.calls if call.path.rpartition("/")[0] == _NETWORKS}) < number:  # noqa: ASYNC110
+    read = 0
+    while read < number and time.monotonic() - began < READ_WITHIN:
         await asyncio.sleep(1)
-    print(f"start: all are read after {time.monotonic() - began:.0f} s, {_processor_seconds(process):.0f} s of a core")
-    await asyncio.sleep(SETTLING)
+        read = len({call.path for call in proxy.calls if _kind(call) == _PASS})
+    print(
+        f"start: {read} are read after {time.monotonic() - began:.0f} s, {_processor_seconds(process):.0f} s of a core"
+    )
+    await _until_idle(process, proxy, number, SETTLING)
+    print(f"start: idle, or no longer waited for, after {time.monotonic() - began:.0f} s")
     statuses = sum(call.writes and call.path.endswith("/status") for call in proxy.calls)
-    print(f"with the {SETTLING:g} s after it: {len(proxy.calls)} requests, {statuses} statuses written")
+    print(f"until then: {len(proxy.calls)} requests, {statuses} statuses written")
 
 
 async def _lose(kubelet: Kubelet, proxy: ApiProxy, networks: Sequence[str]) -> None:
@@ -152,9 +188,7 @@ _serve = http1.serve
 
 async def _open(api: Api, kubelet: Kubelet, consortium: Consortium, name: str, nodes: int) -> None:
     # All nodes share this process: a thousand cannot look at their clocks every 10 ms.
-    await api.ask(
-        "POST", _NETWORKS, minimal(name, nodes=nodes, tickInterval="500ms", ledgerSignatures={"delay": "100ms"})
-    )
+    await api.ask("POST", _NETWORKS, minimal(name, nodes=nodes, tickInterval="1s", ledgerSignatures={"delay": "100ms"}))
     status = await _reached(api, name, "AwaitingOpen")
     first = next(node["name"] for node in status["nodes"] if node.get("joinedAt"))
     process = kubelet.runs[first].node
@@ -170,12 +204,12 @@ async def _reached(api: Api, name: str, phase: str) -> Raw:
         status: Raw = (await api.get(f"{_NETWORKS}/{name}")).get("status") or {}
         if status.get("phase") == phase:
             return status
-        await asyncio.sleep(0.5)
+        await asyncio.sleep(2)
 
 
 def _print(calls: list[Call], processor: float, memory: float, number: int) -> None:
     kinds = Counter(_kind(call) for call in calls if not call.watches)
-    looks = kinds["GET ccfnetworks NAME"]
+    looks = kinds[_PASS]
     print(f"processor: {100 * processor / SECONDS:.1f} % of a core; memory: {memory:.0f} MB")
     print(f"looks: {looks / SECONDS:.1f} a second; {sum(kinds.values()) / max(looks, 1):.1f} requests each")
     print(f"requests: {sum(kinds.values()) / SECONDS:.1f} a second; of one network {sum(kinds.values()) / number:.0f}")
@@ -201,5 +235,6 @@ def _megabytes(process: OperatorProcess, field: str) -> float:
 
 if __name__ == "__main__":
     http1.serve = _counted
+    gc.set_threshold(10_000, 10, 1_000_000)  # a full collection would silence all nodes for seconds
     networks, nodes = map(int, sys.argv[1:3])
     main(networks, nodes, others=[Path(other).resolve() for other in sys.argv[3:]])

@@ -1,0 +1,64 @@
+"""Copies of an open network: objects of their own, whose pods have the addresses of the original's nodes.
+
+To an operator each is a network like any other, with its own connections. To open one takes ten times as long.
+"""
+
+from __future__ import annotations
+
+import json
+
+from ccf_operator.model import labels, names
+from integration.world.api import Api, Raw
+
+_KEPT = ("name", "labels", "annotations", "ownerReferences", "finalizers")
+_PATHS = {
+    labels.KIND: f"/apis/{labels.API_VERSION}/namespaces/{{}}/{labels.PLURAL}",
+    "PersistentVolumeClaim": "/api/v1/namespaces/{}/persistentvolumeclaims",
+    "PersistentVolume": "/api/v1/persistentvolumes",
+    "ConfigMap": "/api/v1/namespaces/{}/configmaps",
+    "Pod": "/api/v1/namespaces/{}/pods",
+}
+
+
+async def read_network(api: Api, namespace: str, name: str) -> list[Raw]:
+    """The network, and then the objects of its nodes, each after those whose UIDs it names."""
+
+    async def read(kind: str, named: str) -> Raw:
+        return await api.get(f"{_PATHS[kind].format(namespace)}/{named}")
+
+    found = [await read(labels.KIND, name)]
+    for node in found[0]["status"]["nodes"]:
+        claim = await read("PersistentVolumeClaim", node["volume"])
+        found += [claim, await read("PersistentVolume", claim["spec"]["volumeName"])]
+        found += [await read(kind, node["name"]) for kind in ("ConfigMap", "Pod")]
+    return found
+
+
+async def copy_network(api: Api, original: list[Raw], namespace: str, name: str) -> None:
+    """Create what `read_network` has found under another name, where no kubelet runs, and while no operator does."""
+    old = original[0]["metadata"]
+    volumes = [one["metadata"]["name"] for one in original if one["kind"] == "PersistentVolume"]
+    renamed = {f'"{volume}"': f'"{name}-{number}"' for number, volume in enumerate(volumes)}
+    renamed |= {f'"namespace": "{old["namespace"]}"': f'"namespace": "{namespace}"', old["name"]: name}
+
+    def rename(raw: Raw) -> Raw:
+        text = json.dumps(raw)
+        for before, after in renamed.items():
+            text = text.replace(before, after)
+        return dict(json.loads(text))
+
+    statuses = {}
+    for one in original:
+        path, metadata = _PATHS[one["kind"]].format(namespace), one["metadata"]
+        wanted = {**one, "metadata": {key: metadata[key] for key in _KEPT if key in metadata}}
+        status = wanted.pop("status", None)
+        made = (await api.ask("POST", path, rename(wanted)))["metadata"]
+        renamed[metadata["uid"]] = made["uid"]
+        if one["kind"] == labels.KIND:
+            for number in range(len(volumes)):
+                for name_of in (names.node_name, names.volume_name):
+                    renamed[name_of(name, old["uid"], number)] = name_of(name, made["uid"], number)
+        if status is not None:
+            statuses[f"{path}/{made['name']}/status"] = status
+    for path, status in statuses.items():
+        await api.patch(path, {"status": rename(status)})

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import itertools
+import json
+import shlex
 import time
 from collections.abc import Callable
 from contextlib import suppress
@@ -11,7 +13,6 @@ from typing import Any
 
 import pytest
 
-from ccf_operator.ccf.governance.actions import add_virtual_host_data
 from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.version import CCFVersion
 from e2e.harness.cli_user import prepare_cli_user
@@ -71,8 +72,9 @@ def test_members_are_told_the_host_data_that_they_must_allow(governed: NewNetwor
         bank.interface(), [{"name": "remove_virtual_host_data", "args": {"host_data": allowed}}]
     )
     before = _change(bank, workerThreads=1)
-    bank.wait_for("members are told it", lambda status: allowed in status.get("nextStep", ""))
-    bank.consortium.pass_actions(bank.interface(), [add_virtual_host_data(allowed)])
+    told = bank.wait_for("members are told it", lambda status: allowed in status.get("nextStep", ""))
+    _, proposal, *_ = shlex.split(told["requiredAction"]["command"])
+    bank.consortium.pass_actions(bank.interface(), json.loads(proposal)["actions"])
     bank.wait_for("the node is replaced", _is_complete)
     _check_replaced(bank, before)
 
@@ -91,9 +93,16 @@ def test_a_primary_whose_pod_is_deleted_names_its_successor(network: NewNetwork)
 
 def test_nodes_that_crash_replace_none(governed: NewNetwork, tmp_path: Path) -> None:
     bank = governed()
-    before = _change(bank, command=bent(bank.setting, 'case "$*" in *--config*) exit 1;; esac'))
-    bank.wait_for("it stops by itself", lambda status: status["reason"] == "RolloutStopped", within=300)
-    assert set(bank.serving()) == before
+    image = bank.setting.faults.another_name(bank.setting.image)
+    before = _change(bank, image=image, command=bent(bank.setting, 'case "$*" in *--config*) exit 1;; esac'))
+    trusted: set[frozenset[str]] = set()
+
+    def has_stopped(status: dict[str, Any]) -> bool:
+        trusted.add(frozenset(bank.trusted()))
+        return bool(status["reason"] == "RolloutStopped")
+
+    bank.wait_for("it stops by itself", has_stopped, within=300)
+    assert trusted == {frozenset(before)}
     prepare_cli_user(bank, tmp_path).ccf("rollout", "abort", bank.name)
     bank.wait_for("all is as it was", lambda status: _is_complete(status) and status["reason"] == "Running")
     assert set(bank.serving()) == before

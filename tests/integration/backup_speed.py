@@ -6,6 +6,7 @@ numbers are for docs/performance.md.
 
 from __future__ import annotations
 
+import json
 import os
 import subprocess
 import sys
@@ -61,6 +62,7 @@ def main(rclone: str, megabytes: int = 1000, rounds: int = 3) -> None:
                 _rclone(rclone, volume, str(number), "first copy").print()
                 _copier(place, endpoint, str(number), "first copy", verify=False).print()
             _copier(place, endpoint, "verified", "first copy, read back", verify=True).print()
+            base = json.loads((place / "report").read_text())["manifest_digest"]
             for number in range(rounds):
                 fetched = f"bucket:{BUCKET}/rclone/{number}", str(place / f"fetched-{number}")
                 _measured("rclone: download", [rclone, "copy", "--config", "", *fetched]).print()
@@ -69,7 +71,7 @@ def main(rclone: str, megabytes: int = 1000, rounds: int = 3) -> None:
             for number in range(rounds):
                 _rclone(rclone, volume, str(number), "10 MB more").print()
                 _copier(place, endpoint, str(number), "10 MB more", verify=False).print()
-            _copier(place, endpoint, "verified", "10 MB more, read back", incremental=True).print()
+            _copier(place, endpoint, "verified", "10 MB more, read back", base=base).print()
 
 
 def _write(service: WrittenService, size: int) -> None:
@@ -89,7 +91,7 @@ def _rclone(program: str, volume: Path, to: str, what: str) -> Run:
     return _measured(f"rclone: {what}", command)
 
 
-def _copier(place: Path, endpoint: str, to: str, what: str, **options: bool) -> Run:
+def _copier(place: Path, endpoint: str, to: str, what: str, **options: object) -> Run:
     keys, scratch = place / "keys", place / "scratch"
     for directory in (keys, scratch):
         directory.mkdir(exist_ok=True)

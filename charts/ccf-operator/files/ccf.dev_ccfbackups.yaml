@@ -404,6 +404,9 @@ spec:
               firstServiceKey:
                 description: The same of the service that began the ledger.
                 type: string
+              manifestDigest:
+                description: SHA-256 of its manifest in the store, hex.
+                type: string
               bytes:
                 description: Size of all that the backup needs.
                 type: integer

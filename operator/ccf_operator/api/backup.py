@@ -138,6 +138,7 @@ class CCFBackupStatus(StatusModel):
     recovery_count: int | None = Field(default=None, description="CCF's count of recoveries of the service by then.")
     service_key: str | None = Field(default=None, description="SHA-256 of the service's public key (DER), hex.")
     first_service_key: str | None = Field(default=None, description="The same of the service that began the ledger.")
+    manifest_digest: str | None = Field(default=None, description="SHA-256 of its manifest in the store, hex.")
     bytes: int | None = Field(default=None, description="Size of all that the backup needs.")
     sent_bytes: int | None = Field(default=None, description="What had to be sent for it.")
     node: str | None = Field(default=None, description="The node beside which the ledger was read.")

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.backup.incremental import NO_BASE, Base, find_base, with_checkpoint
-from ccf_operator.backup.manifest import BadManifest, Manifest, StoredFile, digest_end
+from ccf_operator.backup.manifest import BadManifest, Manifest, StoredFile, digest_end, digest_manifest
 from ccf_operator.backup.object_store import BackupStore, Corrupted, StoredObject, StoreFailed
 from ccf_operator.backup.parallel import map_in_parallel
 from ccf_operator.backup.retention import GRACE, expired, unreferenced
@@ -102,7 +102,9 @@ def _make_backup(
     refuse_files_of_another(volume)
     _await_closed_chunk(volume, order, say)
     lineage, stored, now = _committed(volume, order.generation), store.files(), clock()
-    base = find_base(others, chain(lineage.committed), stored, now) if order.incremental else NO_BASE
+    newest_first = sorted(others, key=lambda one: one.created_at, reverse=True)
+    trusted = next((one for one in newest_first if order.base and digest_manifest(one) == order.base), None)
+    base = find_base(trusted, chain(lineage.committed), stored, now)
     if base.chunks:
         survey = survey_with_progress(lineage, say, _PacedReading(store), base.verified)
     else:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
@@ -31,16 +31,17 @@ NO_BASE = Base()
 
 
 def find_base(
-    manifests: Iterable[Manifest], ledger: Sequence[LedgerFile], stored: Mapping[str, StoredObject], now: datetime
+    trusted: Manifest | None, ledger: Sequence[LedgerFile], stored: Mapping[str, StoredObject], now: datetime
 ) -> Base:
-    """The newest backup that these chunks of a volume go on from, whose files are all in the store (`stored`, by
-    digest), and were all read back lately. Raises OSError."""
-    for one in sorted(manifests, key=lambda it: it.created_at, reverse=True):
-        verified = _verified(one)
-        is_recent = 0 <= now.timestamp() - verified.read_at < GOOD_FOR.total_seconds()
-        is_stored = all(file.digest in stored and stored[file.digest].size == file.size for file in one.files)
-        if is_recent and is_stored and verified.skipped == len(one.chunks) and _begins_with(ledger, one.chunks):
-            return Base(one.chunks, one.snapshots, one.services, verified)
+    """A backup that the operator vouches for, if these chunks of a volume go on from it, its files are all in the store
+    (`stored`, by digest), and all were read back lately. Raises OSError."""
+    if trusted is None:
+        return NO_BASE
+    verified = _verified(trusted)
+    is_recent = 0 <= now.timestamp() - verified.read_at < GOOD_FOR.total_seconds()
+    is_stored = all(file.digest in stored and stored[file.digest].size == file.size for file in trusted.files)
+    if is_recent and is_stored and verified.skipped == len(trusted.chunks) and _begins_with(ledger, trusted.chunks):
+        return Base(trusted.chunks, trusted.snapshots, trusted.services, verified)
     return NO_BASE
 
 

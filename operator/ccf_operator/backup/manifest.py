@@ -105,6 +105,11 @@ def dump(manifest: Manifest) -> bytes:
     return utc.model_dump_json(by_alias=True, exclude_none=True, indent=1).encode()
 
 
+def digest_manifest(manifest: Manifest) -> str:
+    """SHA-256 of the manifest as it is stored, hex."""
+    return hashlib.sha256(dump(manifest)).hexdigest()
+
+
 def load(content: bytes) -> Manifest:
     """What `dump` has made. Raises BadManifest for anything else."""
     try:

@@ -10,7 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from ccf_operator.backup.incremental import NO_BASE, Base
-from ccf_operator.backup.manifest import BadManifest, Manifest, ServiceIdentity, StoredFile
+from ccf_operator.backup.manifest import BadManifest, Manifest, ServiceIdentity, StoredFile, digest_manifest
 from ccf_operator.backup.object_store import BackupStore, Corrupted
 from ccf_operator.backup.parallel import map_in_parallel
 from ccf_operator.ccf.ledger.checkpoints import VerifiedLedger
@@ -75,6 +75,7 @@ def describe_backup(manifest: Manifest) -> BackupReport:
     """What a backup holds, by its manifest."""
     return BackupReport(
         tx_id=manifest.tx_id,
+        manifest_digest=digest_manifest(manifest),
         recovery_count=manifest.recovery_count,
         service_key=key_fingerprint(manifest.services[-1].certificate),
         first_service_key=key_fingerprint(manifest.services[0].certificate),

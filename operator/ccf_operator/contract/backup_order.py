@@ -48,8 +48,8 @@ class Retention:
 
 @dataclass(frozen=True)
 class CopyOrder:
-    """Copy the ledger that the node of a generation writes, and read the copy back if `verify`: if `incremental`, no
-    more of it than is new since an earlier one.
+    """Copy the ledger that the node of a generation writes, and read the copy back if `verify`: with a `base`, the
+    digest of an earlier manifest, no more of it than is new since that.
 
     `retention` is of the schedule, if there is one. `progress_deadline`: for how many seconds it may come no further.
     `awaited_seqno`: a transaction whose chunk is about to be closed, which is waited for a while. `versions`: of CCF,
@@ -65,7 +65,7 @@ class CopyOrder:
     node: str
     generation: int
     verify: bool = True
-    incremental: bool = False
+    base: str | None = None
     bytes_per_second: int | None = None
     schedule: str | None = None
     retention: Retention | None = None

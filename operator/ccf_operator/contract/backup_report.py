@@ -36,6 +36,7 @@ class BackupReport:
     recovery_count: int = 0
     service_key: str | None = None
     first_service_key: str | None = None
+    manifest_digest: str | None = None
     bytes: int = 0
     sent_bytes: int = 0
     verified: bool | None = None

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 
 from pydantic import ValidationError
 
-from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus
+from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus, Verification
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf import node_client
 from ccf_operator.controller.metrics import Metrics
@@ -17,6 +17,7 @@ from ccf_operator.controller.network_object import Unreadable, is_deleting, netw
 from ccf_operator.controller.node_poller import CHANCE_SECONDS
 from ccf_operator.controller.observer import Clock
 from ccf_operator.domain.backups.conditions import is_finished
+from ccf_operator.domain.backups.incremental import EarlierBackup, trusted_manifest
 from ccf_operator.domain.backups.lifecycle import backup_events, decide_backup, due_at, record_refusal
 from ccf_operator.domain.backups.plan import BackupEffect, BackupView, StartCopier, StartVerifier, TakeSnapshot
 from ccf_operator.domain.backups.schedules import verified_backup
@@ -130,6 +131,7 @@ class Backups:
         raw = await self.gateway.get_backup(namespace, name)
         pods = tuple(pod_view(one) for one in await self.gateway.list_backup_pods(namespace, uid))
         if raw is None or raw["metadata"]["uid"] != uid or is_deleting(raw):
+            self.metrics.backup_gone(uid)  # a watch that began anew has not said so
             for pod in pods:
                 await self.gateway.delete_pod(namespace, pod.name, pod.uid)
             return True
@@ -182,6 +184,9 @@ class Backups:
         spec = with_volume_user(spec_of(raw_network), status)
         match effect:
             case StartCopier(node):
+                if backup.spec.verify is Verification.INCREMENTAL:
+                    earlier = map(_earlier_backup, await self.gateway.list_backups(network.namespace))
+                    backup = replace(backup, base=trusted_manifest(backup.spec, earlier))
                 awaited = await _seqno_to_await(status)
                 return copier_pod(spec, network, self.image, node, backup, awaited, status.service.versions)
             case TakeSnapshot(volume):
@@ -203,6 +208,14 @@ class Backups:
                 )
             except KubeError as error:  # the status says it, too
                 _log.warning("an event could not be published", reason=one.reason, error=str(error))
+
+
+def _earlier_backup(raw: Raw) -> EarlierBackup:
+    return EarlierBackup(
+        datetime.fromisoformat(raw["metadata"]["creationTimestamp"]),
+        CCFBackupSpec.model_validate(raw["spec"]),
+        CCFBackupStatus.model_validate(raw.get("status") or {}),
+    )
 
 
 def _verify_request(raw: Raw) -> str | None:

@@ -37,12 +37,13 @@ _PROGRAM = ("python", "-m", "ccf_operator.backup")
 
 @dataclass(frozen=True)
 class BackupOrder:
-    """A CCFBackup."""
+    """A CCFBackup; `base` as in `CopyOrder`."""
 
     name: str
     uid: str
     spec: CCFBackupSpec
     status: CCFBackupStatus
+    base: str | None = None
 
 
 def copier_pod(
@@ -66,7 +67,7 @@ def copier_pod(
         node=node.name,
         generation=node.generation,
         verify=wanted.verify is not Verification.NONE,
-        incremental=wanted.verify is Verification.INCREMENTAL,
+        base=backup.base,
         bytes_per_second=wanted.bytes_per_second,
         schedule=wanted.schedule.name if wanted.schedule is not None else None,
         retention=Retention(wanted.schedule.keep_last, wanted.schedule.keep_daily)

@@ -27,8 +27,12 @@ def service(tmp_path: Path) -> Iterator[WrittenService]:
 
 
 def back_up(place: Path, hour: int, volume: str = "volume") -> BackupReport:
-    wanted = order(f"hour-{hour}", incremental=True)
-    return copy(place / volume, store_in(place / "store"), wanted, NOON + timedelta(hours=hour))
+    """From the backup before it, by what that has reported."""
+    last = place / "digest"
+    wanted = order(f"hour-{hour}", base=last.read_text() if last.exists() else None)
+    report = copy(place / volume, store_in(place / "store"), wanted, NOON + timedelta(hours=hour))
+    last.write_text(report.manifest_digest or "")
+    return report
 
 
 def is_whole(place: Path, hour: int) -> bool | None:
@@ -80,12 +84,10 @@ def test_another_ledger_with_the_same_names_has_no_base(service: WrittenService,
     assert report.sent_bytes == report.bytes > 0
 
 
-@pytest.mark.parametrize("checkpoint", [None, "of a later version"])
-def test_a_backup_that_nobody_has_read_is_no_base(
-    service: WrittenService, tmp_path: Path, checkpoint: str | None
-) -> None:
+def test_a_manifest_that_was_tampered_with_is_no_base(service: WrittenService, tmp_path: Path) -> None:
     manifest = tmp_path / "store" / "backups" / "hour-0.json"
-    manifest.write_text(json.dumps({**json.loads(manifest.read_text()), "checkpoint": checkpoint}))
-    rot(first_stored_chunk(tmp_path))
+    said = json.loads(manifest.read_text())
+    said["chunks"][0] |= {key: said["chunks"][1][key] for key in ("digest", "size")}
+    manifest.write_text(json.dumps(said))
     assert back_up(tmp_path, 1).verified
     assert is_whole(tmp_path, 1)

@@ -30,7 +30,9 @@ def test_what_is_no_place_is_refused(address: str) -> None:
 
 def test_a_restore_is_the_manifest_with_the_backup_in_it(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     manifest = tmp_path / "bank.yaml"
-    manifest.write_text("kind: ConfigMap\n---\n{kind: CCFNetwork, metadata: {name: bank, uid: old}, spec: {nodes: 3}}")
+    manifest.write_text(
+        "kind: ConfigMap\n---\n{kind: CCFNetwork, metadata: {name: bank, namespace: old, uid: old}, spec: {nodes: 3}}"
+    )
     arguments = ["restore", "again", "-f", str(manifest), "--from", "pvc://kept/prod", "--backup", "first", "--dry-run"]
     assert run(arguments) == Exit.DONE
     source = {"persistentVolumeClaim": {"claimName": "kept"}, "prefix": "prod"}

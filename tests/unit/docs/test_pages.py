@@ -54,7 +54,7 @@ def test_every_page_is_in_the_index() -> None:
 
 
 def test_the_page_on_upgrades_says_of_each_field_whether_it_replaces_nodes() -> None:
-    table = (DOCS / "how-to/upgrade.md").read_text().partition("| field of `spec` |")[2]
+    table = (DOCS / "reference/spec-changes.md").read_text().partition("| field of `spec` |")[2]
     first_column = " ".join(line.split("|")[1] for line in table.splitlines() if line.startswith("| `"))
     fields = [field.alias for field in CCFNetworkSpec.model_fields.values()]
     assert sorted(re.findall(r"`(\w+)`", first_column)) == sorted(filter(None, fields))

@@ -152,7 +152,8 @@ class Invariants:
             self._ended_by_operator.add(pod.process.node_id)
 
     def rule_22_the_operator_takes_no_majority_away(self, history: History) -> None:
-        """A majority of every configuration of the open service lives, unless others have ended too many."""
+        """A majority of every configuration of the open service lives, and of the committed one it serves: it has the
+        ledger up to there. Unless others have ended too many."""
         status = history.status
         newest = _newest(history, status.service.public_key)
         if newest is None or status.attempt is not None or status.start is not None or history.deleting:
@@ -160,8 +161,9 @@ class Invariants:
         if status_of(newest.log[: newest.commit]) != OPEN or status.service.public_key in history.given_up:
             return
         alive = {p.node_id for p in history.ccf.processes.values() if p.alive}
-        for _, nodes in newest.active():
-            if majority_of(nodes, alive | self._ended_by_operator) and not majority_of(nodes, alive):
+        for seqno, nodes in newest.active():
+            late = {p.node_id for p in history.ccf.processes.values() if len(p.log) < seqno <= newest.commit}
+            if majority_of(nodes, (alive | self._ended_by_operator) - late) and not majority_of(nodes, alive - late):
                 raise Violation(f"of {len(nodes)} nodes too few live, and others have not ended so many")
 
     # The attempt

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from itertools import count
 
 import pytest
 
@@ -59,6 +60,19 @@ def test_operators_die_after_some_effects_and_all_nodes_are_replaced(effects: in
         commits(history)
     assert images(history) == {NEW}
     ends_whole(history)
+
+
+def test_the_operator_dies_after_every_effect_of_a_rollout() -> None:
+    for number in count():
+        history = opened()
+        history.dies_after, history.leaves_late = number, number % 2 == 1
+        history.correct_image(NEW)
+        serves_until_rolled_out(history)
+        history.settle()
+        assert (images(history), history.status.recoveries) == ({NEW}, 0)
+        if history.dies_after is not None:
+            break
+    assert number > 10, "so many effects have an end of the operator after them"
 
 
 def test_a_node_is_replaced_because_a_person_wants_it() -> None:

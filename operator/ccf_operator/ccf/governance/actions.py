@@ -79,7 +79,7 @@ def set_js_app(metadata: Mapping[str, Any], modules: Mapping[str, str]) -> Actio
 
 
 def add_virtual_host_data(host_data: str) -> Action:
-    return _action("add_virtual_host_data", {"host_data": host_data})
+    return _action("add_virtual_host_data", {"host_data": host_data, "metadata": ""})
 
 
 def trigger_ledger_rekey() -> Action:

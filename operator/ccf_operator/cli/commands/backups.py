@@ -165,7 +165,7 @@ async def restore(
 
 
 def _new_network(name: str, manifest: Path) -> dict[str, Any]:
-    """The one CCFNetwork of a file under this name, without what a cluster has added to it. Raises Failure."""
+    """Spec and labels of a file's one CCFNetwork, under this name and in no namespace. Raises Failure."""
     try:
         documents = yaml.safe_load_all(manifest.read_text())
         found = [one for one in documents if isinstance(one, dict) and one.get("kind") == labels.KIND]
@@ -173,7 +173,7 @@ def _new_network(name: str, manifest: Path) -> dict[str, Any]:
         raise Failure(Exit.USAGE, f"{manifest} does not read: {error}", "name the manifest of the network") from error
     match found:
         case [{"metadata": dict(metadata), "spec": dict(spec)}]:
-            kept = {key: metadata[key] for key in ("namespace", "labels", "annotations") if key in metadata}
+            kept = {"labels": metadata["labels"]} if "labels" in metadata else {}
             return {
                 "apiVersion": labels.API_VERSION,
                 "kind": labels.KIND,

@@ -59,7 +59,7 @@ def record_content(status: CCFBackupStatus, report: BackupReport) -> None:
     """What the backup holds, as a pod has found it."""
     status.tx_id, status.recovery_count = report.tx_id, report.recovery_count
     status.service_key, status.bytes = report.service_key, report.bytes
-    status.first_service_key = report.first_service_key
+    status.first_service_key, status.manifest_digest = report.first_service_key, report.manifest_digest
 
 
 def record_failure(status: CCFBackupStatus, why: str, now: datetime, failure: Failure | None = None) -> None:

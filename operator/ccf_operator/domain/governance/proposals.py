@@ -237,14 +237,14 @@ def _opening(context: ReadOnlyContext, recovering: ServiceView | None) -> _Due |
     if leader.previous_identity is None or leader.previous_identity_key != attempt.base_service:
         return None
     action = transition_service_to_open(leader.network.service_certificate, leader.previous_identity)
-    return _Due(recovering.primary, recovering.key, (action,), renewals=_renewals_beside_opening(context))
+    return _Due(recovering.primary, recovering.key, (action,), renewals=_renewals_beside_opening(context, action))
 
 
-def _renewals_beside_opening(context: ReadOnlyContext) -> tuple[Action, ...]:
+def _renewals_beside_opening(context: ReadOnlyContext, opening: Action) -> tuple[Action, ...]:
     """An opening names the service's certificate: that stays once members have begun to vote, or they vote in vain."""
     said = context.observation.governance
     voted = (action for one in (said.proposals if said is not None else ()) if one.ballots for action in one.actions)
-    has_ballots = any(action.get("name") == OPENING for action in voted)
+    has_ballots = canonical(opening) in map(canonical, voted)
     return tuple(one for one in early_renewals(context) if not (has_ballots and one["name"] == RENEW_SERVICE))
 
 

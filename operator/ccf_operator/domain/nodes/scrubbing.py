@@ -49,7 +49,8 @@ def update_ledger_checks(context: Context) -> None:
             continue
         report = parse_report(ended.message) if ended is not None else None
         volume.check = _updated_check(context, record, pod, report, at)
-        volume.check.clock_skew_seconds = skew
+        if finished_at is not None:
+            volume.check.clock_skew_seconds = skew
         if report is not None and report.removed:
             gone = ", ".join(f"gen-{number}" for number in report.removed)
             context.record_event("GenerationsRemoved", f"{volume.name}: {gone}, which its ledger does not need")

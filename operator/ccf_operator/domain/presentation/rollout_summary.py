@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import json
+
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.rollout_status import RolloutPhase, RolloutStatus
+from ccf_operator.ccf.governance.actions import add_virtual_host_data
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.image_versions import refused_return
 from ccf_operator.domain.presentation.next_step import NextStep, for_members, for_person
@@ -45,8 +48,15 @@ def advise_on_rollout(context: ReadOnlyContext) -> NextStep | None:
         return _end(context, rollout)
     if rollout.phase is RolloutPhase.WAITING and awaits_permission(context):
         words = f"members: allow the code of {rollout.to.image}: propose and vote {_action_that_allows(context)}"
-        return for_members(words, ActionKind.ALLOW_CODE, None)
+        return for_members(words, ActionKind.ALLOW_CODE, _command_that_allows(context))
     return None
+
+
+def _command_that_allows(context: ReadOnlyContext) -> str | None:
+    if (value := probed_host_data(context)) is None:
+        return None
+    proposal = json.dumps({"actions": [add_virtual_host_data(value)]})
+    return f"echo '{proposal}' > allow-code.json && {plugin_of(context).does('propose', 'allow-code.json')}"
 
 
 def _action_that_allows(context: ReadOnlyContext) -> str:
@@ -60,7 +70,7 @@ def _action_that_allows(context: ReadOnlyContext) -> str:
     if not is_virtual(spec):
         return "add_snp_host_data, with the new pods' security_policy, and its SHA-256 as host_data"
     value = probed_host_data(context)
-    digest = f"the SHA-256 of {application_file(spec)} in the image"
+    digest = f"the SHA-256 of {application_file(spec) or 'the application'} in the image"
     return f'add_virtual_host_data, with metadata "" and as host_data {digest}{f": {value}" if value else ""}'
 
 

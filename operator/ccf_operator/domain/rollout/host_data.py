@@ -6,6 +6,7 @@ Without SEV-SNP it is the SHA-256 of the application (CCF facts §3).
 from __future__ import annotations
 
 import re
+from pathlib import PurePosixPath
 
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.domain.context import ReadOnlyContext
@@ -14,16 +15,24 @@ from ccf_operator.domain.rollout.failures import awaits_permission
 from ccf_operator.domain.spec_digests import probe_digest
 from ccf_operator.model import names
 
+_LAUNCHERS = frozenset({"sh", "bash", "dash", "env", "tini", "dumb-init"})
+
 
 def is_virtual(spec: CCFNetworkSpec) -> bool:
     """Whether its nodes run without confidential hardware."""
     return not spec.attestation.model_dump(exclude_defaults=True)
 
 
-def application_file(spec: CCFNetworkSpec) -> str:
-    """Path of the application in the image: the program, or up to CCF 6 the library that this loads."""
+def application_file(spec: CCFNetworkSpec) -> str | None:
+    """Path of the application in the image: the program, or up to CCF 6 the library that this loads.
+
+    None where the command only launches it.
+    """
     words = [word for argument in spec.command for word in argument.split("=", 1)]
-    return words[words.index("--enclave-file") + 1] if "--enclave-file" in words[:-1] else spec.command[0]
+    if "--enclave-file" in words[:-1]:
+        return words[words.index("--enclave-file") + 1]
+    program = PurePosixPath(spec.command[0])
+    return None if program.name in _LAUNCHERS or program.suffix == ".sh" else spec.command[0]
 
 
 def host_data_probe(context: ReadOnlyContext) -> ProbeImage | None:
@@ -31,7 +40,7 @@ def host_data_probe(context: ReadOnlyContext) -> ProbeImage | None:
     if not awaits_permission(context) or not is_virtual(context.spec) or context.observation.namespace_terminating:
         return None
     name = names.host_data_probe(context.name, probe_digest(context.spec))
-    return ProbeImage(name, ("sha256sum", application_file(context.spec)))
+    return ProbeImage(name, ("sha256sum", file)) if (file := application_file(context.spec)) else None
 
 
 def probed_host_data(context: ReadOnlyContext) -> str | None:

@@ -43,6 +43,10 @@ def update_unhealthy_nodes(context: Context, observed: ServiceView) -> None:
 def is_unhealthy_for_long(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Whether a node that answers has been unhealthy for so long that it is waited for no more."""
     found, answers = record.unhealthy, context.answers(record)
+    if found is not None and found.reason is UnhealthyReason.CLOCK_SKEWED:
+        check = present_check(context, record)
+        if check is None or check.at <= found.since:
+            return False  # it may have been set since it was seen
     return found is not None and answers is not None and context.now - found.since >= REPLACED_AFTER
 
 

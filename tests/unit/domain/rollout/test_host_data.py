@@ -13,7 +13,9 @@ from unit.domain.given import spec
         ("cchost --enclave-file /app/bank.so", "/app/bank.so"),
         ("cchost --enclave-file=/app/bank.so", "/app/bank.so"),
         ("cchost --enclave-file", "cchost"),
+        ("/bin/sh -c /app/bank", None),
+        ("/app/start.sh", None),
     ],
 )
-def test_the_application_is_the_program_or_what_that_loads(command: str, application: str) -> None:
+def test_the_application_is_the_program_or_what_that_loads(command: str, application: str | None) -> None:
     assert application_file(spec(command=command.split())) == application

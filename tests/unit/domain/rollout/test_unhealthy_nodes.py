@@ -43,3 +43,11 @@ def test_a_wrong_clock_counts_where_most_are_right(wrong: str, unhealthy: str) -
     work = context(status(*nodes, volumes=volumes), answers=quorum("a", "b", "c"))
     update_unhealthy_nodes(work, view(work))
     assert "".join(one.name for one in work.status.nodes if one.unhealthy) == unhealthy
+
+
+@pytest.mark.parametrize(("checked", "replaced"), [(-3601, False), (-60, True)])
+def test_a_clock_must_be_wrong_twice(checked: int, replaced: bool) -> None:
+    node = record("a", unhealthy=Unhealthy(reason=UnhealthyReason.CLOCK_SKEWED, since=at(-3600)))
+    check = LedgerCheck(at=at(checked), generation=0, clock_skew_seconds=900)
+    work = context(status(node, volumes=[volume(node.volume, check=check)]), answers=quorum("a"))
+    assert is_unhealthy_for_long(work, node) is replaced

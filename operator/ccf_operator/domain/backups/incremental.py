@@ -1,0 +1,37 @@
+"""Which backup an incremental one may go on from. Nothing signs a manifest, so the store is not asked that."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from datetime import datetime
+
+from ccf_operator.api.backup import BackupCondition, BackupReason, CCFBackupSpec, CCFBackupStatus
+from ccf_operator.domain.backups.conditions import reason_of
+
+
+@dataclass(frozen=True)
+class EarlierBackup:
+    """A CCFBackup of the same namespace."""
+
+    created_at: datetime
+    spec: CCFBackupSpec
+    status: CCFBackupStatus
+
+
+def trusted_manifest(wanted: CCFBackupSpec, earlier: Iterable[EarlierBackup]) -> str | None:
+    """Digest of the manifest of the newest verified backup to the same place.
+
+    None if a backup of the network was found damaged since that one began: they may share the file.
+    """
+    of_network = [
+        (one, reason_of(one.status, BackupCondition.VERIFIED)) for one in earlier if one.spec.network == wanted.network
+    ]
+    whole = (
+        one for one, found in of_network if found == BackupReason.WHOLE and one.spec.destination == wanted.destination
+    )
+    newest = max(whole, key=lambda one: one.created_at, default=None)
+    damaged_at = (one.status.verified_at for one, found in of_network if found == BackupReason.DAMAGED)
+    if newest is None or any(at is None or at >= newest.created_at for at in damaged_at):
+        return None
+    return newest.status.manifest_digest

@@ -142,6 +142,25 @@ def test_new_nodes_that_are_worse_are_rolled_back(
     ends_whole(history)
 
 
+def test_a_rollback_whose_nodes_do_not_start_stops_until_a_person_acts() -> None:
+    history = opened()
+    history.correct_image(NEW)
+    failing = new_node(history, 3)
+    history.look()
+    runs_out_of_memory(history, failing)
+    history.cluster.spoiled[IMAGES[0]] = CRASHING_IMAGE
+    serves_for(history, minutes=10)
+    assert phase_of(history) is RolloutPhase.STOPPED
+    assert "nodes as they were before fail, too" in history.status.message
+    failures = history.status.join_failures
+    serves_for(history, minutes=10)
+    assert history.status.join_failures == failures
+    history.cluster.spoiled.clear()
+    history.correct_image()
+    ends_whole(history)
+    assert images(history) == {IMAGES[0]}
+
+
 def test_the_way_back_outlives_the_last_old_node() -> None:
     history = opened(5)
     old = set(names(history))

@@ -7,6 +7,7 @@ from datetime import datetime
 
 from ccf_operator.api.node_status import NodeRecord, UnhealthyReason
 from ccf_operator.api.rollout_status import RolloutFailure
+from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long
@@ -24,7 +25,7 @@ def find_failure(context: ReadOnlyContext, since: datetime, trusted: Set[str] = 
 
     `since`: when the rollout began, or was resumed. `trusted`: CCF ids of the nodes of the service.
     """
-    found = _crash(context, since, trusted) or _lag(context, since) or _failures_to_join(context)
+    found = _crash(context, since, trusted) or _lag(context, since) or _failures_to_join(context, since)
     if found is None:
         return None
     node, why = found
@@ -41,13 +42,20 @@ def awaits_permission(context: ReadOnlyContext) -> bool:
     )
 
 
-def _failures_to_join(context: ReadOnlyContext) -> tuple[str | None, str] | None:
+def describe_failure_to_join(context: ReadOnlyContext, spec: CCFNetworkSpec) -> str | None:
+    """That too many nodes of a spec could not join, and why the last; None as long as more are tried."""
     failures = context.status.join_failures
-    if failures is None or failures.count < TRIES or failures.spec_digest != pod_spec_digest(context.spec):
+    if failures is None or failures.count < TRIES or failures.spec_digest != pod_spec_digest(spec):
         return None
-    if awaits_permission(context):
+    return f"{failures.count} new nodes in a row could not join, last {failures.message}"
+
+
+def _failures_to_join(context: ReadOnlyContext, since: datetime) -> tuple[str | None, str] | None:
+    """Each rollout has one try, whatever has failed before it: somebody may have mended the cause."""
+    failures, why = context.status.join_failures, describe_failure_to_join(context, context.spec)
+    if failures is None or why is None or failures.last_at < since or awaits_permission(context):
         return None
-    return failures.node, f"{failures.count} new nodes in a row could not join, last {failures.message}"
+    return failures.node, why
 
 
 def _crash(context: ReadOnlyContext, since: datetime, trusted: Set[str]) -> tuple[str | None, str] | None:

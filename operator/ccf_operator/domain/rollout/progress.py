@@ -22,7 +22,7 @@ from ccf_operator.domain.nodes.image_refusals import joiner_refusal
 from ccf_operator.domain.nodes.unreported import unreported_end
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.rollout.drained_machines import describe_obstructed_drain, drained_machines
-from ccf_operator.domain.rollout.failures import awaits_permission, find_failure
+from ccf_operator.domain.rollout.failures import awaits_permission, describe_failure_to_join, find_failure
 from ccf_operator.domain.rollout.revisions import (
     is_to_be_rolled_back,
     nodes_to_replace,
@@ -70,7 +70,7 @@ def plan_rollout(context: Context, observed: ServiceView) -> RolloutPlan:
     if rollout.failure is not None:
         new = [r for r in context.live_nodes() if r.node_id in trusted and r not in old]
         old = nodes_to_replace(context, observed, is_to_be_rolled_back) if goes_back else []
-        if not old:
+        if not old or _describe_failed_rollback(context) is not None:
             return RolloutPlan(0, _ids(new), in_progress=True)
     unhealthy = {record.name for record in old if is_unhealthy_for_long(context, record)}
     rollout.unhealthy_nodes = sorted({*rollout.unhealthy_nodes, *unhealthy})
@@ -89,6 +89,12 @@ def _has_way_back(context: ReadOnlyContext) -> bool:
     if rollout is None or rollout.failure is None or fallback is None or fallback.reason is not FallbackReason.FAILED:
         return False
     return revision_digest(context.node_spec) != context.revision
+
+
+def _describe_failed_rollback(context: ReadOnlyContext) -> str | None:
+    """Why no more nodes are tried on the way back, but for those that are missing; None while they are."""
+    why = describe_failure_to_join(context, context.node_spec) if _has_way_back(context) else None
+    return f"nodes as they were before fail, too: {why}" if why is not None else None
 
 
 def _catches_up(context: ReadOnlyContext, record: NodeRecord) -> bool:
@@ -291,7 +297,8 @@ def _progress(
     context: ReadOnlyContext, observed: ServiceView, changes: MembershipChanges, rollout: RolloutStatus
 ) -> tuple[RolloutPhase, str]:
     if rollout.failure is not None and not changes.replacement.old:
-        return RolloutPhase.STOPPED, rollout.failure.message
+        failures = rollout.failure.message, _describe_failed_rollback(context)
+        return RolloutPhase.STOPPED, "; ".join(filter(None, failures))
     if context.spec.rollout.paused:
         return RolloutPhase.PAUSED, "spec.rollout.paused says so"
     if awaits_permission(context):

@@ -24,6 +24,7 @@ def failures(count: int, **fields: Any) -> JoinFailures:
         (None, False),
         (failures(2), False),
         (failures(3), True),
+        (failures(3, last_at=at(-1)), False),
         (failures(3, spec_digest="of another spec"), False),
         (failures(9, said="CCF gave up: Quote could not be verified (InvalidQuote)"), False),
     ],

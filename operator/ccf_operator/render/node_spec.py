@@ -61,8 +61,12 @@ class NodeOrder:
 
     @property
     def hands_over(self) -> bool:
-        """Whether the node, if it leads, names its successor when it is asked to end."""
-        return self.spec.ignore_first_sigterm and supports(self.version, Capability.HANDOVER_ON_STOP)
+        """Whether the node, if it leads, names its successor when it is asked to end.
+
+        No candidate does: asked to while it reads its ledger it crashes (CCF facts §14.6), as if that were damaged.
+        """
+        wanted = self.spec.ignore_first_sigterm and self.record.command is not Command.RECOVER
+        return wanted and supports(self.version, Capability.HANDOVER_ON_STOP)
 
     @property
     def host(self) -> str:

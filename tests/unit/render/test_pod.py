@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 import pytest
 
 from ccf_operator.api.node_status import Command
+from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.model import labels
 from ccf_operator.render.pod import pod
 from unit.render.orders import NODE, VOLUME, order_of
@@ -212,3 +214,11 @@ def test_how_nodes_are_spread(
 ) -> None:
     spread = rendered(command, pods={"topologySpreadConstraints": given})["spec"]["topologySpreadConstraints"]
     assert [(one["topologyKey"], one["maxSkew"], one["whenUnsatisfiable"]) for one in spread] == expected
+
+
+@pytest.mark.parametrize("command", COMMANDS)
+def test_all_but_candidates_hand_over_where_the_spec_says_so(command: Command) -> None:
+    order = replace(order_of(command, ignoreFirstSigterm=True), ccf_version=CCFVersion.parse("7.0.22"))
+    [container] = pod(order)["spec"]["containers"]
+
+    assert ("lifecycle" in container) is (command is not Command.RECOVER)

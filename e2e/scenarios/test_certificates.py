@@ -75,7 +75,10 @@ def test_the_operator_proposes_the_renewal_while_members_are_awaited(governed: N
     patiently("the certificates age", lambda: bank.consortium.pass_actions(interface, aged))
 
     def renewals(status: dict[str, Any]) -> list[str]:
-        return [one["id"] for one in status["governance"]["proposals"] if len(one["actions"]) == len(aged)]
+        """A status may still show the members' own proposal as open."""
+        members = {member.name for member in bank.consortium.members}
+        operators = (one for one in status["governance"]["proposals"] if one["proposer"] not in members)
+        return [one["id"] for one in operators if len(one["actions"]) == len(aged)]
 
     [renewal] = renewals(bank.wait_for("the renewal is proposed", renewals))
     patiently("the members vote", lambda: bank.consortium.vote(interface, renewal))

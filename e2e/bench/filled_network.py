@@ -71,10 +71,15 @@ def open_with_ledger(network: Network, size: int, tx_count: int) -> None:
         return
     network.spec |= {"snapshots": {"txCount": tx_count}, "storage": {"scrubInterval": "10s"}}
     network.open()
+    fill_ledger(network, size)
+    _wait_until_scrubbed(network, tx_count)
+
+
+def fill_ledger(network: Network, size: int) -> None:
+    """Write so many bytes to the ledger of an open network."""
     say(f"writing {size / 1e6:.0f} MB")
     lengthen_ledger(network.interface(network.primary()), size // ENTRY, ENTRY)
     network.write(5)
-    _wait_until_scrubbed(network, tx_count)
 
 
 def _wait_until_scrubbed(network: Network, tx_count: int) -> None:

@@ -2,7 +2,7 @@
 
 The script does, without a pause, what members do by hand where there are no rollouts and no snapshots: it asks for a
 fourth node, trusts it, waits until it serves, and removes an old one; three times. Its consortium is one member.
-`EARLIER_OPERATOR` names the checkout of another build for it to run on.
+`EARLIER_OPERATOR` names the checkout of a build that knows neither, for it to run on.
 """
 
 from __future__ import annotations
@@ -14,10 +14,11 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from typing import Any
 
 sys.path.append(str(Path(__file__).parents[2] / "tests"))
 
-from e2e.bench.filled_network import NEVER, main, new_network, open_with_ledger, snapshot_interval
+from e2e.bench.filled_network import NEVER, fill_ledger, main, new_network, open_with_ledger, snapshot_interval
 from e2e.harness.cli_user import CliUser, prepare_cli_user
 from e2e.harness.consortium import Consortium
 from e2e.harness.environment import Environment, install, install_checkout
@@ -41,7 +42,10 @@ def measure(environment: Environment, size: int) -> Iterator[str]:
         with new_network(environment) as bank, tempfile.TemporaryDirectory() as keys:
             bank.spec["pods"] = {"hostSpread": "Preferred"}
             bank.consortium = Consortium(threshold=1, members=[generate_member("alice")])
-            open_with_ledger(bank, size, NEVER)
+            if not earlier:
+                bank.spec["snapshots"] = {"txCount": NEVER}
+            bank.open()
+            fill_ledger(bank, size)
             at = prepare_cli_user(bank, Path(keys))
             yield f"script: {_timed(bank, lambda: _replace_by_hand(at))}"
     finally:
@@ -49,10 +53,16 @@ def measure(environment: Environment, size: int) -> Iterator[str]:
 
 
 def _timed(bank: Network, replace: Callable[[], object]) -> str:
+    old = set(bank.trusted())
+
+    def are_replaced(status: dict[str, Any]) -> bool:
+        """A node may serve before it has all of the ledger: only those that have caught up count."""
+        return status["readyNodes"] == "3/3" and len(now := set(bank.trusted())) == 3 and not now & old
+
     with bank.writer:
-        old, began = set(bank.serving()), time.monotonic()
+        began = time.monotonic()
         replace()
-        bank.wait_for("three new nodes serve", lambda _: len(now := set(bank.serving())) == 3 and not now & old, WITHIN)
+        bank.wait_for("three new nodes serve, and have caught up", are_replaced, WITHIN)
         took = time.monotonic() - began
         bank.check_nothing_is_missing()
     return f"{took:.1f} s; longest pause of commits {bank.writer.longest_pause():.1f} s"

@@ -35,6 +35,8 @@ from ccf_operator.domain.rollout.revisions import (
 from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long, update_unhealthy_nodes
 from ccf_operator.domain.spec_digests import pod_spec_digest, revision_digest
 
+_RECONFIGURING = RolloutPhase.REPLACING_NODE, "a change of the nodes is under way"
+
 
 @dataclass(frozen=True)
 class RolloutPlan:
@@ -60,9 +62,9 @@ def plan_rollout(context: Context, observed: ServiceView) -> RolloutPlan:
     update_unhealthy_nodes(context, observed)
     set_replaced_volumes_aside(context)
     old = nodes_to_replace(context, observed)
-    trusted = observed.configs[-1].nodes if observed.configs else frozenset()
+    trusted = _trusted(observed)
     goes_back = _has_way_back(context)
-    context.status.rollout = rollout = _current(context, old, trusted)
+    context.status.rollout = rollout = _current(context, observed, old)
     if rollout is None or rollout.phase is RolloutPhase.COMPLETE or rollout.previous.is_same(rollout.to):
         context.status.current_revision = updated_current_revision(context)
     if rollout is None or not (old or goes_back):
@@ -147,7 +149,7 @@ def _with_next_step(context: ReadOnlyContext, observed: ServiceView, changes: Me
     return replace(changes, trust=tuple(r for r in changes.waiting if r.node_id in step.trust), replaced=step.remove)
 
 
-def _current(context: Context, old: Sequence[NodeRecord], trusted: frozenset[str]) -> RolloutStatus | None:
+def _current(context: Context, observed: ServiceView, old: Sequence[NodeRecord]) -> RolloutStatus | None:
     """The rollout on record, as it stands with these nodes left to replace; a new one where that is about others."""
     before, to = context.status.rollout, wanted_revision(context)
     done = sum(r.joined_at is not None and r.stop is None and r not in old for r in context.live_nodes())
@@ -155,7 +157,7 @@ def _current(context: Context, old: Sequence[NodeRecord], trusted: frozenset[str
     if before is not None and _has_way_back(context):  # even if the last of the old nodes has ended meanwhile
         return before.model_copy(update={**numbers, "drained_machines": drained_machines(context)})
     if not old:
-        return _without_old_nodes(context, before, trusted, numbers)
+        return _without_old_nodes(context, observed, before, numbers)
     drained = drained_machines(context)
     if before is not None and all((made := revision_of(r)) is not None and made.is_same(to) for r in old):
         # Those that are left go for another reason: nothing that happens now speaks against what all are made of.
@@ -173,7 +175,7 @@ def _current(context: Context, old: Sequence[NodeRecord], trusted: frozenset[str
         rollout.failure, rollout.started_at = None, context.now
         context.status.join_failures = None
         context.record_event("RolloutResumed", "new nodes are tried again")
-    rollout.failure = rollout.failure or _new_failure(context, rollout, trusted)
+    rollout.failure = rollout.failure or _new_failure(context, rollout, _trusted(observed))
     return rollout.model_copy(update={**numbers, "drained_machines": drained or rollout.drained_machines})
 
 
@@ -207,10 +209,11 @@ def _new_failure(context: Context, rollout: RolloutStatus, trusted: frozenset[st
 
 
 def _without_old_nodes(
-    context: Context, before: RolloutStatus | None, trusted: frozenset[str], numbers: dict[str, int]
+    context: Context, observed: ServiceView, before: RolloutStatus | None, numbers: dict[str, int]
 ) -> RolloutStatus | None:
-    """A rollout is complete once the last new node has caught up; until then it may fail."""
-    failures = context.status.join_failures
+    """A rollout is complete once the last new node has caught up, and the last removal is committed; until then it may
+    fail."""
+    failures, trusted = context.status.join_failures, _trusted(observed)
     if failures is not None and failures.spec_digest not in (None, pod_spec_digest(context.spec)):
         context.status.join_failures = None  # they are about what nobody wants any more
     if before is None or before.phase is RolloutPhase.COMPLETE:
@@ -221,6 +224,9 @@ def _without_old_nodes(
         return last.model_copy(update={"failure": failure})
     if late := ", ".join(r.name for r in context.live_nodes() if r.node_id in trusted and _catches_up(context, r)):
         last.phase, last.message = RolloutPhase.CATCHING_UP, f"{late} catches up with the primary"
+        return last
+    if len(observed.configs) > 1:
+        last.phase, last.message = _RECONFIGURING
         return last
     context.record_event("RolloutComplete", f"no node is left to replace: {describe_revisions(before)}")
     over = {"phase": RolloutPhase.COMPLETE, "message": "", "paused": False, "failure": None}
@@ -233,6 +239,11 @@ def describe_revisions(rollout: RolloutStatus) -> str:
     if rollout.previous.image != rollout.to.image:
         return ", ".join(filter(None, (f"{rollout.previous.image} becomes {rollout.to.image}", drained)))
     return drained or f"the image stays {rollout.to.image}"
+
+
+def _trusted(observed: ServiceView) -> frozenset[str]:
+    """CCF ids of the nodes of the newest configuration, which need not be committed."""
+    return observed.configs[-1].nodes if observed.configs else frozenset()
 
 
 def _ids(records: Sequence[NodeRecord]) -> tuple[str, ...]:
@@ -265,7 +276,7 @@ def _what_comes_first(context: ReadOnlyContext, observed: ServiceView) -> tuple[
         return RolloutPhase.WAITING, f"the network must be well first: {context.status.quorum.message}"
     trusted = observed.configs[-1].nodes
     if len(observed.configs) != 1:
-        return RolloutPhase.REPLACING_NODE, "a change of the nodes is under way"
+        return _RECONFIGURING
     members = [context.by_node_id(node) for node in trusted]
     if any(record is None for record in members):
         return RolloutPhase.WAITING, "a node of the service has no known pod"

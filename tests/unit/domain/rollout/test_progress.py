@@ -16,7 +16,9 @@ from ccf_operator.domain.spec_digests import revision_digest
 from ccf_operator.model.txid import TxID
 from unit.domain.given import (
     OLD,
+    answers,
     at,
+    config,
     configuration,
     context,
     made_of,
@@ -192,6 +194,14 @@ def test_it_is_complete_when_no_old_node_is_left() -> None:
     work, _ = roll_out(new, before=rollout())
     assert work.status.rollout is not None
     assert (phase_of(work), work.status.rollout.done) == (RolloutPhase.COMPLETE, 3)
+
+
+def test_it_is_not_complete_while_an_election_could_bring_the_last_old_node_back() -> None:
+    new = [made_of(name, "ccf:8", joined_at=at(0)) for name in "abn"]
+    configs = (config(*"abcn"), config(*"abn", seqno=21))
+    said = {name: answers(name, configs=configs, primary="a", acks=dict.fromkeys("abcn", 20)) for name in "abcn"}
+    work, _ = roll_out([*new, ABC[2]], said, before=rollout())
+    assert phase_of(work) is RolloutPhase.REPLACING_NODE
 
 
 def test_what_is_left_to_replace_for_another_reason_is_a_rollout_of_its_own() -> None:

@@ -10,6 +10,9 @@ from ccf_operator.ccf.governance.state import GovernanceState
 from ccf_operator.controller.node_poller import ASK_SECONDS, SILENT_SECONDS, Target
 from ccf_operator.model import names
 
+FRESH_SECONDS = ASK_SECONDS
+"""For how long an answer counts that no pass has waited for."""
+
 
 class AskGovernance(Protocol):
     """How a node is asked (`ccf.governance.reader.ask_governance`)."""
@@ -39,16 +42,21 @@ class GovernancePoller:
     async def answers(self, whom: Target | None) -> GovernanceState | None:
         """What the node says; None where nobody is to be asked, or it has not answered yet.
 
-        An answer that came between two passes is told in the second, unless it has become too old.
+        An answer that came between two passes is told in the second, unless it has become too old. Then the next is
+        waited for: an operator whose passes are far apart would else never hear a node that takes its time.
         """
-        if whom != self._whom or self._is_too_old():
+        patience = SILENT_SECONDS
+        if whom != self._whom:
+            self._forget()
+        elif self._asked is not None and self._is_too_old(self._asked):
+            patience = SILENT_SECONDS if self._asked.result().problem else ASK_SECONDS
             self._forget()
         if whom is None or whom.node_id is None:
             return None
         self._whom = whom
         if self._asked is None:
             self._asked = asyncio.create_task(self._one(whom.host, whom.node_id))
-        await asyncio.wait([self._asked], timeout=SILENT_SECONDS)
+        await asyncio.wait([self._asked], timeout=patience)
         if not self._asked.done():
             self._asked.add_done_callback(self._came_late)
             return None
@@ -60,9 +68,8 @@ class GovernancePoller:
         self._answered_at = asyncio.get_running_loop().time()
         return said
 
-    def _is_too_old(self) -> bool:
-        done = self._asked is not None and self._asked.done()
-        return done and asyncio.get_running_loop().time() - self._answered_at > ASK_SECONDS
+    def _is_too_old(self, asked: asyncio.Task[GovernanceState]) -> bool:
+        return asked.done() and asyncio.get_running_loop().time() - self._answered_at > FRESH_SECONDS
 
     def _forget(self) -> None:
         if self._asked is not None:

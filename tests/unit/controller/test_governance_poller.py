@@ -87,5 +87,18 @@ async def test_an_answer_that_has_become_old_counts_no_more(monkeypatch: pytest.
     assert await asking.answers(HERE) is None
     primary.speaks.set()
     await asyncio.wait_for(primary.heard.wait(), 30)
-    monkeypatch.setattr(governance_poller, "ASK_SECONDS", -1.0)
+    monkeypatch.setattr(governance_poller, "FRESH_SECONDS", -1.0)
+    assert await asking.answers(HERE) == GovernanceState(recovery_threshold=2)
+
+
+async def test_a_slow_primary_is_heard_however_far_apart_the_passes_are(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(governance_poller, "SILENT_SECONDS", 0.0)
+    monkeypatch.setattr(governance_poller, "FRESH_SECONDS", -1.0)
+    primary = Primary()
+    asking = asking_of(primary)
+    assert await asking.answers(HERE) is None
+    primary.speaks.set()
+    await asyncio.wait_for(primary.heard.wait(), 30)
+    primary.speaks.clear()
+    asyncio.get_running_loop().call_later(0.01, primary.speaks.set)
     assert await asking.answers(HERE) == GovernanceState(recovery_threshold=2)

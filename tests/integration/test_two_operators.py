@@ -104,6 +104,8 @@ async def test_clients_are_never_given_an_old_certificate_again(
 
     await world.operator()
     await world.open()
+    # An operator that starts writes only what somebody else has touched.
+    await world.api.patch(path, {"metadata": {"annotations": {"example.com/owner": "payments"}}})
     slow = await world.operator(before=stop)
     async with asyncio.timeout(PATIENCE):
         await held.wait()

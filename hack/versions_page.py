@@ -32,6 +32,11 @@ heard, are configured as {ASSUMED}, which later releases of 7.0 understand.
 """
 
 _UPGRADES = f"""
+## Which release
+
+The newest of its line. CCF's own faults that an operator cannot make up for are mended in 7.0.12 (broken snapshots),
+7.0.15 (replication that stalls) and 7.0.19 (recoveries); as far as is known, none of these mendings is in 6.0.
+
 ## Upgrades
 
 Any releases of one major version work together. From 6.0 to 7.0 (CCF's own guide):

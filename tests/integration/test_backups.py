@@ -55,6 +55,14 @@ async def test_a_backup_is_made_beside_a_node_and_read_back(world: World) -> Non
     await world.nothing_is_missing()
 
 
+async def test_from_7_0_0_on_a_backup_holds_the_last_write_and_no_member_is_needed(world: World) -> None:
+    await world.operator()
+    await world.open(1, image="registry.example/ccf-simulator:7.0.0", ccfVersion="7.0.0")
+    last = await world.write()
+    made = await verified(world, await backup(world, "first"))
+    assert TxID.parse(made["txID"]) >= TxID.parse(last.tx_id)
+
+
 async def test_a_schedule_has_the_backup_made_that_was_missed(world: World) -> None:
     """And lists it as the newest that is verified."""
     await world.operator()

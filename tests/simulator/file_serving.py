@@ -9,6 +9,7 @@ from pathlib import Path
 
 from simulator import nodes_table, snapshots
 from simulator.http1 import Response
+from simulator.ledger_format import SINGLETON_KEY
 from simulator.node_call import Call, Refused, redirect, redirect_to_primary
 from simulator.versions import Behaviour
 
@@ -38,8 +39,10 @@ def snapshot(call: Call) -> Response:
 
 
 def create_snapshot(call: Call) -> Response:
-    """Ask for a snapshot at the next signature."""
+    """Ask for a snapshot at the next signature; what is written makes one due on a network at rest, too."""
     _require_feature(call, "SnapshotCreate")
+    call.tx.put("public:ccf.internal.snapshot_create", SINGLETON_KEY, b"0")
+    call.keep_writes = True
     call.consensus().snapshot_at_next_signature()
     return Response(204)
 

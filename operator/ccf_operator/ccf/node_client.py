@@ -22,6 +22,10 @@ class RemoveRefused(Exception):
     """The node did not remove the row."""
 
 
+class SnapshotRefused(Exception):
+    """The node makes no snapshot."""
+
+
 async def ask(
     host: str,
     port: int,
@@ -92,16 +96,43 @@ async def remove_row(
 
     A row that does not exist (any more) is success. Raises RemoveRefused with the reason otherwise.
     """
-    path = f"/node/network/nodes/{node_id}"
+    request = _Command("DELETE", f"/node/network/nodes/{node_id}", (200, 204, 404))
+    if (problem := await _send(request, host, port, expected_node_id, timeout)) is not None:
+        raise RemoveRefused(problem)
+
+
+async def create_snapshot(
+    host: str,
+    port: int,
+    expected_node_id: str,
+    timeout: float = 2.0,  # noqa: ASYNC109 — the whole exchange, connection included
+) -> None:
+    """Have a primary make a snapshot at its next signature, which closes the open chunk (`POST /node/snapshot:create`).
+
+    Raises SnapshotRefused with the reason, also where the interface lacks the feature `SnapshotCreate`.
+    """
+    request = _Command("POST", "/node/snapshot:create", (200, 204))
+    if (problem := await _send(request, host, port, expected_node_id, timeout)) is not None:
+        raise SnapshotRefused(problem)
+
+
+class _Command(NamedTuple):
+    method: str
+    path: str
+    done: tuple[int, ...]
+    """Statuses that mean success."""
+
+
+async def _send(command: _Command, host: str, port: int, expected_node_id: str, seconds: float) -> str | None:
+    """Why the node has not done it; None if it has."""
     try:
-        async with asyncio.timeout(timeout), open_client(host, port, PeerIdentity(expected_node_id)) as client:
-            answer = await send_request(client, "DELETE", path)
-    except TimeoutError as error:
-        raise RemoveRefused(f"no answer within {timeout:g} s") from error
+        async with asyncio.timeout(seconds), open_client(host, port, PeerIdentity(expected_node_id)) as client:
+            answer = await send_request(client, command.method, command.path)
+    except TimeoutError:
+        return f"no answer within {seconds:g} s"
     except (*CONNECTION_FAILURES, NotTheNode, response_parsing.Unreadable) as error:
-        raise RemoveRefused(why(error)) from error
-    if answer.status not in (200, 204, 404):
-        raise RemoveRefused(refusal(answer))
+        return why(error)
+    return None if answer.status in command.done else refusal(answer)
 
 
 class _Question(NamedTuple):

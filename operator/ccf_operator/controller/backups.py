@@ -12,6 +12,9 @@ from pydantic import ValidationError
 from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus, Verification
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf import node_client
+from ccf_operator.ccf.versions.capabilities import Capability, supports
+from ccf_operator.ccf.versions.releases import ASSUMED
+from ccf_operator.ccf.versions.version import version_or_none
 from ccf_operator.controller.metrics import Metrics
 from ccf_operator.controller.network_object import Unreadable, is_deleting, network_ref, spec_of, status_of, to_wire
 from ccf_operator.controller.node_poller import CHANCE_SECONDS
@@ -223,14 +226,26 @@ def _verify_request(raw: Raw) -> str | None:
 
 
 async def _seqno_to_await(network: NetworkStatus) -> int | None:
-    """What is committed now, if the operator has a member that can have its chunk closed.
+    """What is committed now, if its chunk is going to be closed: by a snapshot that the operator's member proposes, or
+    else by one that the primary is asked for here, where its version can be.
 
     The primary is asked: the high-water mark in the status may be a minute old.
     """
     member, primary = network.operator_member, primary_of(network)
-    if member is None or not member.usable or primary is None or primary.pod_ip is None:
+    if primary is None or primary.pod_ip is None or primary.node_id is None:
+        return None
+    is_proposed = member is not None and member.usable
+    if not is_proposed and not supports(version_or_none(primary.ccf_version) or ASSUMED, Capability.SNAPSHOT_CREATION):
         return None
     answers = await node_client.ask(
         primary.pod_ip, names.OPERATOR_PORT, expected_node_id=primary.node_id, timeout=CHANCE_SECONDS
     )
-    return answers.commit.seqno if answers.commit is not None else None
+    if answers.commit is None:
+        return None
+    if not is_proposed:
+        try:
+            await node_client.create_snapshot(primary.pod_ip, names.OPERATOR_PORT, primary.node_id, CHANCE_SECONDS)
+        except node_client.SnapshotRefused as error:
+            _log.warning("the open chunk is left out of a backup", node=primary.name, error=str(error))
+            return None
+    return answers.commit.seqno

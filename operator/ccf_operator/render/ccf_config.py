@@ -27,6 +27,9 @@ the primary misses it (CCF facts §3)."""
 FOR_OTHER_NODES = (OperatorFeature.SNAPSHOT_READ, OperatorFeature.LEDGER_CHUNK_READ)
 """What the interface offers where nodes have snapshots from each other."""
 
+FOR_THE_OPERATOR = (OperatorFeature.SNAPSHOT_CREATE,)
+"""What the operator's interface offers: a snapshot closes the open chunk for a backup."""
+
 LARGEST_SNAPSHOT = "10GB"
 """As large a snapshot as a joiner takes by CCF's default; a backup's default of 200MB is soon outgrown."""
 
@@ -46,6 +49,9 @@ def config_json(order: NodeOrder) -> str:
     """The configuration file of one node, as JSON text (CCF facts §3), without the keys that its version lacks."""
     configuration = json.loads(_environment().get_template("config.json.j2").render(_variables(order)))
     share_snapshots(configuration, order.version, order.peer_versions)
+    own = configuration["network"]["rpc_interfaces"]["operator"]
+    for feature in enabled_features(FOR_THE_OPERATOR, order.version, order.peer_versions):
+        own.setdefault("enabled_operator_features", []).append(feature)
     return json.dumps(known_part(configuration, order.version), indent=2) + "\n"
 
 

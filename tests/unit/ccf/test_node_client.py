@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from ccf_operator.ccf.node_client import RemoveRefused, ask, remove_row
+from ccf_operator.ccf.node_client import RemoveRefused, SnapshotRefused, ask, create_snapshot, remove_row
 from ccf_operator.model.txid import TxID
 from unit.ccf.recorded_node import RECORDINGS, Answer, from_table, recorded_answers, serve
 
@@ -145,6 +145,13 @@ async def test_a_row_is_removed_or_was_gone(tmp_path: Path, status: int, body: b
     async with serve(tmp_path, lambda _path, _own: (status, body)) as served:
         await remove_row("127.0.0.1", served.port, served.node_id, "cd" * 32)
         assert served.received.startswith(b"DELETE /node/network/nodes/" + b"cd" * 32)
+
+
+async def test_an_interface_that_makes_no_snapshots(tmp_path: Path) -> None:
+    async with serve(tmp_path, lambda _path, _own: (404, b"")) as served:
+        with pytest.raises(SnapshotRefused, match="404"):
+            await create_snapshot("127.0.0.1", served.port, served.node_id)
+        assert served.received.startswith(b"POST /node/snapshot:create")
 
 
 async def test_a_row_that_must_stay(tmp_path: Path) -> None:

@@ -78,9 +78,16 @@ def test_snapshots_are_had_where_nodes_join_and_nowhere_else(command: Command) -
 
 
 @pytest.mark.parametrize(
-    ("peer", "offered"), [("7.0.22", ["SnapshotRead", "LedgerChunkRead"]), ("6.0.17", ["SnapshotRead"])]
+    ("peer", "to_nodes", "to_operator"),
+    [
+        ("7.0.22", ["SnapshotRead", "LedgerChunkRead"], ["SnapshotCreate"]),
+        ("6.0.26", ["SnapshotRead", "LedgerChunkRead"], None),
+        ("6.0.17", ["SnapshotRead"], None),
+    ],
 )
-def test_files_of_the_ledger_are_had_there_too_once_every_node_knows_that(peer: str, offered: list[str]) -> None:
+def test_more_is_offered_once_every_node_knows_it(
+    peer: str, to_nodes: list[str], to_operator: list[str] | None
+) -> None:
     newest = replace(
         order_of(Command.JOIN),
         ccf_version=CCFVersion.parse("7.0.22"),
@@ -91,8 +98,8 @@ def test_files_of_the_ledger_are_had_there_too_once_every_node_knows_that(peer: 
 
     assert {name: one.get("enabled_operator_features") for name, one in interfaces.items()} == {
         "client": None,
-        "operator": None,
-        "join": offered,
+        "operator": to_operator,
+        "join": to_nodes,
     }
     assert config["snapshots"]["backup_fetch"]["target_rpc_interface"] == "join"
 

@@ -110,7 +110,11 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
         "runs as that user.",
         "#7916",
     ),
-    Capability.IPV6: Row(since("7.0.6"), "Nodes can reach each other by IPv6; experimental.", "#7671"),
+    Capability.IPV6: Row(
+        since("7.0.6"),
+        "Nodes can reach each other by IPv6; experimental. The operator's listen on IPv4 alone.",
+        "#7671",
+    ),
     Capability.MISSING_FILES_NAMED: Row(
         since("7.0.18"), "A node that lacks a file its configuration names says which when it ends.", "#8309"
     ),
@@ -127,7 +131,8 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
     ),
     Capability.SNAPSHOT_CREATION: Row(
         since("7.0.0-rc0"),
-        "`POST /node/snapshot:create` makes a snapshot without a proposal, where `SnapshotCreate` is enabled.",
+        "`POST /node/snapshot:create` makes a snapshot without a proposal, where `SnapshotCreate` is enabled. An "
+        "operator without a member closes the open chunk for a backup so.",
         "#7767",
     ),
     Capability.LEDGER_CHUNKS: Row(

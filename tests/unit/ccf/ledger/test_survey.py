@@ -108,6 +108,7 @@ def test_only_files_of_the_ledger_are_looked_at(tmp_path: Path) -> None:
     shutil.copytree(LEDGERS / "damaged/intact/ledger", tmp_path / "ledger")
     (tmp_path / "ledger" / "lost+found").mkdir()
     (tmp_path / "ledger" / "ledger_168-183.committed.ignored").write_bytes(b"x")
+    (tmp_path / "ledger" / "ledger_168-190.committed_prefix").write_bytes(b"x")
     (tmp_path / "ledger" / "notes.txt").write_text("x")
     assert survey([tmp_path / "ledger"]) == real("damaged/intact")
 

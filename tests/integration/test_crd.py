@@ -141,6 +141,10 @@ REFUSED: dict[str, tuple[dict[str, Any], str]] = {
         minimal(sealingRecovery={"location": {"name": "a", "address": "a:8080"}}),
         "the operator chooses by the ledgers of a majority",
     ),
+    "addresses": (minimal(network={"rpcInterfaces": {}}), "names and ports that the operator makes"),
+    "output files": (minimal(outputFiles={"pidFile": "/tmp/pid"}), "leave outputFiles out"),
+    "a directory of the ledger": (minimal(ledger={"readOnlyDirectories": ["/old"]}), "a generation of its own"),
+    "a directory of snapshots": (minimal(snapshots={"directory": "/snapshots"}), "a generation of its own"),
     "root": (minimal(pods={"runAsUser": 0}), "greater than or equal to 1"),
     "a field that does not exist": (minimal(node=5), 'unknown field "spec.node"'),
     "a toleration's field that does not exist": (

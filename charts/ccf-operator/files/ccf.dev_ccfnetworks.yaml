@@ -856,6 +856,24 @@ spec:
                     x-kubernetes-validations:
                     - rule: self.matches(r'^[1-9][0-9]*(B|KB|MB|GB)$')
                       message: write a whole number with its unit, B, KB, MB or GB, for example 5MB
+                  directory:
+                    description: 'Refused: the operator gives each node directories of its own on its volume. See `storage`.'
+                    type: string
+                    minLength: 1
+                    maxLength: 4096
+                  readOnlyDirectories:
+                    description: 'Refused: the operator gives each node directories of its own on its volume. See `storage`.'
+                    type: array
+                    maxItems: 64
+                    items:
+                      type: string
+                      minLength: 1
+                      maxLength: 4096
+                    x-kubernetes-list-type: atomic
+                x-kubernetes-validations:
+                - rule: '!has(self.directory) && !has(self.readOnlyDirectories)'
+                  message: 'leave directory and readOnlyDirectories out: each node writes a generation of its own on its volume,
+                    which storage describes'
               snapshots:
                 description: Snapshots of the service's state.
                 type: object
@@ -886,6 +904,14 @@ spec:
                     maximum: 1000
                     format: int32
                     default: 3
+                  directory:
+                    description: 'Refused: the operator gives each node directories of its own on its volume. See `storage`.'
+                    type: string
+                    minLength: 1
+                    maxLength: 4096
+                x-kubernetes-validations:
+                - rule: '!has(self.directory)'
+                  message: 'leave directory out: each node writes a generation of its own on its volume, which storage describes'
               ledgerSignatures:
                 description: When the ledger is signed.
                 type: object
@@ -1105,6 +1131,14 @@ spec:
               sealingRecovery:
                 description: 'Refused: nodes that choose by themselves what is recovered can choose a ledger that lacks what
                   others have committed. The operator chooses.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+              network:
+                description: 'Refused: the operator gives nodes their addresses. See `clientInterface`.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+              outputFiles:
+                description: 'Refused: the operator says where a node writes what.'
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               jwt:
@@ -1461,6 +1495,11 @@ spec:
             - rule: '!has(self.sealingRecovery)'
               message: 'leave sealingRecovery out: nodes that choose by themselves what is recovered can choose a ledger that
                 lacks what others have committed, and the operator chooses by the ledgers of a majority'
+            - rule: '!has(self.network)'
+              message: 'leave network out: nodes find each other by names and ports that the operator makes; limits of the
+                clients'' interface are in clientInterface'
+            - rule: '!has(self.outputFiles)'
+              message: 'leave outputFiles out: they are on the node''s volume, where they keep it from being started twice'
           status:
             description: The status of a CCFNetwork.
             type: object

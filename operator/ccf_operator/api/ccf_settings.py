@@ -18,6 +18,8 @@ DataSize = Annotated[str, StringConstraints(pattern=DATA_SIZE_PATTERN, max_lengt
 FilePath = Annotated[str, StringConstraints(min_length=1, max_length=4096)]
 """A path in a node's container."""
 
+_OWN_DIRECTORY = "Refused: the operator gives each node directories of its own on its volume. See `storage`."
+
 
 class LogLevel(StrEnum):
     """How much a CCF node logs, in CCF's words."""
@@ -182,6 +184,8 @@ class Ledger(ApiModel):
         default=None,
         description="Size of one transaction, below `memory.maxMsgSize`; CCF's default is 32MB. From CCF 7.0.13 on.",
     )
+    directory: FilePath | None = Field(default=None, description=_OWN_DIRECTORY)
+    read_only_directories: list[FilePath] | None = Field(default=None, max_length=64, description=_OWN_DIRECTORY)
 
 
 class Snapshots(ApiModel):
@@ -202,6 +206,7 @@ class Snapshots(ApiModel):
     keep: int = Field(
         default=3, ge=1, le=1000, description="How many of a node's snapshots stay; older ones go when it is scrubbed."
     )
+    directory: FilePath | None = Field(default=None, description=_OWN_DIRECTORY)
 
 
 class LedgerSignatures(ApiModel):

@@ -30,6 +30,7 @@ class Rule:
 
 _HOLDS_A_SHARE = "has(m.encryptionPublicKey) && (!has(m.recoveryRole) || m.recoveryRole == 'Participant')"
 _IS_OWNER = "has(m.encryptionPublicKey) && has(m.recoveryRole) && m.recoveryRole == 'Owner'"
+_OWN_GENERATION = "each node writes a generation of its own on its volume, which storage describes"
 
 
 _MADE = "has(oldSelf.status) && has(oldSelf.status.service) && has(oldSelf.status.service.publicKey)"
@@ -160,6 +161,15 @@ RULES: dict[str, tuple[Rule, ...]] = {
             "leave sealingRecovery out: nodes that choose by themselves what is recovered can choose a ledger that "
             "lacks what others have committed, and the operator chooses by the ledgers of a majority",
         ),
+        Rule(
+            "!has(self.network)",
+            "leave network out: nodes find each other by names and ports that the operator makes; limits of the "
+            "clients' interface are in clientInterface",
+        ),
+        Rule(
+            "!has(self.outputFiles)",
+            "leave outputFiles out: they are on the node's volume, where they keep it from being started twice",
+        ),
     ),
     ".spec.members[]": (
         Rule(
@@ -185,6 +195,13 @@ RULES: dict[str, tuple[Rule, ...]] = {
             "example maxOpenSessionsSoft: 2000, maxOpenSessionsHard: 2010",
         ),
     ),
+    ".spec.ledger": (
+        Rule(
+            "!has(self.directory) && !has(self.readOnlyDirectories)",
+            f"leave directory and readOnlyDirectories out: {_OWN_GENERATION}",
+        ),
+    ),
+    ".spec.snapshots": (Rule("!has(self.directory)", f"leave directory out: {_OWN_GENERATION}"),),
     ".spec.pods": (
         Rule(
             "!has(self.labels) || !self.labels.exists(k, k.startsWith('ccf.dev/') || k == 'app.kubernetes.io/name' || "

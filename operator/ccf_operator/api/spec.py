@@ -460,6 +460,12 @@ class CCFNetworkSpec(ApiModel):
         description="Refused: nodes that choose by themselves what is recovered can choose a ledger that lacks what "
         "others have committed. The operator chooses.",
     )
+    network: dict[str, Any] | None = Field(
+        default=None, description="Refused: the operator gives nodes their addresses. See `clientInterface`."
+    )
+    output_files: dict[str, Any] | None = Field(
+        default=None, description="Refused: the operator says where a node writes what."
+    )
     jwt: Jwt = Field(default_factory=Jwt, description="Issuers of JSON Web Tokens.")
     worker_threads: int | None = Field(
         default=None, ge=0, le=64, description="Threads that answer requests, besides the first. Experimental in CCF."

@@ -7,11 +7,8 @@ from collections.abc import Callable
 from typing import Protocol
 
 from ccf_operator.ccf.governance.state import GovernanceState
-from ccf_operator.controller.node_poller import ASK_SECONDS, SILENT_SECONDS, Target
+from ccf_operator.controller.node_poller import ASK_SECONDS, FRESH_SECONDS, SILENT_SECONDS, Target
 from ccf_operator.model import names
-
-FRESH_SECONDS = ASK_SECONDS
-"""For how long an answer counts that no pass has waited for."""
 
 
 class AskGovernance(Protocol):

@@ -11,7 +11,9 @@ from ccf_operator.ccf.node_responses import ConnectionFailure, NodeAnswers
 from ccf_operator.model import names
 
 ASK_SECONDS = 2.0
-"""How long a pass waits for a node, and how old an answer may become before it is heard."""
+"""How long a pass waits for a node."""
+FRESH_SECONDS = 2.0
+"""How old an answer may become before it is heard."""
 CHANCE_SECONDS = 10.0
 """How long a node may take to answer: its full chance to be heard before anything is destroyed. CCF was seen to need
 5.4 s for `/node/state` while it fed a joiner."""
@@ -66,7 +68,7 @@ class _Poll:
     @property
     def is_old(self) -> bool:
         """Whether what it has said is too old to be told."""
-        return _now() - self.said_at > ASK_SECONDS
+        return _now() - self.said_at > FRESH_SECONDS
 
 
 class NodePoller:
@@ -159,8 +161,13 @@ class NodePoller:
                 del self._polls[node]
                 assert poll.task is not None
                 poll.task.cancel()
-            if node in nodes and poll.done and poll.said is not None and not poll.said.reached:
+            if node not in nodes or not poll.done or poll.said is None:
+                continue
+            if not poll.said.reached:
                 self._had_their_chance.add(node)  # between two passes
+            elif poll.is_old:  # it is waited for next: else no pass ever hears it, where they are far apart
+                self._talkers.add(node)
+                self._silent.discard(node)
         self._silences = {node: why for node, why in self._silences.items() if node in nodes}
 
 

@@ -140,7 +140,7 @@ async def test_an_answer_that_no_look_has_taken_in_time_is_asked_for_anew(monkey
     await asking.answers({"b": THERE})
     nodes.let(THERE)
     await nodes.heard.wait()
-    monkeypatch.setattr("ccf_operator.controller.node_poller.ASK_SECONDS", -1.0)
+    monkeypatch.setattr("ccf_operator.controller.node_poller.FRESH_SECONDS", -1.0)
     await asking.answers({"b": THERE})
     assert len(nodes.asked) == 2
 
@@ -187,7 +187,7 @@ async def test_what_one_has_said_so_far_is_told_while_it_is_new(monkeypatch: pyt
     nodes.says_first[THERE.host] = NodeAnswers(reached=True, node_id="bb")
     found = (await asking.answers({"b": THERE}))["b"]
     assert (found.reached, found.node_id, found.awaited) == (True, "bb", True)
-    monkeypatch.setattr("ccf_operator.controller.node_poller.ASK_SECONDS", -1.0)
+    monkeypatch.setattr("ccf_operator.controller.node_poller.FRESH_SECONDS", -1.0)
     assert not (await asking.answers({"b": THERE}))["b"].reached, "it may have ended since"
 
 
@@ -213,3 +213,18 @@ async def test_an_operator_that_has_just_started_waits_for_nodes_that_are_on_rec
     asyncio.get_running_loop().call_later(2 * SILENT_SECONDS, nodes.let, HERE)
     found = await asking_of(nodes).answers({"known": HERE, "new": Target(THERE.host, None)})
     assert (found["known"].reached, found["new"].reached) == (True, False)
+
+
+async def test_one_that_was_late_once_is_heard_however_far_apart_the_passes_are(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr("ccf_operator.controller.node_poller.FRESH_SECONDS", -1.0)
+    nodes = Nodes()
+    asking = asking_of(nodes)
+    await asking.answers({})  # it comes after the operator has started
+    assert not (await asking.answers({"b": THERE}))["b"].reached
+    nodes.let(THERE)
+    await nodes.heard.wait()
+    nodes.speaks[THERE.host].clear()
+    asyncio.get_running_loop().call_later(0.01, nodes.let, THERE)
+    assert (await asking.answers({"b": THERE}))["b"].reached

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import asyncio.sslproto
-import os
 import resource
 import sys
 
@@ -25,7 +24,7 @@ def _prepare_for_many_connections() -> None:
 def main() -> int:
     """Run until told to stop; 2 where the settings make no sense."""
     try:
-        settings = from_environment(os.environ)
+        settings = from_environment()
     except BadSettings as error:
         print(f"ccf-operator: {error}", file=sys.stderr)
         return 2

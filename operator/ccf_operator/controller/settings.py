@@ -1,15 +1,11 @@
-"""The operator's settings, from its environment; the chart sets them.
-
-`pydantic-settings` would only read `os.environ`, which is a line of the last function here. Its errors must be put into
-words all the same, and lists and labels be exempted from what it does first, which is to read them as JSON.
-"""
+"""The operator's settings, from its environment; the chart sets them."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from typing import Any, Literal
 
-from pydantic import BaseModel, ConfigDict, Field, ValidationError, ValidationInfo, field_validator
+from pydantic import Field, ValidationError, ValidationInfo, field_validator, model_validator
+from pydantic_settings import BaseSettings, SettingsConfigDict
 
 from ccf_operator.controller.sharding import ALL, Shard
 
@@ -18,10 +14,17 @@ class BadSettings(ValueError):
     """A setting is missing or makes no sense."""
 
 
-class Settings(BaseModel):
+class Settings(BaseSettings):
     """What the operator is told when it starts, by the variables of its environment."""
 
-    model_config = ConfigDict(frozen=True, extra="ignore", populate_by_name=True, str_strip_whitespace=True)
+    model_config = SettingsConfigDict(
+        frozen=True,
+        populate_by_name=True,
+        str_strip_whitespace=True,
+        case_sensitive=True,
+        enable_decoding=False,  # lists and labels are written with commas, not as JSON
+        validate_default=False,
+    )
 
     image: str = Field(
         validation_alias="CCF_OPERATOR_IMAGE",
@@ -82,6 +85,11 @@ class Settings(BaseModel):
         description="the Kubernetes Node it runs on; people are told where it reaches no node from there",
     )
 
+    @model_validator(mode="before")
+    @classmethod
+    def _without_blanks(cls, given: dict[str, Any]) -> dict[str, Any]:
+        return {name: value for name, value in given.items() if not isinstance(value, str) or value.strip()}
+
     @field_validator("namespaces", mode="before")
     @classmethod
     def _split(cls, given: Any) -> Any:
@@ -115,10 +123,13 @@ class Settings(BaseModel):
         return given.strip(".")
 
 
-def from_environment(environment: Mapping[str, str]) -> Settings:
-    """Settings from these variables; an empty one counts as absent. Raises BadSettings, naming the variable."""
+def from_environment() -> Settings:
+    """Settings from the variables of this process; an empty one counts as absent.
+
+    Raises BadSettings, naming the variable.
+    """
     try:
-        return Settings.model_validate({name: value for name, value in environment.items() if value.strip()})
+        return Settings()
     except ValidationError as error:
         [first, *_] = error.errors()
         name = str(first["loc"][0])

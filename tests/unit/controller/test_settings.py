@@ -2,16 +2,24 @@
 
 from __future__ import annotations
 
+import os
+from unittest.mock import patch
+
 import pytest
 
-from ccf_operator.controller.settings import BadSettings, from_environment
+from ccf_operator.controller.settings import BadSettings, Settings, from_environment
 from ccf_operator.controller.sharding import Shard
 
 LEAST = {"CCF_OPERATOR_IMAGE": "operator:1"}
 
 
+def settings_of(variables: dict[str, str]) -> Settings:
+    with patch.dict(os.environ, variables, clear=True):
+        return from_environment()
+
+
 def test_the_image_suffices() -> None:
-    settings = from_environment(LEAST)
+    settings = settings_of(LEAST)
 
     assert settings.image == "operator:1"
     assert settings.namespaces == ()
@@ -20,8 +28,14 @@ def test_the_image_suffices() -> None:
     assert settings.health_port == 8080
 
 
+def test_a_blank_variable_counts_as_absent() -> None:
+    blank = {"CCF_OPERATOR_SHARD": "", "CCF_OPERATOR_HEALTH_PORT": " ", "CCF_OPERATOR_POD_LABELS": ""}
+
+    assert settings_of({**LEAST, **blank}) == settings_of(LEAST)
+
+
 def test_everything_can_be_set() -> None:
-    settings = from_environment(
+    settings = settings_of(
         {
             **LEAST,
             "CCF_OPERATOR_WATCH_NAMESPACES": " money, ,bank,money",
@@ -64,4 +78,4 @@ def test_everything_can_be_set() -> None:
 )
 def test_what_makes_no_sense_is_named(name: str, value: str) -> None:
     with pytest.raises(BadSettings, match=name):
-        from_environment({**LEAST, name: value})
+        settings_of({**LEAST, name: value})

@@ -4,8 +4,8 @@ Every read is fresh (no resourceVersion, so the API server answers from a quorum
 time once it is its turn, and every write names the very object it is meant for: by UID, or by resourceVersion. Objects
 go in and out as plain JSON: the generated models cost tens of megabytes and know nothing of our own kind.
 
-What finds an object changed is tried again by the client's own `on_error`, with client-go's pauses. `tenacity` would
-lose the types of what it wraps, `stamina` log its arguments, which are whole manifests.
+What finds an object changed is tried again by the client's own `on_error`, with client-go's pauses: there is no
+loop of ours that a library for retries would replace.
 """
 
 from __future__ import annotations

@@ -3,7 +3,8 @@
 Written with cbor2 alone. A key in an HSM needs a message in two steps, its bytes before the signature and the whole
 after it; `cwt` signs in one. With a key class of our own that keeps the bytes in a first pass and returns the signature
 in a second it makes the same messages, in as many lines, of modules that it does not export. It costs two packages more
-in the image and the plugin, and a quarter more time for each signature that is verified in a ledger (cwt 3.3.0).
+in the image and the plugin, which `stage` would import at the start of every node. And it takes a message for sound
+after which other bytes follow (cwt 3.3.0).
 """
 
 from __future__ import annotations

@@ -17,6 +17,7 @@ from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.releases import ASSUMED
 from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
+from ccf_operator.contract.layout import CCF
 from ccf_operator.domain.effects import Effect, object_names
 from ccf_operator.domain.image_versions import version_of_image
 from ccf_operator.domain.observation import ClaimView, Observation, PodView, RefusedEffect
@@ -74,7 +75,7 @@ class ReadOnlyContext:
         fallback = self.fallback
         if fallback is None:
             return self.spec
-        return with_image(with_settings(self.spec, fallback.settings), fallback.image, fallback.command)
+        return self.compute_once(_fallback_spec, fallback.settings, fallback.image, tuple(fallback.command))
 
     @property
     def name(self) -> str:
@@ -144,6 +145,26 @@ class ReadOnlyContext:
             return None
         answers = self.observation.answers.get(record.name)
         return answers if answers is not None and answers.reached else None
+
+    def image_of(self, record: NodeRecord) -> str | None:
+        """The image of a node; of one that an earlier operator has planned, its pod tells."""
+        if record.image:
+            return record.image
+        pod = self.pod(record)
+        return pod.images.get(CCF) if pod is not None else None
+
+    def newest_with_version(self) -> dict[str, NodeRecord]:
+        """By image, the newest node that has told its version: a tag may have been moved since the others were made."""
+        told = (record for record in self.status.nodes if version_or_none(record.ccf_version) is not None)
+        return {image: record for record in told if (image := self.image_of(record)) is not None}
+
+    def version_of(self, spec: CCFNetworkSpec) -> CCFVersion | None:
+        """The version by which a spec's image is judged, and for which its nodes are made; None if nobody knows it.
+
+        What a node of it has said counts before the spec: a word there that nobody has kept right stops no recovery.
+        """
+        node = self.newest_with_version().get(spec.image)
+        return version_or_none(node.ccf_version) if node is not None else version_of_image(spec, self.status.images)
 
     def live_nodes(self) -> Iterator[NodeRecord]:
         """Nodes whose end is not proven."""
@@ -227,9 +248,7 @@ class Context(ReadOnlyContext):
         number = self.status.counters.next_node
         self.status.counters.next_node = number + 1
         spec = spec or self.node_spec
-        # As for refusals, what a node of the image has said counts before a `ccfVersion` that nobody has kept right.
-        told = (version_or_none(it.ccf_version) for it in reversed(self.status.nodes) if it.image == spec.image)
-        version = next(filter(None, told), None) or version_of_image(spec, self.status.images)
+        version = self.version_of(spec)
         record = NodeRecord(
             name=names.node_name(self.name, self.uid, number),
             volume=volume.name,
@@ -258,6 +277,12 @@ def _snapshot_interval_ms(spec: CCFNetworkSpec, version: CCFVersion | None) -> i
     """After how long nodes of a version make a snapshot by themselves; None where the operator must propose it."""
     interval = spec.snapshots.time_interval
     return milliseconds(interval) if interval and supports(version or ASSUMED, Capability.TIMED_SNAPSHOTS) else None
+
+
+def _fallback_spec(
+    observation: Observation, settings: str | None, image: str, command: tuple[str, ...]
+) -> CCFNetworkSpec:
+    return with_image(with_settings(observation.spec, settings), image, list(command))
 
 
 def _revision(observation: Observation) -> str:

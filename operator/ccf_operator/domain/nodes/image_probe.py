@@ -13,7 +13,6 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.ccf.versions.releases import Support, counterpart, support
 from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
 from ccf_operator.ccf.versions.version_output import version_in
-from ccf_operator.contract.layout import CCF
 from ccf_operator.domain.context import Context, ReadOnlyContext
 from ccf_operator.domain.effects import DeletePod, Effect, ProbeImage
 from ccf_operator.domain.image_versions import record_of, version_of_image
@@ -37,13 +36,13 @@ def update_images(context: Context) -> None:
     if context.observation.deleting:
         return
     status, spec = context.status, context.spec
-    used = {spec.image, *(_image_of(context, record) for record in status.nodes)}
+    used = {spec.image, *(context.image_of(record) for record in status.nodes)}
     if status.rollout is not None:  # to which a person may want to go back
         used.add(status.rollout.previous.image)
     if status.fallback is not None:
         used.add(status.fallback.image)
     status.images = [one for one in status.images if one.image in used]
-    for image, record in _last_to_tell(context).items():
+    for image, record in context.newest_with_version().items():
         _learn_from_node(context, image, record)
     if is_asked(context) and _is_time(context):
         known = record_of(status.images, spec.image) or ImageRecord(image=spec.image, at=context.now)
@@ -85,32 +84,10 @@ def is_awaited(context: ReadOnlyContext) -> bool:
 def has_run(context: ReadOnlyContext) -> bool:
     """Whether a node on record has run the spec's image; one of which the image is not known counts as such."""
     return any(
-        _image_of(context, record) in (None, context.spec.image)
+        context.image_of(record) in (None, context.spec.image)
         and (record.started_at is not None or record.node_id is not None)
         for record in context.status.nodes
     )
-
-
-def told_version(context: ReadOnlyContext, image: str) -> CCFVersion | None:
-    """What the newest node of an image has said of its version; None if none on record has."""
-    node = _last_to_tell(context).get(image)
-    return version_or_none(node.ccf_version) if node is not None else None
-
-
-def _image_of(context: ReadOnlyContext, record: NodeRecord) -> str | None:
-    """The image of a node; of one that an earlier operator has planned, its pod tells."""
-    pod = context.pod(record)
-    return record.image or (pod.images.get(CCF) if pod is not None else None)
-
-
-def _last_to_tell(context: ReadOnlyContext) -> dict[str, NodeRecord]:
-    """By image, the newest node that has told its version: a tag may have been moved since the others were made."""
-    found = dict[str, NodeRecord]()
-    for record in context.status.nodes:
-        image = _image_of(context, record)
-        if image is not None and version_or_none(record.ccf_version) is not None:
-            found[image] = record
-    return found
 
 
 def _learn_from_node(context: Context, image: str, record: NodeRecord) -> None:

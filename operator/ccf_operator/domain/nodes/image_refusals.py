@@ -13,8 +13,7 @@ from ccf_operator.ccf.versions.upgrades import (
 )
 from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.image_versions import version_of_image
-from ccf_operator.domain.nodes.image_probe import has_run, is_awaited, told_version
+from ccf_operator.domain.nodes.image_probe import has_run, is_awaited
 from ccf_operator.domain.nodes.scrubbing import present_check
 
 
@@ -35,14 +34,14 @@ def may_start_joiner(context: ReadOnlyContext) -> bool:
 
 def first_node_refusal(context: ReadOnlyContext) -> Refused | None:
     """Why a node of the spec's image makes no new service; None also while its version is awaited."""
-    return None if _is_not_judged(context) else refused_first_node(judged_version(context))
+    return None if _is_not_judged(context) else refused_first_node(context.version_of(context.spec))
 
 
 def candidate_refusal(context: ReadOnlyContext) -> Refused | None:
     """Why a node of the spec's image does not recover the ledger; None also while its version is awaited."""
     if _is_not_judged(context):
         return None
-    version, written = judged_version(context), context.status.service.versions
+    version, written = context.version_of(context.spec), context.status.service.versions
     newest = version_or_none(written.newest) if written is not None else None
     if newest is None:
         return None if has_run(context) else refused_first_node(version)
@@ -53,7 +52,7 @@ def joiner_refusal(context: ReadOnlyContext) -> Refused | None:
     """Why a node of the spec's image does not join; None also while its version is awaited."""
     if _is_not_judged(context):
         return None
-    version = judged_version(context)
+    version = context.version_of(context.spec)
     running = {
         found
         for record in context.live_nodes()
@@ -66,17 +65,9 @@ def joiner_refusal(context: ReadOnlyContext) -> Refused | None:
     return refused_joiner(version, running, _snapshot_version(context))
 
 
-def judged_version(context: ReadOnlyContext) -> CCFVersion | None:
-    """The version by which the spec's image is judged.
-
-    What a node of it has said counts before the spec: a word there that nobody has kept right stops no recovery.
-    """
-    return told_version(context, context.spec.image) or version_of_image(context.spec, context.status.images)
-
-
 def _is_not_judged(context: ReadOnlyContext) -> bool:
     """Whether the version of the image is being found out, or nobody needs to know it: a node has run it."""
-    return judged_version(context) is None and (has_run(context) or is_awaited(context))
+    return context.version_of(context.spec) is None and (has_run(context) or is_awaited(context))
 
 
 def _snapshot_version(context: ReadOnlyContext) -> CCFVersion | None:

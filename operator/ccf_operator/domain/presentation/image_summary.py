@@ -16,7 +16,6 @@ from ccf_operator.domain.nodes.image_refusals import (
     candidate_refusal,
     first_node_refusal,
     joiner_refusal,
-    judged_version,
 )
 from ccf_operator.domain.presentation.next_step import NextStep, for_person
 from ccf_operator.domain.presentation.summary import PhaseSummary
@@ -77,7 +76,7 @@ def _summary(context: ReadOnlyContext, phase: Phase, refused: Refused | None) ->
 
 def describe_refusal(context: ReadOnlyContext, refused: Refused) -> str:
     """Why nodes of the spec's image are not started, in words."""
-    image, version = context.spec.image, judged_version(context)
+    image, version = context.spec.image, context.version_of(context.spec)
     if refused.why is Refusal.UNKNOWN_VERSION:
         known = record_of(context.status.images, image)
         why = f" ({known.problem}: {known.detail})" if known is not None and known.problem is not None else ""

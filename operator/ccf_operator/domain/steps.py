@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
+from ccf_operator.api.node_status import StopReason
 from ccf_operator.api.status import Phase
 from ccf_operator.domain.cluster.claims import claim_changes, update_claims
 from ccf_operator.domain.cluster.deletions import Deletion, deletion_events, find_deletion
@@ -30,15 +31,15 @@ from ccf_operator.domain.membership.known_to_primary import update_serving, upda
 from ccf_operator.domain.membership.ledger_history import sender_changes
 from ccf_operator.domain.membership.scaling import MembershipChanges, ensure_nodes
 from ccf_operator.domain.network_deletion import terminate_network
-from ccf_operator.domain.nodes.image_probe import probe_changes, update_images
+from ccf_operator.domain.nodes.image_probe import image_events, probe_changes, probed_images, updated_images
 from ccf_operator.domain.nodes.image_refusals import may_start_first_node
 from ccf_operator.domain.nodes.join_interface import wanted_network_policy
 from ccf_operator.domain.nodes.records import (
+    joiners_without_spec,
     label_changes,
     needed_records,
     pod_changes,
     receives_traffic,
-    stop_joiners_without_spec,
     update_records,
 )
 from ccf_operator.domain.nodes.scrubbing import scrub_changes, update_ledger_checks
@@ -81,7 +82,7 @@ from ccf_operator.domain.restore.edited_status import (
     correct_node_ids,
     corrected_lineage,
     forget_empty_network,
-    reset_empty_status,
+    is_without_service_and_nodes,
     revoke_edited_start,
     revoke_edited_stops,
     revoke_edited_terminations,
@@ -101,6 +102,7 @@ from ccf_operator.domain.restore.orphaned_volumes import (
     updated_orphaned_volumes,
 )
 from ccf_operator.domain.restore.rebuild_status import rebuild_status
+from ccf_operator.domain.restore.reset_status import reset_status
 from ccf_operator.domain.restore.stale_status import (
     find_evidence,
     foreign_claims,
@@ -144,7 +146,8 @@ def repair_status(context: Context) -> None:
     if context.observation.deleting:
         return
     status = context.status
-    reset_empty_status(context)
+    if is_without_service_and_nodes(status):
+        reset_status(context, "the status knows of no service and no node")
     if status.attempt is not None:
         forget_empty_network(status.attempt)
     revoke_old_adoption(context)
@@ -183,6 +186,16 @@ def update_node_and_claim_records(context: Context) -> None:
             volume.storage_class = context.spec.storage.storage_class_name or ""
     update_images(context)
     update_fallback(context)
+
+
+def update_images(context: Context) -> None:
+    """Bring the record of images up to what nodes say of themselves, and then to what an image has answered."""
+    if context.observation.deleting:
+        return
+    status, before = context.status, context.status.images
+    status.images = updated_images(context)
+    status.images = probed_images(context)
+    context.record_events(*image_events(before, status.images))
 
 
 def update_obstacles(context: Context) -> Deletion | None:
@@ -317,7 +330,8 @@ def ensure_kubernetes_objects(context: Context, service: ServiceView, outcome: N
         context.request(*sender_changes(context))
         context.request(*scrub_changes(context))
         context.request(*probe_changes(context, host_data_probe(context)))
-        stop_joiners_without_spec(context)
+        for record in joiners_without_spec(context):
+            record.stop = StopReason.REPLACED
         context.request(*claim_changes(context))
         context.request(*expansion_changes(context))
         if status.nodes and not observation.namespace_terminating:

@@ -562,8 +562,8 @@ MUTATIONS = (
     Mutation(
         2,
         "what was to be fenced goes although the quorum is back",
-        "domain.recovery.fencing.revoke_fencing",
-        _never,
+        "domain.recovery.fencing.revocably_fenced",
+        _nothing,
         scenarios.a_service_comes_back_before_anything_was_fenced,
     ),
     Mutation(

@@ -12,7 +12,7 @@ keys, and if another is elected without that, the joiner is in no configuration 
 from __future__ import annotations
 
 from collections.abc import Iterable
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 from ccf_operator.api.node_status import Command, NodeRecord
 from ccf_operator.api.service_status import Verdict
@@ -106,17 +106,18 @@ def update_unknown_joiners(context: Context, observed: ServiceView, joiners: Ite
     Silence proves nothing, neither a joiner's own nor that of a service without an agreed primary.
     """
     for record in joiners:
-        _update_rolled_back(context, observed, record)
-        _update_unregistered(context, observed, record)
+        if has_joined_in_vain(context, observed, record):
+            record.rolled_back_since = record.rolled_back_since or context.now
+            record.joined_at, record.note = None, _describe_rolled_back(observed)
+        else:
+            record.rolled_back_since = None
+        record.unregistered_since = _unregistered_since(context, observed, record)
+        if record.note is None and is_unregistered(context, record):
+            record.note = f"{record.name} {describe_unregistered(context, record)}"
 
 
-def _update_rolled_back(context: Context, observed: ServiceView, record: NodeRecord) -> None:
-    if not has_joined_in_vain(context, observed, record):
-        record.rolled_back_since = None
-        return
-    record.rolled_back_since = record.rolled_back_since or context.now
-    record.joined_at = None
-    record.note = (
+def _describe_rolled_back(observed: ServiceView) -> str:
+    return (
         f"it says that it has joined, but {observed.primary}, which leads the service, knows nothing of it: what made "
         "it a part of the service was rolled back. If that stays so, it is stopped and another takes its place"
     )
@@ -139,7 +140,7 @@ def has_joined_in_vain(context: ReadOnlyContext, observed: ServiceView, record: 
     )
 
 
-def _update_unregistered(context: Context, observed: ServiceView, record: NodeRecord) -> None:
+def _unregistered_since(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> datetime | None:
     has_not_asked = (
         record.stop is None
         and observed.leader is not None
@@ -147,11 +148,8 @@ def _update_unregistered(context: Context, observed: ServiceView, record: NodeRe
         and _has_no_row(observed.leader, record)
     )
     if not has_not_asked:
-        record.unregistered_since = None
-    elif record.unregistered_since is None and _runs_long_enough(context, record):
-        record.unregistered_since = context.now
-    if record.note is None and is_unregistered(context, record):
-        record.note = f"{record.name} {describe_unregistered(context, record)}"
+        return None
+    return record.unregistered_since or (context.now if _runs_long_enough(context, record) else None)
 
 
 def _said_state(context: ReadOnlyContext, record: NodeRecord) -> str | None:

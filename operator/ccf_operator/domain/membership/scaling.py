@@ -60,7 +60,7 @@ def ensure_nodes(context: Context, observed: ServiceView, surge: int = 0) -> Mem
     joiners = [r for r in service_joiners(context) if r.node_id not in retired]
     _stop_removable(context, leader, target)
     stop_failed_joiners(context, joiners, observed, active)
-    _stop_ended_nodes(context, active)
+    _stop_ended_nodes(context.status.nodes, active)
     trusted = observed.configs[-1].nodes if observed.configs else frozenset()
     living = [node for node in trusted if (r := context.by_node_id(node)) is not None and r.ended is None]
     unknown = sum(context.by_node_id(node) is None for node in trusted)
@@ -115,9 +115,9 @@ def _stop_removable(context: Context, leader: NodeAnswers, target: NodeRecord) -
             context.record_event("NodeRetired", f"the members have removed {record.name}; stopping it")
 
 
-def _stop_ended_nodes(context: Context, active: frozenset[str]) -> None:
+def _stop_ended_nodes(records: list[NodeRecord], active: frozenset[str]) -> None:
     """The pod of a node that has ended is kept as long as it is part of the service, and no longer."""
-    for record in context.status.nodes:
+    for record in records:
         if record.ended is not None and record.stop is None and record.node_id not in active:
             record.stop = StopReason.GONE
 

@@ -13,11 +13,12 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.ccf.versions.releases import Support, counterpart, support
 from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
 from ccf_operator.ccf.versions.version_output import version_in
-from ccf_operator.domain.context import Context, ReadOnlyContext
+from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import DeletePod, Effect, ProbeImage
 from ccf_operator.domain.image_versions import record_of, version_of_image
 from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES
 from ccf_operator.domain.observation import PodView, is_image_probe
+from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.spec_digests import probe_digest
 from ccf_operator.model import names
 
@@ -31,22 +32,42 @@ LONGEST_DETAIL = 300
 """Characters of what an image, or whoever runs it, is quoted with."""
 
 
-def update_images(context: Context) -> None:
-    """Bring the record of images up to what nodes say of themselves, and what an image has answered."""
-    if context.observation.deleting:
-        return
-    status, spec = context.status, context.spec
-    used = {spec.image, *(context.image_of(record) for record in status.nodes)}
+def updated_images(context: ReadOnlyContext) -> list[ImageRecord]:
+    """The record of the images in use, with what nodes say of themselves."""
+    status = context.status
+    used = {context.spec.image, *(context.image_of(record) for record in status.nodes)}
     if status.rollout is not None:  # to which a person may want to go back
         used.add(status.rollout.previous.image)
     if status.fallback is not None:
         used.add(status.fallback.image)
-    status.images = [one for one in status.images if one.image in used]
+    images = [one for one in status.images if one.image in used]
     for image, record in context.newest_with_version().items():
-        _learn_from_node(context, image, record)
-    if is_asked(context) and _is_time(context):
-        known = record_of(status.images, spec.image) or ImageRecord(image=spec.image, at=context.now)
-        _write(context, _judge(context, known, _probe(context)))
+        if (told := _told_by_node(context, image, record)) is not None:
+            images = _with_record(images, told)
+    return images
+
+
+def probed_images(context: ReadOnlyContext) -> list[ImageRecord]:
+    """The record of images, with what the spec's has answered where it is asked."""
+    images, image = context.status.images, context.spec.image
+    if not (is_asked(context) and _is_time(context)):
+        return images
+    known = record_of(images, image) or ImageRecord(image=image, at=context.now)
+    return _with_record(images, _judge(context, known, _probe(context)))
+
+
+def image_events(before: list[ImageRecord], after: list[ImageRecord]) -> Iterator[Event]:
+    """What people are told when the record of images changes so."""
+    for found in after:
+        known = next((one for one in before if one.image == found.image), None)
+        if found.version is not None and (known is None or known.version != found.version):
+            version = CCFVersion.parse(found.version)
+            if support(version) is Support.NEWER:
+                newer = f"{found.image} holds CCF {version}, which came after this operator"
+                yield Event("NewerVersion", f"{newer}: it is treated as {counterpart(version)}")
+        elif found.problem is not None and (known is None or known.problem is not found.problem):
+            message = f"{found.image} does not tell its version of CCF: {found.detail}"
+            yield Event("ImageVersionUnknown", message, warning=True)
 
 
 def probe_changes(context: ReadOnlyContext, another: ProbeImage | None = None) -> Iterator[Effect]:
@@ -90,34 +111,20 @@ def has_run(context: ReadOnlyContext) -> bool:
     )
 
 
-def _learn_from_node(context: Context, image: str, record: NodeRecord) -> None:
+def _told_by_node(context: ReadOnlyContext, image: str, record: NodeRecord) -> ImageRecord | None:
+    """What a node tells of its image that is not on record yet."""
     version, pod = version_or_none(record.ccf_version), context.pod(record)
     known = next((one for one in context.status.images if one.image == image), None)
     is_news = known is None or known.version is None or record.planned_at >= known.at
-    if is_news and version is not None and (known is None or known.version != str(version)):
-        digest = pod.image_digest if pod is not None else None
-        _write(context, ImageRecord(image=image, digest=digest, version=str(version), at=context.now))
+    if not is_news or version is None or (known is not None and known.version == str(version)):
+        return None
+    digest = pod.image_digest if pod is not None else None
+    return ImageRecord(image=image, digest=digest, version=str(version), at=context.now)
 
 
-def _write(context: Context, found: ImageRecord) -> None:
-    known = next((one for one in context.status.images if one.image == found.image), None)
-    if found == known:
-        return
-    context.status.images = [*(one for one in context.status.images if one is not known), found]
-    if found.version is not None and (known is None or known.version != found.version):
-        _report_version(context, found.image, CCFVersion.parse(found.version))
-    elif found.problem is not None and (known is None or known.problem is not found.problem):
-        context.record_event(
-            "ImageVersionUnknown", f"{found.image} does not tell its version of CCF: {found.detail}", warning=True
-        )
-
-
-def _report_version(context: Context, image: str, version: CCFVersion) -> None:
-    if support(version) is Support.NEWER:
-        known = counterpart(version)
-        context.record_event(
-            "NewerVersion", f"{image} holds CCF {version}, which came after this operator: it is treated as {known}"
-        )
+def _with_record(images: list[ImageRecord], found: ImageRecord) -> list[ImageRecord]:
+    known = next((one for one in images if one.image == found.image), None)
+    return images if found == known else [*(one for one in images if one is not known), found]
 
 
 def _probe_name(context: ReadOnlyContext) -> str:

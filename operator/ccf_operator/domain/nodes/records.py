@@ -15,7 +15,6 @@ from ccf_operator.api.node_status import (
     NeverRan,
     NodeRecord,
     PodState,
-    StopReason,
 )
 from ccf_operator.api.service_status import Configuration
 from ccf_operator.ccf.node_responses import NodeAnswers
@@ -65,9 +64,11 @@ def update_records(context: Context) -> None:
         if used is not None and record.machine is not None and record.ended is None:
             used.machine = record.machine.name
         update_identity(context, record)
-    _learn_ids_from_rows(context)  # before the ends: who is part of a service has run, whatever its pod says
+    # Before the ends: who is part of a service has run, whatever its pod says.
+    for record, node_id in _unreached_ids(context):
+        record.node_id = node_id
     for record in context.status.nodes:
-        _update_never_created(context, record)
+        record.ended = _end_of_never_created(context, record)
         _update_end(context, record)
         record.silence = updated_silence(context, record)
         if record.note is None and is_unresponsive(context, record):
@@ -118,16 +119,14 @@ def update_identity(context: Context, record: NodeRecord) -> None:
         record.ccf_version = answers.version
 
 
-def _update_never_created(context: Context, record: NodeRecord) -> None:
-    """A node that was given up before its pod was made has ended; unless the pod turns up after all."""
-    if record.stop is not None and record.ended is None and record.pod_uid is None:
-        record.ended = Ended(evidence=EndEvidence.NEVER_STARTED, at=context.now, never_ran=NeverRan.NEVER_CREATED)
-    elif (
-        record.ended is not None
-        and record.ended.never_ran is NeverRan.NEVER_CREATED
-        and context.pod(record) is not None
-    ):
-        record.ended = None
+def _end_of_never_created(context: ReadOnlyContext, record: NodeRecord) -> Ended | None:
+    """A node that was given up before its pod was made has ended, unless the pod turns up; other ends stay."""
+    ended = record.ended
+    if ended is None:
+        if record.stop is not None and record.pod_uid is None:
+            return Ended(evidence=EndEvidence.NEVER_STARTED, at=context.now, never_ran=NeverRan.NEVER_CREATED)
+        return None
+    return None if ended.never_ran is NeverRan.NEVER_CREATED and context.pod(record) is not None else ended
 
 
 def _update_end(context: Context, record: NodeRecord) -> None:
@@ -162,8 +161,8 @@ def _update_end(context: Context, record: NodeRecord) -> None:
     )
 
 
-def _learn_ids_from_rows(context: Context) -> None:
-    """Ids of nodes the operator never reached itself, from the rows of the service's trusted nodes."""
+def _unreached_ids(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, str]]:
+    """Nodes the operator never reached itself, with their ids from the rows of the service's trusted nodes."""
     unknown = [record for record in context.status.nodes if record.node_id is None]
     if not unknown:
         return
@@ -171,8 +170,8 @@ def _learn_ids_from_rows(context: Context) -> None:
     known = {record.node_id for record in context.status.nodes}
     for record in unknown:
         if record.name in told and told[record.name] not in known:
-            record.node_id = told[record.name]
-            known.add(record.node_id)
+            known.add(told[record.name])
+            yield record, told[record.name]
 
 
 def ids_in_rows(context: ReadOnlyContext) -> dict[str, str]:
@@ -239,11 +238,10 @@ def _has_lost_its_finalizer(context: ReadOnlyContext, pod: PodView) -> bool:
     return not (pod.deleting or context.observation.namespace_terminating or labels.POD_FINALIZER in pod.finalizers)
 
 
-def stop_joiners_without_spec(context: Context) -> None:
-    """Give joiners up that cannot be made, whoever leads, or nobody: they would hold their volumes for nothing."""
-    for record in context.live_nodes():
-        if record.stop is None and record.pod_uid is None and _cannot_be_made(context, record):
-            record.stop = StopReason.REPLACED
+def joiners_without_spec(context: ReadOnlyContext) -> list[NodeRecord]:
+    """Joiners to give up, whoever leads, or nobody: they cannot be made, and would hold their volumes for nothing."""
+    unmade = (record for record in context.live_nodes() if record.stop is None and record.pod_uid is None)
+    return [record for record in unmade if _cannot_be_made(context, record)]
 
 
 def _cannot_be_made(context: ReadOnlyContext, record: NodeRecord) -> bool:

@@ -29,6 +29,7 @@ from ccf_operator.domain.nodes.pod_progress import describe_state, has_waited_to
 from ccf_operator.domain.nodes.unreported import unreported_end
 from ccf_operator.domain.nodes.unresponsive import describe_silence, is_unresponsive
 from ccf_operator.domain.observation import RefusedEffect
+from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.loss import QuorumLoss
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.recovery import lifecycle
@@ -45,7 +46,7 @@ from ccf_operator.domain.recovery.fencing import (
     is_spent,
     may_yet_testify,
     not_its_claim,
-    revoke_fencing,
+    revocably_fenced,
     skip_silent_volumes,
 )
 from ccf_operator.domain.recovery.loss_assessment import LossAssessment
@@ -120,7 +121,8 @@ def reconcile_attempt(context: Context, observed: ServiceView, loss: QuorumLoss)
     attempt = context.attempt
     attempt.token = attempt_token(context.uid, attempt)
     if not loss.proven and not has_given_up_the_old(context):
-        revoke_fencing(context)
+        for record in revocably_fenced(context):
+            record.stop = None
     if attempt.winner is not None:
         return reconcile_recovered_network(context, observed, loss)
     if observed.primary is not None:
@@ -272,7 +274,7 @@ def _update_result(context: Context, candidate: Candidate, found: Judgement) -> 
     candidate.tx_id = found.tx_id
     candidate.create_tx_id = found.create_tx_id
     candidate.service_certificate, candidate.service_key = found.service_certificate, found.service_key
-    _report_result(context, candidate)
+    context.record_events(_result_event(context.attempt, candidate))
 
 
 def _do_without(context: Context, candidate: Candidate, record: NodeRecord) -> None:
@@ -329,11 +331,10 @@ def _update_not_started(context: Context, candidate: Candidate, record: NodeReco
     detach_node(candidate)
 
 
-def _report_result(context: Context, candidate: Candidate) -> None:
-    attempt = context.attempt
+def _result_event(attempt: Attempt, candidate: Candidate) -> Event:
     assert candidate.result is not None
     what = candidate.tx_id or candidate.detail or ""
-    context.record_event(
+    return Event(
         "CandidateResult",
         f"attempt {attempt.number}: {candidate.volume}: {candidate.result.value} {what}".rstrip(),
         warning=candidate.result not in (CandidateResult.RECOVERED, CandidateResult.SURPASSED),

@@ -6,6 +6,7 @@ that is silent is left alone: silence proves nothing, and its volume is done wit
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from datetime import timedelta
 
 from ccf_operator.api.attempt_status import Candidate, CandidateResult, CandidateStage, VolumeSnapshotState
@@ -43,15 +44,16 @@ def fence_volumes(context: Context, observed: ServiceView, loss: QuorumLoss) -> 
         if candidate.node is None and not _waits(context, candidate):
             _fence_one(context, candidate, observed, loss)
     if loss.proven and not context.observation.namespace_terminating:
-        _stop_bystanders(context)
+        for record in _bystanders(context):
+            record.stop = record.stop or StopReason.FENCED
 
 
-def revoke_fencing(context: Context) -> None:
-    """Take back what of the fencing Kubernetes was not asked for yet: the loss is not proven any more."""
+def revocably_fenced(context: ReadOnlyContext) -> Iterator[NodeRecord]:
+    """Nodes that are to be fenced, and whose end Kubernetes was not asked for yet: they can still be spared."""
     for record in context.live_nodes():
         pod = context.pod(record)
         if record.attempt is None and record.stop is StopReason.FENCED and pod is not None and not pod.deleting:
-            record.stop = None
+            yield record
 
 
 def skip_silent_volumes(context: Context) -> None:
@@ -217,9 +219,9 @@ def _give_up_candidate(context: Context, candidate: Candidate, why: str) -> None
     candidate.retry_at = None
 
 
-def _stop_bystanders(context: Context) -> None:
-    """Joiners of the lost service, on volumes that hold none of its ledger, only keep machines from others."""
+def _bystanders(context: ReadOnlyContext) -> Iterator[NodeRecord]:
+    """Joiners of the lost service, on volumes that hold none of its ledger: they only keep machines from others."""
     volumes = {candidate.volume for candidate in context.attempt.candidates}
     for record in context.live_nodes():
         if record.attempt is None and record.volume not in volumes and context.answers(record) is not None:
-            record.stop = record.stop or StopReason.FENCED
+            yield record

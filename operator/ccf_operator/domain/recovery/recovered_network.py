@@ -6,7 +6,7 @@ quorum is provably lost.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from datetime import timedelta
 
@@ -271,12 +271,14 @@ def reconcile_joiners(context: Context, observed: ServiceView, base: ServiceView
         move(attempt, AttemptPhase.JOINING)
         attempt.timeline.losers_gone_at = None
     if not loss.proven:
-        _doubt(context, base, loss)
+        _hold_while_loss_is_unproven(context, base, loss)
         return
     for record in losers(context):
         record.stop = record.stop or StopReason.LOSER
-    _stop_the_old(context)
-    _update_joined_nodes(context, observed)
+    _stop_the_old(context.live_nodes())
+    if observed.leader is not None:
+        for record in _trusted_nodes(context, observed):
+            update_joined(context, record, observed.leader)
     _ensure_joiners(context, observed)
     if not is_alone:
         return
@@ -289,11 +291,11 @@ def reconcile_joiners(context: Context, observed: ServiceView, base: ServiceView
         )
 
 
-def _doubt(context: Context, base: ServiceView, loss: QuorumLoss) -> None:
+def _hold_while_loss_is_unproven(context: Context, base: ServiceView, loss: QuorumLoss) -> None:
     """Nothing is destroyed or offered, but what a person has given up."""
     attempt = context.attempt
     if has_given_up_the_old(context):
-        _stop_the_old(context)
+        _stop_the_old(context.live_nodes())
         attempt.reason = Reason.LOSS_DOUBTED
         attempt.message = f"what is left of the service before it is being ended: {loss.why}"
     elif may_have_been_accepted(context):
@@ -302,21 +304,18 @@ def _doubt(context: Context, base: ServiceView, loss: QuorumLoss) -> None:
         attempt.reason, attempt.message = Reason.LOSS_DOUBTED, f"nothing more is done while {loss.why}"
 
 
-def _stop_the_old(context: Context) -> None:
+def _stop_the_old(live_nodes: Iterable[NodeRecord]) -> None:
     """What is left of the lost service can commit nothing: it goes, now or when its machine is back."""
-    for record in context.live_nodes():
+    for record in live_nodes:
         if record.attempt is None and record.stop is None:
             record.stop, record.serving = StopReason.FENCED, False
 
 
-def _update_joined_nodes(context: Context, observed: ServiceView) -> None:
-    attempt = context.attempt
-    if observed.leader is None or not observed.configs:
-        return
-    for record in context.live_nodes():
-        mine = record.attempt == attempt.number and record.name in observed.answers
-        if mine and record.node_id in observed.configs[-1].nodes:
-            update_joined(context, record, observed.leader)
+def _trusted_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[NodeRecord]:
+    """Nodes of the attempt that answer, and are in the newest configuration of its network."""
+    trusted = observed.configs[-1].nodes if observed.configs else frozenset()
+    mine = (record for record in context.live_nodes() if record.attempt == context.attempt.number)
+    return [record for record in mine if record.name in observed.answers and record.node_id in trusted]
 
 
 def _ensure_joiners(context: Context, observed: ServiceView) -> None:

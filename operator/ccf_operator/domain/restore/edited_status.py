@@ -11,6 +11,7 @@ from datetime import timedelta
 from ccf_operator.api.attempt_status import Attempt, Start
 from ccf_operator.api.decision import Action, DecisionState
 from ccf_operator.api.node_status import Command, Ended, NodeRecord
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.context import Context, ReadOnlyContext
@@ -19,22 +20,20 @@ from ccf_operator.domain.nodes.termination import MACHINE_EVIDENCE
 from ccf_operator.domain.observation import PodView, annotation_on
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.recovery.tokens import numbered_token
-from ccf_operator.domain.restore.reset_status import reset_status
 
 SETTLED = timedelta(seconds=10)
 """How old what was seen of a service must be before a later answer that falls short of it counts against it: answers of
 one pass are of different age."""
 
 
-def reset_empty_status(context: Context) -> None:
-    """Where neither a service nor a node is on record, there can be no volumes, and nothing under way: all is as good
-    as gone. A network that has begun has its first node on record until it has met the service.
+def is_without_service_and_nodes(status: NetworkStatus) -> bool:
+    """Whether volumes, or something under way, are on record without a service or a node: all is as good as gone then.
+
+    A network that has begun has its first node on record until it has met the service.
     """
-    status = context.status
     under_way = (status.attempt, status.start, status.paused, status.configuration)
     left = bool(status.volumes or status.prior_networks) or any(one is not None for one in under_way)
-    if left and status.service.public_key is None and not status.nodes:
-        reset_status(context, "the status knows of no service and no node")
+    return left and status.service.public_key is None and not status.nodes
 
 
 def correct_from_pod(record: NodeRecord, pod: PodView) -> None:

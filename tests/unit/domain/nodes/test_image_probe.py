@@ -9,9 +9,10 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import Context
 from ccf_operator.domain.effects import DeletePod, ProbeImage
-from ccf_operator.domain.nodes.image_probe import is_awaited, probe_changes, update_images
+from ccf_operator.domain.nodes.image_probe import is_awaited, probe_changes
 from ccf_operator.domain.observation import ContainerView, PodView, ProbeOutput
 from ccf_operator.domain.spec_digests import probe_digest
+from ccf_operator.domain.steps import update_images
 from ccf_operator.model import labels, names
 from unit.domain.given import START, at, context, ended_container, inputs, pod, record, service, spec, status
 

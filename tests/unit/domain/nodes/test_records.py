@@ -21,10 +21,10 @@ from ccf_operator.domain.effects import (
     ReleasePod,
 )
 from ccf_operator.domain.nodes.records import (
+    joiners_without_spec,
     label_changes,
     needed_records,
     pod_changes,
-    stop_joiners_without_spec,
     update_records,
 )
 from ccf_operator.domain.observation import ContainerView, MachineView, PodView
@@ -290,22 +290,21 @@ def test_a_claim_that_was_there_is_never_made_anew() -> None:
 
 
 @pytest.mark.parametrize(
-    ("now", "planned", "stop"),
+    ("now", "planned", "given_up"),
     [
-        pytest.param({"logLevel": "Debug"}, {"image": "ccf:7"}, "Replaced", id="it cannot be made any more"),
-        pytest.param({"image": "ccf:8"}, {"image": "ccf:7"}, None, id="its image is on record"),
-        pytest.param({"logLevel": "Debug"}, {}, None, id="an earlier operator planned it"),
+        pytest.param({"logLevel": "Debug"}, {"image": "ccf:7"}, True, id="it cannot be made any more"),
+        pytest.param({"image": "ccf:8"}, {"image": "ccf:7"}, False, id="its image is on record"),
+        pytest.param({"logLevel": "Debug"}, {}, False, id="an earlier operator planned it"),
     ],
 )
 def test_a_joiner_is_given_up_where_the_spec_it_was_planned_from_is_no_more(
-    now: dict[str, Any], planned: dict[str, Any], stop: str | None
+    now: dict[str, Any], planned: dict[str, Any], given_up: bool
 ) -> None:
     """Whoever leads, or nobody."""
     spec_digest = {"spec_digest": pod_spec_digest(spec()), "entrypoint": spec().command, **planned}
     work = context(status(record("j", pod_uid=None, node_id=None, **spec_digest)), spec=spec(**now), pods={})
-    stop_joiners_without_spec(work)
-    assert only(work).stop == stop
-    assert asked(work, CreateNode) == ([CreateNode("j")] if stop is None else [])
+    assert joiners_without_spec(work) == ([only(work)] if given_up else [])
+    assert asked(work, CreateNode) == ([] if given_up else [CreateNode("j")])
 
 
 def test_a_pod_that_was_there_is_never_made_anew() -> None:

@@ -11,7 +11,7 @@ from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.context import Context
 from ccf_operator.domain.observation import ContainerView
 from ccf_operator.domain.quorum.loss import QuorumLoss
-from ccf_operator.domain.recovery.fencing import TRIES, fence_volumes, revoke_fencing
+from ccf_operator.domain.recovery.fencing import TRIES, fence_volumes, revocably_fenced
 from ccf_operator.model import labels
 from unit.domain.given import (
     START,
@@ -132,8 +132,7 @@ def test_nobody_is_stopped_while_the_loss_is_in_doubt() -> None:
 )
 def test_who_was_to_be_fenced_is_spared_as_long_as_it_can_be(fields: dict[str, Any], goes: bool) -> None:
     work = context(status(record("a", stop=StopReason.FENCED)), pods={"a": pod("a", **fields)})
-    revoke_fencing(work)
-    assert (work.status.nodes[0].stop is StopReason.FENCED) is goes
+    assert list(revocably_fenced(work)) == ([] if goes else work.status.nodes)
 
 
 @pytest.mark.parametrize(
@@ -141,8 +140,7 @@ def test_who_was_to_be_fenced_is_spared_as_long_as_it_can_be(fields: dict[str, A
 )
 def test_nobody_else_is_spared(fields: dict[str, Any]) -> None:
     work = context(status(record("a", **fields)), pods={"a": pod("a")})
-    revoke_fencing(work)
-    assert work.status.nodes[0].stop == fields["stop"]
+    assert list(revocably_fenced(work)) == []
 
 
 def test_a_silent_node_is_left_alone_and_its_volume_done_without_after_a_while() -> None:

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 from enum import StrEnum
+from functools import lru_cache
 
 from ccf_operator.api.decision import CCFRecoveryDecisionSpec
 from ccf_operator.api.obstacle_status import ObstacleSource
@@ -416,9 +417,13 @@ class Observation:
     """The member of `spec.governance.operatorMember`; None where the spec names none."""
 
 
+_read_annotation = lru_cache(maxsize=64)(read_annotation)
+"""A pass asks some six times what each claim says."""
+
+
 def annotation_on(claim: ClaimView) -> VolumeAnnotation | None:
-    """What a claim says of the ledger on its volume."""
-    return read_annotation(claim.annotations.get(VOLUME_ANNOTATION))
+    """What a claim says of the ledger on its volume. It is shared: copy what is to be changed, or kept in a status."""
+    return _read_annotation(claim.annotations.get(VOLUME_ANNOTATION))
 
 
 def is_volume_scanner(pod: PodView) -> bool:

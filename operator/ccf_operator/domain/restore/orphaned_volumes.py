@@ -137,6 +137,7 @@ def adopt_volumes(context: Context, decision: DecisionView) -> str:
     if context.status.outdated is not None:
         reset_status(context, f"{decision.name} has what the volumes hold recovered, for the status was out of date")
     newest = max(of_service.values(), key=lambda known: known.configuration.seqno if known.configuration else -1)
+    newest = newest.model_copy(deep=True)
     status, service = context.status, context.status.service
     service.public_key, service.certificate = key, newest.service_certificate
     service.recovery_count, service.opened_at = newest.recovery_count, context.now

@@ -231,7 +231,8 @@ def _write(
     service.previous_certificate = observed.leader.previous_identity if observed.leader is not None else None
     service.approved_loss = loss
     service.first_public_key = annotated_first_key(observed.key, annotated.values())
-    service.versions = next((known.versions for known in annotated.values() if known.versions is not None), None)
+    versions = (known.versions.model_copy() for known in annotated.values() if known.versions is not None)
+    service.versions = next(versions, None)
     status.recoveries = network.recovery_count
     status.volumes, status.nodes = volumes, [*records, *left]
     for record in records:

@@ -11,10 +11,10 @@ from collections.abc import Iterator
 
 from ccf_operator.api.node_status import EndEvidence, NodeRecord
 from ccf_operator.api.volume_status import VolumeRecord
-from ccf_operator.contract.volume_annotation import VolumeAnnotation, read_annotation, write_annotation
+from ccf_operator.contract.volume_annotation import VolumeAnnotation, write_annotation
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import AnnotateClaim
-from ccf_operator.model.labels import VOLUME_ANNOTATION
+from ccf_operator.domain.observation import annotation_on
 
 
 def annotation_changes(context: ReadOnlyContext) -> Iterator[AnnotateClaim]:
@@ -85,7 +85,7 @@ def _disk_kept(record: NodeRecord) -> bool:
 
 def _known(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeAnnotation | None:
     claim = context.claim(volume.name)
-    return read_annotation(claim.annotations.get(VOLUME_ANNOTATION)) if claim is not None else None
+    return annotation_on(claim) if claim is not None else None
 
 
 def _without_mark(annotation: VolumeAnnotation) -> str:

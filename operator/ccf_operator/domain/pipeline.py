@@ -17,6 +17,8 @@ STEPS: tuple[Callable[..., object], ...] = (
     steps.repair_status,
     # Every verdict counts ends of nodes, so they are on record before any.
     steps.update_node_and_claim_records,
+    # Nodes have just told their versions, and none is planned before it is known of which image.
+    steps.update_image_records,
     # What is being deleted concerns networks that are deleted, too, and those whose status is out of date.
     steps.update_obstacles,
     # Of a network that goes, nothing of what follows is wanted any more.

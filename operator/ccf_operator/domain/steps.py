@@ -184,18 +184,18 @@ def update_node_and_claim_records(context: Context) -> None:
     for volume in context.status.volumes:
         if volume.storage_class is None:
             volume.storage_class = context.spec.storage.storage_class_name or ""
-    update_images(context)
-    update_fallback(context)
 
 
-def update_images(context: Context) -> None:
-    """Bring the record of images up to what nodes say of themselves, and then to what an image has answered."""
-    if context.observation.deleting:
+def update_image_records(context: Context) -> None:
+    """Record what nodes and images say of their versions, and of which image new nodes are made for now."""
+    if _is_out_of_date(context):
         return
-    status, before = context.status, context.status.images
-    status.images = updated_images(context)
-    status.images = probed_images(context)
-    context.record_events(*image_events(before, status.images))
+    if not context.observation.deleting:
+        status, before = context.status, context.status.images
+        status.images = updated_images(context)
+        status.images = probed_images(context)
+        context.record_events(*image_events(before, status.images))
+    update_fallback(context)
 
 
 def update_obstacles(context: Context) -> Deletion | None:

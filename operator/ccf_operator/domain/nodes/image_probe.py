@@ -58,7 +58,7 @@ def probed_images(context: ReadOnlyContext) -> list[ImageRecord]:
 
 def image_events(before: list[ImageRecord], after: list[ImageRecord]) -> Iterator[Event]:
     """What people are told when the record of images changes so."""
-    for found in after:
+    for found in (one for one in after if one not in before):
         known = next((one for one in before if one.image == found.image), None)
         if found.version is not None and (known is None or known.version != found.version):
             version = CCFVersion.parse(found.version)

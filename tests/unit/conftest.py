@@ -1,0 +1,11 @@
+"""What holds for all unit tests."""
+
+from __future__ import annotations
+
+import gc
+
+
+def pytest_collection_finish() -> None:
+    """Spend less time looking for garbage: what is imported and collected stays, and a pass leaves few cycles."""
+    gc.freeze()
+    gc.set_threshold(50_000)

@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
+import gc
 import sys
 
 
 def main() -> None:
     """The program `kubectl-ccf`; exits with a code of `ccf_operator.cli.errors.Exit`."""
+    # What is imported stays to the end: to look for garbage in it, now and at the exit, only makes a command slower.
+    gc.disable()
     _insist_on_libraries()
     from ccf_operator.cli.app import run
 
+    gc.freeze()
+    gc.enable()
     raise SystemExit(run(sys.argv[1:]))
 
 

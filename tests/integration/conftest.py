@@ -11,6 +11,7 @@ import time
 import uuid
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import contextmanager
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -29,6 +30,7 @@ REPOSITORY = Path(__file__).resolve().parents[2]
 CHART = REPOSITORY / "charts/ccf-operator"
 OPERATOR_NAMESPACE = "ccf-operator-system"
 OPERATOR_USER = f"system:serviceaccount:{OPERATOR_NAMESPACE}:ccf-operator"
+_PLACEHOLDER = "namespace-of-a-test"
 
 Helm = Callable[..., str]
 
@@ -174,12 +176,18 @@ def create_network(control_plane: ControlPlane, namespace: str) -> Callable[...,
 
 
 def _rights(helm: Helm, namespace: str) -> str:
+    return _rights_in_placeholder(helm).replace(_PLACEHOLDER, namespace)
+
+
+@cache
+def _rights_in_placeholder(helm: Helm) -> str:
+    """Rendered once: helm takes a third of a second, and most tests need them."""
     return helm(
         "template",
         "ccf-operator",
         str(CHART),
         f"--namespace={OPERATOR_NAMESPACE}",
-        f"--set=watchNamespaces={{{namespace}}}",
+        f"--set=watchNamespaces={{{_PLACEHOLDER}}}",
         "--show-only=templates/rbac.yaml",
     )
 

@@ -8,7 +8,7 @@ from typing import Any
 from ccf_operator.api.node_status import Command
 from ccf_operator.api.status import Phase
 from e2e.bench.milestones import Milestone, first_status, statuses
-from e2e.bench.recorder import Seen
+from e2e.bench.recorder import WatchEvent
 from e2e.bench.setup import PATIENCE, Marks, Setup
 
 Status = Mapping[str, Any]
@@ -28,7 +28,7 @@ def recover(setup: Setup) -> tuple[str, Marks]:
     return winner["node"], {**marks, **{milestone: at for milestone, at in seen.items() if at is not None}}
 
 
-def _members_are_asked(events: Sequence[Seen]) -> Status | None:
+def _members_are_asked(events: Sequence[WatchEvent]) -> Status | None:
     return next((s for _, s in statuses(events[-1:]) if s.get("phase") == Phase.AWAITING_MEMBERS.value), None)
 
 

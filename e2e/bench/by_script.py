@@ -26,8 +26,8 @@ from ccf_operator.model import labels, names
 from ccf_operator.render.node_objects import node_objects
 from ccf_operator.render.node_spec import Platform, order
 from e2e.bench.milestones import Milestone, all_ended, all_gone
-from e2e.bench.recorder import Seen
-from e2e.bench.setup import EVERY, PATIENCE, Marks, Setup, asking, url
+from e2e.bench.recorder import WatchEvent
+from e2e.bench.setup import EVERY, PATIENCE, Marks, Setup, node_client, url
 
 
 def recover(setup: Setup, platform: Platform) -> tuple[str, Marks]:
@@ -64,7 +64,7 @@ class Script:
 
     async def until_joined(self) -> Marks:
         """All steps but the members'."""
-        async with await Gateway.connect(self._setup.network.kubectl.kubeconfig) as gateway, asking() as http:
+        async with await Gateway.connect(self._setup.network.kubectl.kubeconfig) as gateway, node_client() as http:
             killed = set(self._setup.killed)
             await self._wait("the majority has ended", lambda events: all_ended(events, killed))
             await self._delete(gateway, self._setup.old)
@@ -127,7 +127,7 @@ class Script:
         await asyncio.gather(*(gateway.delete_pod(self._network.namespace, pod, uids[pod]) for pod in pods))
         await self._wait("deleted pods are gone", lambda seen: all_gone(seen, pods))
 
-    async def _wait(self, what: str, find: Callable[[list[Seen]], object]) -> None:
+    async def _wait(self, what: str, find: Callable[[list[WatchEvent]], object]) -> None:
         await asyncio.to_thread(self._setup.recorder.wait_for, what, find, within=PATIENCE)
 
     async def _until(

@@ -10,7 +10,7 @@ from typing import Any
 from ccf_operator.contract.layout import CCF
 from ccf_operator.kube.parsing import container_view
 from ccf_operator.model import labels
-from e2e.bench.recorder import Seen
+from e2e.bench.recorder import WatchEvent
 
 
 class Milestone(StrEnum):
@@ -36,7 +36,7 @@ class Cast:
     winner: str
 
 
-def shown(events: Sequence[Seen], cast: Cast) -> dict[Milestone, float]:
+def shown(events: Sequence[WatchEvent], cast: Cast) -> dict[Milestone, float]:
     """The milestones that pods alone show; times as in the events."""
     candidates = list(dict.fromkeys(seen.name for seen in events if _is_candidate(seen)))
     created = [first_where(events, lambda seen, name=name: seen.name == name) for name in candidates]  # type: ignore[misc]
@@ -51,24 +51,24 @@ def shown(events: Sequence[Seen], cast: Cast) -> dict[Milestone, float]:
     return {milestone: at for milestone, at in found.items() if at is not None}
 
 
-def all_ended(events: Sequence[Seen], pods: Collection[str]) -> float | None:
+def all_ended(events: Sequence[WatchEvent], pods: Collection[str]) -> float | None:
     """When the last of the pods was shown to have ended, or gone; None if not all were, or there are none."""
     ends = [first_where(events, lambda seen, name=name: seen.name == name and has_ended(seen)) for name in pods]  # type: ignore[misc]
     return max((end for end in ends if end is not None), default=None) if None not in ends else None
 
 
-def all_gone(events: Sequence[Seen], pods: Collection[str]) -> bool | None:
+def all_gone(events: Sequence[WatchEvent], pods: Collection[str]) -> bool | None:
     """True once none of the pods is there any more, else None."""
     gone = {seen.name for seen in events if seen.kind == "pods" and seen.gone}
     return True if gone >= set(pods) else None
 
 
-def has_ended(seen: Seen) -> bool:
+def has_ended(seen: WatchEvent) -> bool:
     """Whether an event shows the end of a pod's CCF process."""
     return seen.kind == "pods" and (seen.gone or _ccf(seen).terminated is not None)
 
 
-def address(events: Sequence[Seen], pod: str) -> str | None:
+def address(events: Sequence[WatchEvent], pod: str) -> str | None:
     """The address of a pod whose CCF process runs."""
     for seen in reversed(events):
         if seen.kind == "pods" and seen.name == pod:
@@ -76,24 +76,24 @@ def address(events: Sequence[Seen], pod: str) -> str | None:
     return None
 
 
-def statuses(events: Sequence[Seen]) -> Iterator[tuple[float, Mapping[str, Any]]]:
+def statuses(events: Sequence[WatchEvent]) -> Iterator[tuple[float, Mapping[str, Any]]]:
     """The network's status after each change, with its time."""
     return ((seen.at, seen.object.get("status") or {}) for seen in events if seen.kind == "ccfnetworks")
 
 
-def first_status(events: Sequence[Seen], check: Callable[[Mapping[str, Any]], object]) -> float | None:
+def first_status(events: Sequence[WatchEvent], check: Callable[[Mapping[str, Any]], object]) -> float | None:
     """When the network's status first came to pass a check."""
     return next((at for at, status in statuses(events) if check(status)), None)
 
 
-def first_where(events: Sequence[Seen], check: Callable[[Seen], object]) -> float | None:
+def first_where(events: Sequence[WatchEvent], check: Callable[[WatchEvent], object]) -> float | None:
     """When an event first passed a check."""
     return next((seen.at for seen in events if check(seen)), None)
 
 
-def _is_candidate(seen: Seen) -> bool:
+def _is_candidate(seen: WatchEvent) -> bool:
     return seen.kind == "pods" and seen.object["metadata"]["labels"].get(labels.ROLE) == labels.Role.CANDIDATE.value
 
 
-def _ccf(seen: Seen) -> Any:
+def _ccf(seen: WatchEvent) -> Any:
     return container_view((seen.object.get("status") or {}).get("containerStatuses"), CCF)

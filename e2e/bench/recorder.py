@@ -21,7 +21,7 @@ _PIECE = 65536
 
 
 @dataclass(frozen=True)
-class Seen:
+class WatchEvent:
     """One event of a watch."""
 
     at: float
@@ -40,7 +40,7 @@ class Recorder:
     """Watches one namespace while the context is open; who waits is woken by each event."""
 
     kubectl: Kubectl
-    events: list[Seen] = field(default_factory=list)
+    events: list[WatchEvent] = field(default_factory=list)
     """All that has been seen, in the order of its arrival; only ever grows."""
     _changed: threading.Condition = field(default_factory=threading.Condition)
     _processes: list[subprocess.Popen[bytes]] = field(default_factory=list)
@@ -72,7 +72,7 @@ class Recorder:
         for thread in self._threads:
             thread.join()
 
-    def wait_for(self, what: str, find: Callable[[list[Seen]], T | None], *, within: float) -> T:
+    def wait_for(self, what: str, find: Callable[[list[WatchEvent]], T | None], *, within: float) -> T:
         """What `find` makes of the events, as soon as it makes something of them. Raises NeverHappened."""
         deadline = time.monotonic() + within
         with self._changed:
@@ -85,7 +85,7 @@ class Recorder:
 
     def _read(self, kind: str, stream: IO[bytes]) -> None:
         for event in documents(lambda: stream.read1(_PIECE).decode()):  # type: ignore[attr-defined]
-            seen = Seen(time.monotonic(), kind, event["type"] == "DELETED", event["object"])
+            seen = WatchEvent(time.monotonic(), kind, event["type"] == "DELETED", event["object"])
             with self._changed:
                 self.events.append(seen)
                 self._changed.notify_all()

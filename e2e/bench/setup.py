@@ -70,7 +70,7 @@ class Setup:
 
     async def _open(self, nodes: Sequence[str]) -> None:
         """Until a quorum of the nodes says `ready/app`, which they do once the opening is committed."""
-        async with asking() as http:
+        async with node_client() as http:
             deadline = time.monotonic() + PATIENCE
             while time.monotonic() < deadline:
                 answers = await asyncio.gather(*(_is_ready(http, self.address(node)) for node in nodes))
@@ -80,7 +80,7 @@ class Setup:
         raise NeverHappened(f"the service is open on a quorum: not within {PATIENCE:g} s")
 
 
-def asking() -> httpx.AsyncClient:
+def node_client() -> httpx.AsyncClient:
     """A client for the nodes' operator interfaces; it believes whoever answers, for nothing here rests on it."""
     context = ssl.create_default_context()
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE

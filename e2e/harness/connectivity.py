@@ -11,7 +11,7 @@ from typing import Protocol
 from e2e.harness.kubectl import Kubectl
 
 
-class Reach(Protocol):
+class Connectivity(Protocol):
     """A way to a pod's port."""
 
     def to(self, kubectl: Kubectl, pod: str, port: int) -> AbstractContextManager[str]:

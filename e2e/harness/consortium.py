@@ -15,7 +15,7 @@ import httpx
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.gov_api import Action, GovernanceClient, GovernanceError
 from ccf_operator.ccf.states import VotingState
-from e2e.harness.connectivity import Reach
+from e2e.harness.connectivity import Connectivity
 from e2e.harness.kubectl import Kubectl, Object
 from e2e.harness.waiting import eventually
 from members import GeneratedMember, generate_member
@@ -47,7 +47,7 @@ class NodeInterface:
     """One node's client interface: where it is, what it is called, and the service certificate it must prove."""
 
     kubectl: Kubectl
-    reach: Reach
+    reach: Connectivity
     pod: str
     server_name: str
     service_certificate: str

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from e2e.harness.client import Client, Written, missing
-from e2e.harness.connectivity import Reach
+from e2e.harness.connectivity import Connectivity
 from e2e.harness.consortium import Consortium, NodeInterface, patiently
 from e2e.harness.faults import Faults
 from e2e.harness.kubectl import Kubectl, Object
@@ -26,7 +26,7 @@ class Setting:
     """What a network runs on: the cluster, the CCF image, and how to break things."""
 
     kubectl: Kubectl
-    reach: Reach
+    reach: Connectivity
     faults: Faults
     image: str
     command: Sequence[str] = ()

@@ -6,8 +6,8 @@ import json
 from datetime import UTC, datetime
 
 
-def say(event: str, **facts: object) -> None:
-    """Print an event with its facts and the time."""
+def say(event: str, **fields: object) -> None:
+    """Print an event with its fields and the time."""
     print(
-        json.dumps({"time": datetime.now(UTC).isoformat(timespec="milliseconds"), "event": event, **facts}), flush=True
+        json.dumps({"time": datetime.now(UTC).isoformat(timespec="milliseconds"), "event": event, **fields}), flush=True
     )

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ccf_operator.ccf.ledger.survey import Survey
 
 Say = Callable[..., None]
-"""Called with an event's name and its facts."""
+"""Called with an event's name and its fields."""
 
 GOOD_FOR = 3 * 86400.0
 """Seconds for which files pass for verified, if nobody has changed them: disks lose bits without a word."""

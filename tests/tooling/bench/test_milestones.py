@@ -3,16 +3,18 @@ from __future__ import annotations
 from typing import Any
 
 from e2e.bench.milestones import Cast, Milestone, address, all_gone, shown
-from e2e.bench.recorder import Seen
+from e2e.bench.recorder import WatchEvent
 
 RUNS: dict[str, Any] = {"running": {"startedAt": "2026-01-01T00:00:00Z"}}
 ENDED: dict[str, Any] = {"terminated": {"exitCode": 137}}
 CAST = Cast(killed=frozenset({"a", "b"}), old=frozenset({"a", "b", "c"}), winner="c2")
 
 
-def pod(at: float, name: str, state: dict[str, Any] | None = None, *, role: str = "node", gone: bool = False) -> Seen:
+def pod(
+    at: float, name: str, state: dict[str, Any] | None = None, *, role: str = "node", gone: bool = False
+) -> WatchEvent:
     statuses = [{"name": "ccf", "state": state}] if state is not None else []
-    return Seen(
+    return WatchEvent(
         at,
         "pods",
         gone,
@@ -23,7 +25,7 @@ def pod(at: float, name: str, state: dict[str, Any] | None = None, *, role: str 
     )
 
 
-def candidate(at: float, name: str, state: dict[str, Any] | None = None, *, gone: bool = False) -> Seen:
+def candidate(at: float, name: str, state: dict[str, Any] | None = None, *, gone: bool = False) -> WatchEvent:
     return pod(at, name, state, role="candidate", gone=gone)
 
 

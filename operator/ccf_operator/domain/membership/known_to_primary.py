@@ -42,7 +42,7 @@ def update_serving(context: Context, observed: ServiceView) -> None:
     """
     for record in context.live_nodes():
         if observed.leader is None:
-            record.serving = record.serving and not _is_unfit_without_leader(context, observed.answers.get(record.name))
+            record.serving = record.serving and not _stops_serving(context, observed.answers.get(record.name))
             continue
         if _is_still_heard(context.observation.answers.get(record.name)):
             continue
@@ -53,13 +53,14 @@ def update_serving(context: Context, observed: ServiceView) -> None:
 
 
 def _is_still_heard(answers: NodeAnswers | None) -> bool:
-    """Whether what tells of a node's fitness may be on its way."""
+    """Whether the answers by which a node serves may be on its way."""
     if answers is None or not answers.awaited:
         return False
     return answers.consensus is None or answers.network is None or answers.ready_app is None
 
 
-def _is_unfit_without_leader(context: ReadOnlyContext, answers: NodeAnswers | None) -> bool:
+def _stops_serving(context: ReadOnlyContext, answers: NodeAnswers | None) -> bool:
+    """Whether a node with these answers serves no more, while nobody is seen to lead."""
     verdict = context.status.quorum.verdict
     return verdict is Verdict.LOST or (verdict is Verdict.SUSPECTED and answers is not None)
 

@@ -202,11 +202,11 @@ def _desired(context: ReadOnlyContext) -> list[_Desired]:
 
 def _for_whoever_waits(context: ReadOnlyContext) -> list[_Desired]:
     status = context.status
-    fit, wanted = sum(receives_traffic(context, record) for record in status.nodes), context.spec.nodes
+    serving, wanted = sum(receives_traffic(context, record) for record in status.nodes), context.spec.nodes
     running = status.phase is Phase.RUNNING
-    missing = running and fit < wanted
+    missing = running and serving < wanted
     reason = Reason.NODES_MISSING.value if missing else status.reason or status.phase.value
-    told = add_obstacles(f"{fit} of {wanted} nodes serve clients", status.obstacles)
+    told = add_obstacles(f"{serving} of {wanted} nodes serve clients", status.obstacles)
     served = told if running else status.message
     health = _health(context, missing=missing)
     done = f"{served}; {status.next_step}" if status.next_step else served

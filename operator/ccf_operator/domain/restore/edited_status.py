@@ -91,7 +91,7 @@ def revoke_old_adoption(context: Context) -> None:
 def correct_node_ids(context: Context) -> None:
     """A node that is on record with an id that nobody knows has the one that its service, or its claim, knows it by.
 
-    Whoever answers as such a node would be taken for an impostor for ever, and the node for a stranger to its service.
+    Whoever answers as such a node would be taken for an impostor for ever, and the node for no part of its service.
     One without an id may just not have answered yet; but if its claim knows the id, it has, and its end proves nothing
     without it.
     """

@@ -206,14 +206,14 @@ def releases_of_adopted_pods(context: ReadOnlyContext) -> Iterator[ReleasePod]:
 
 def _later_than(context: ReadOnlyContext, key: str, recoveries: int) -> list[str]:
     """Services that were open later than the one that is adopted, as far as something else than a volume tells of."""
-    seen = context.observation.identity
-    if seen is None or context.status.outdated is None or seen.fingerprint in (None, key):
+    identity = context.observation.identity
+    if identity is None or context.status.outdated is None or identity.fingerprint in (None, key):
         return []
-    if seen.recovery_count < recoveries:
+    if identity.recovery_count < recoveries:
         return []
     return [
-        f"service {(seen.fingerprint or '')[:8]}, recovered {counted(seen.recovery_count, 'time')}, was open, as "
-        f"ConfigMap {names.identity_config_map(context.name)} says, and its ledger is on none of these volumes"
+        f"service {(identity.fingerprint or '')[:8]}, recovered {counted(identity.recovery_count, 'time')}, was open, "
+        f"as ConfigMap {names.identity_config_map(context.name)} says, and its ledger is on none of these volumes"
     ]
 
 

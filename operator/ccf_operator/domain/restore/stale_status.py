@@ -275,14 +275,14 @@ def _of_the_identity(context: ReadOnlyContext, observed: ServiceView) -> Iterato
 
     It is not believed over a service that serves them in this very pass, nor where a person has given that one up.
     """
-    seen, service = context.observation.identity, context.status.service
-    if seen is None or seen.fingerprint in context.status.ignored or observed.is_open():
+    identity, service = context.observation.identity, context.status.service
+    if identity is None or identity.fingerprint in context.status.ignored or observed.is_open():
         return
-    key, same_count = seen.fingerprint, seen.recovery_count == service.recovery_count
-    if seen.recovery_count > service.recovery_count or (same_count and key not in (None, service.public_key)):
+    key, same_count = identity.fingerprint, identity.recovery_count == service.recovery_count
+    if identity.recovery_count > service.recovery_count or (same_count and key not in (None, service.public_key)):
         yield Evidence(
             f"ConfigMap {names.identity_config_map(context.name)}",
-            f"clients were told of service {(key or '')[:8]}, recovered {counted(seen.recovery_count, 'time')}; on "
+            f"clients were told of service {(key or '')[:8]}, recovered {counted(identity.recovery_count, 'time')}; on "
             f"record is {(service.public_key or 'none')[:8]}, recovered {counted(service.recovery_count, 'time')}",
         )
 
@@ -473,11 +473,11 @@ def _is_unknown(context: ReadOnlyContext, record: NodeRecord, volume: VolumeReco
 
 def is_newer_than(context: ReadOnlyContext, recoveries: int, key: str) -> bool:
     """Whether anything found may be of a later service than the one with this key, after so many recoveries."""
-    seen = context.observation.identity
-    if seen is not None:
-        if seen.recovery_count > recoveries:
+    identity = context.observation.identity
+    if identity is not None:
+        if identity.recovery_count > recoveries:
             return True
-        if seen.recovery_count == recoveries and seen.fingerprint not in (None, key):
+        if identity.recovery_count == recoveries and identity.fingerprint not in (None, key):
             return True
     claimed = [it for volume in context.status.volumes for it in volume.claimed]
     return any(it.recoveries is None or it.recoveries > recoveries for it in claimed)

@@ -19,6 +19,7 @@ class Settings(BaseSettings):
 
     model_config = SettingsConfigDict(
         frozen=True,
+        extra="ignore",
         populate_by_name=True,
         str_strip_whitespace=True,
         case_sensitive=True,

@@ -10,12 +10,13 @@ ARG PIP_NO_INDEX
 ARG PIP_TRUSTED_HOST
 COPY requirements.lock /build/requirements.lock
 RUN python3 -m pip install --no-cache-dir --disable-pip-version-check --root-user-action ignore --only-binary :all: \
-      --require-hashes --target /opt/ccf-operator --requirement /build/requirements.lock
+      --no-compile --require-hashes --target /opt/ccf-operator --requirement /build/requirements.lock
 # Two thirds of what would be installed are Kubernetes' generated models, imported only on use; the operator speaks plain JSON.
 RUN cd /opt/ccf-operator && rm -rf bin kubernetes/docs && for part in kubernetes/client kubernetes/aio/client; do \
-      find $part/models $part/api \( -name '*.py' ! -name __init__.py \) -o -name '*.pyc' | xargs rm -f; done
+      find $part/models $part/api -name '*.py' ! -name __init__.py | xargs rm -f; done
 COPY operator/ccf_operator /opt/ccf-operator/ccf_operator
-RUN python3 -m compileall -q /opt/ccf-operator
+# Bytecode that does not depend on when it was made, nor is out of date once a release has set the times of all files.
+RUN PYTHONHASHSEED=0 python3 -m compileall -q -f --invalidation-mode unchecked-hash /opt/ccf-operator
 
 FROM ${BASE}
 LABEL org.opencontainers.image.title="ccf-operator" \

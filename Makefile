@@ -87,7 +87,7 @@ cluster-down: ## Remove the test cluster without a trace
 plugin: $(STAMP) ## Install the kubectl plugin `kubectl ccf` in .venv/bin
 	@echo "export PATH=$(CURDIR)/$(BIN):\$$PATH"
 
-release: ## Make the plugin as one file, its krew manifest, the packaged chart and SBOMs, in build/release
+release: ## Make the image (by buildah), the plugin as one file, its krew manifest, the packaged chart and SBOMs, in build/release
 	$(PYTHON) -m venv --clear build/release-tools
 	build/release-tools/bin/pip install --quiet --disable-pip-version-check --require-hashes -r hack/requirements/release.lock
 	build/release-tools/bin/python -m hack.release build/release

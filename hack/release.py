@@ -1,9 +1,12 @@
-"""Makes what a release consists of beside the image: the plugin as one file, its krew manifest, the chart, and SBOMs.
+"""Makes a release: the image, the plugin as one file, its krew manifest, the chart, and SBOMs.
 
 Run: python -m hack.release build/release
 
 Two runs on one commit make the same files, byte for byte. The plugin has packages with native code: it is for the
 platform and the version of Python that it is made with.
+
+The image is made by buildah, which is given `BUILDAH_OPTIONS`, too: `--build-arg BASE=…` names the base image, and
+must do so by digest if a later run is to make the same.
 """
 
 from __future__ import annotations
@@ -13,6 +16,7 @@ import hashlib
 import io
 import os
 import platform
+import shlex
 import shutil
 import subprocess
 import sys
@@ -54,6 +58,16 @@ def chart() -> bytes:
     """The chart as `helm install` takes it."""
     files = (file for file in CHART.rglob("*") if file.is_file())
     return archive({f"{CHART.name}/{file.relative_to(CHART)}": file.read_bytes() for file in files})
+
+
+def image() -> bytes:
+    """The operator's image, as `docker load` and `skopeo copy docker-archive:…` take it."""
+    with tempfile.TemporaryDirectory() as directory:
+        made = Path(directory) / "image.tar"
+        command = ["buildah", "bud", *shlex.split(os.environ.get("BUILDAH_OPTIONS", "")), "--timestamp", _EPOCH]
+        command += ["--tag", f"docker-archive:{made}:ccf-operator:{version()}", str(ROOT)]
+        subprocess.run(command, stdout=sys.stderr, check=True)
+        return made.read_bytes()
 
 
 def plugin() -> bytes:
@@ -118,6 +132,7 @@ def main(directory: Path) -> None:
     packed = f"kubectl-ccf-{platform.system().lower()}-{platform.machine()}.tar.gz"
     program = archive({"kubectl-ccf": plugin()}, executable=frozenset({"kubectl-ccf"}))
     files = {
+        f"ccf-operator-{version()}-image.tar": image(),
         packed: program,
         "ccf.yaml": krew_manifest(packed, hashlib.sha256(program).hexdigest()).encode(),
         f"ccf-operator-{version()}.tgz": chart(),

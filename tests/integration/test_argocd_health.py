@@ -6,12 +6,13 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import yaml
 
 from go_programs import built, judge
 from integration.conftest import REPOSITORY
 from unit.domain.health_cases import CASES, Case, object_of
 
-RULE = REPOSITORY / "charts/ccf-operator/argocd-health.lua"
+RULE = REPOSITORY / "charts/ccf-operator/argocd/ccf.dev/CCFNetwork/health.lua"
 
 
 @pytest.fixture(scope="session")
@@ -47,3 +48,10 @@ def test_whoever_must_act_reads_why_and_what(argocd: Path, case: Case) -> None:
 def test_without_conditions_it_is_not_healthy(argocd: Path, status: dict[str, Any] | None) -> None:
     of = object_of(CASES[0]) | {"status": status}
     assert health(argocd, of)["status"] == "Progressing"
+
+
+def test_the_test_data_that_goes_with_it_to_argo_cd(argocd: Path) -> None:
+    tests = yaml.safe_load(RULE.with_name("health_test.yaml").read_text())["tests"]
+    found = [health(argocd, yaml.safe_load((RULE.parent / test["inputPath"]).read_text())) for test in tests]
+    assert found == [test["healthStatus"] for test in tests]
+    assert {one["status"] for one in found} == {case.argocd for case in CASES}

@@ -23,7 +23,7 @@ async def test_the_page(control_plane: ControlPlane, gateway: Gateway, namespace
     )
     terminal.follow(page.section("Argo CD"))
     data = json.loads(terminal.run("kubectl -n argocd get configmap argocd-cm -o json"))["data"]
-    rule = (REPOSITORY / "charts/ccf-operator/argocd-health.lua").read_text()
+    rule = (REPOSITORY / "charts/ccf-operator/argocd/ccf.dev/CCFNetwork/health.lua").read_text()
     assert data == {"url": "kept", "resource.customizations.health.ccf.dev_CCFNetwork": rule}
 
     terminal.run(f"echo '{json.dumps(minimal())}' | kubectl apply -f -")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import asyncio.sslproto
+import gc
 import os
 import resource
 import sys
@@ -36,6 +37,7 @@ def main() -> int:
     _prepare_for_many_connections()
     from ccf_operator.controller.application import serve
 
+    gc.freeze()  # what was imported stays for ever: no collection of garbage need walk through it
     asyncio.run(serve(settings))
     return 0
 

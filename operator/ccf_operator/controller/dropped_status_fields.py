@@ -7,6 +7,7 @@ what never was.
 
 from __future__ import annotations
 
+import json
 import time
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
@@ -41,30 +42,31 @@ class StatusPersistence:
     models looks the same whether it is empty or missing. Nothing is remembered from one life to the next."""
 
     clock: Callable[[], float] = time.monotonic
-    _known: tuple[str, Status] | None = None
+    _known: tuple[str, str] | None = None
+    """The resourceVersion, and the status as JSON: text takes a fraction of the memory."""
     _lost: Status | None = field(default=None)
     _less_since: float | None = None
 
     def read(self, version: str, status: Status) -> None:
         """A status was read at this resourceVersion. Raises StatusNotPersisted if it may have lost something since."""
-        if self._known is not None and self._known[1] != status:
-            known = self._known[1]
-            if self._known[0] == version or (lacks_only(status, known) and not self._is_meant()):
+        if self._known is not None:
+            known = json.loads(self._known[1])
+            if known != status and (self._known[0] == version or (lacks_only(status, known) and not self._is_meant())):
                 self._lost = known
                 raise StatusNotPersisted(not_kept(known, status, ".status"))
-        self._known, self._less_since = (version, status), None
+        self._known, self._less_since = (version, json.dumps(status)), None
 
     def written(self, version: str, wrote: Status, kept: Status) -> None:
         """A status was written, and this came back. Raises StatusNotPersisted if they differ."""
         if kept != wrote:
             self._lost = wrote
             raise StatusNotPersisted(not_kept(wrote, kept, ".status"))
-        self._known, self._lost, self._less_since = (version, wrote), None, None
+        self._known, self._lost, self._less_since = (version, json.dumps(wrote)), None, None
 
     def withheld(self) -> None:
         """Nothing may be done for now, since the definition is not whole."""
         if self._lost is None and self._known is not None:
-            self._lost = self._known[1]
+            self._lost = json.loads(self._known[1])
 
     def to_restore(self, found: Status) -> Status | None:
         """What to write back now that the definition is whole, if nobody has written anything else since."""

@@ -197,7 +197,9 @@ def configure(settings: kopf.OperatorSettings) -> None:
     settings.process.ultimate_exiting_timeout = None  # kopf's end is not that of the process: `lives`
     settings.networking.error_backoffs = Backoffs()
     settings.networking.connect_timeout = 10.0
-    settings.watching.chunk_size = 500
+    # kopf holds a page of a list, and each object until its worker has been idle for so long: by default whole lists.
+    settings.watching.chunk_size = 100
+    settings.queueing.idle_timeout = 0.05
     for group, version, plural in {*_WAKING, *(owned[:3] for owned in _OWNED)}:
         settings.watching.label_selectors[group, version, plural] = _OURS
 

@@ -25,7 +25,7 @@ from ccf_operator.controller.metrics import Metrics
 from ccf_operator.controller.network_object import Unreadable, is_deleting, to_wire
 from ccf_operator.controller.node_monitor import NodeMonitor
 from ccf_operator.controller.observer import Observer
-from ccf_operator.controller.pass_queue import PassQueue
+from ccf_operator.controller.pass_queue import PassQueue, Urgency
 from ccf_operator.controller.spec_references import needed_config_maps
 from ccf_operator.controller.wake_event import WakeEvent
 from ccf_operator.controller.watch_gaps import WatchGaps
@@ -35,7 +35,7 @@ from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.plan import Plan
 from ccf_operator.domain.presentation.measurements import measure
 from ccf_operator.domain.requeue import STEADY
-from ccf_operator.domain.steady_state import LONGEST_REST, SteadyNetwork, stays_steady, steady_network
+from ccf_operator.domain.steady_state import LONGEST_REST, LastPass, SteadyNetwork, only_maintains, steady_network
 from ccf_operator.kube import request_queue
 from ccf_operator.kube.errors import Conflict, KubeError, NotFound, NotServed, retry_after
 from ccf_operator.kube.gateway import Gateway, Outcome, Raw
@@ -109,7 +109,7 @@ class NetworkLoop:
     _kept: StatusPersistence = field(default_factory=StatusPersistence)
     _last: tuple[dict[str, Any], tuple[Effect, ...]] | None = None
     _wake_after: float = PAUSE
-    _steady: tuple[SteadyNetwork, Observation] | None = None
+    _steady: tuple[SteadyNetwork, LastPass] | None = None
     _read_version: str = ""
     _shown_version: str = ""
     """Versions of the network object: the one that the last pass has left, and the one that the watch has shown."""
@@ -124,6 +124,12 @@ class NetworkLoop:
         """A machine or a PersistentVolume has changed in a way that matters."""
         if self.observer.cluster_object_changed(kind, name):
             self.wake.set()
+
+    def urgency(self) -> Urgency:
+        """In which hurry the next pass is."""
+        if self.is_well:
+            return Urgency.CHANGED if self.wake.urgent else Urgency.ROUTINE
+        return Urgency.ROUTINE if self.unhurried and not self.wake.urgent else Urgency.UNWELL
 
     async def run(self) -> None:
         """Until the network object is gone. Only cancellation ends it earlier."""
@@ -176,13 +182,13 @@ class NetworkLoop:
                 await interruptible_sleep(self.wake, PAUSE if step is PassResult.AGAIN else self._wake_after)
 
     async def _reconcile_in_turn(self) -> PassResult:
-        async with self.pass_queue.turn(lambda: self.wake.urgent or not (self.is_well or self.unhurried)):
+        async with self.pass_queue.turn(self.urgency):
             self.is_well = False  # a pass that fails must not lose the hurry that it was woken in
             self.metrics.woken(self.wake.take())
             with self.metrics.reconcile_pass(), tracing.span("reconcile", self._about()):
                 return await self.reconcile()
 
-    async def _rest(self, network: SteadyNetwork, seen: Observation) -> None:
+    async def _rest(self, network: SteadyNetwork, last: LastPass) -> None:
         """Until something has changed. Only a pass finds out what, and does anything about it."""
         assert self.monitor is not None
         began = time.monotonic()
@@ -191,7 +197,7 @@ class NetworkLoop:
             async with watching:
                 while True:
                     await interruptible_sleep(self.wake, random.uniform(0.8, 1.0) * LONGEST_REST.total_seconds())
-                    if self.wake.is_set() or _is_pass_due(seen, self.monitor.clock()):
+                    if self.wake.is_set() or _is_pass_due(last, self.monitor.clock()):
                         break
         self._steady = None
 
@@ -242,18 +248,21 @@ class NetworkLoop:
         self._measure(observation, plan.status)
         failures = await self.executor.execute(plan.effects, raw, observation, plan.status)
         await self._report(failures, raw)
-        settled = (after, plan.effects) == self._last and after == before
+        settled = (after, plan.effects) == self._last
         self._last = (after, plan.effects)
         self._wake_after = min(plan.wake_after, self.executor.next_try())
         self.is_well = self._wake_after == STEADY
         self._wait_for(observation)
-        if not settled and (plan.effects or after != before):
+        if after != before:
             return PassResult.AGAIN
         self._read_version = str(raw["metadata"]["resourceVersion"])
-        if not failures and self._wake_after == STEADY and not self._may_have_missed(began):
+        may_rest = self.is_well and not failures and not self._may_have_missed(began)
+        if may_rest and (settled or only_maintains(plan.effects)):
             steady = steady_network(ReadOnlyContext(observation, plan.status))
-            self._steady = (steady, observation) if steady is not None else None
-        return PassResult.SETTLED
+            if steady is not None:
+                self._steady, self._last = (steady, LastPass(observation, plan.effects)), None
+                return PassResult.SETTLED
+        return PassResult.SETTLED if settled or not plan.effects else PassResult.AGAIN
 
     def _may_have_missed(self, began: float) -> bool:
         """Whether the watches are not known to show all that has happened since a pass began, or will happen."""
@@ -348,9 +357,9 @@ class NetworkLoop:
         return True
 
 
-def _is_pass_due(seen: Observation, now: datetime) -> bool:
+def _is_pass_due(last: LastPass, now: datetime) -> bool:
     try:
-        return not stays_steady(seen, now)
+        return not last.stays_steady(now)
     except Exception:  # a pass meets the same, and reports it; here it would end the loop
         return True
 

@@ -82,6 +82,8 @@ class NetworkLoops:
         if pod.ready:
             return
         if key in self._running:
+            for watched in self._running[key].values():
+                watched.loop.is_well = False
             self.wake(*key)
         elif key not in self._unwell:
             self._unwell.add(key)

@@ -8,12 +8,24 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import asynccontextmanager
-from itertools import islice
+from enum import IntEnum
 
-URGENT_TURNS, ROUTINE_TURNS = 4, 2
-"""Passes that may run however busy the operator is. Each kind has its own, so neither shuts the other out."""
+
+class Urgency(IntEnum):
+    """Why a pass is due; the greater, the more it is in a hurry."""
+
+    ROUTINE = 0
+    """Nothing is known to have happened."""
+    CHANGED = 1
+    """Something has happened to a network that was well."""
+    UNWELL = 2
+    """The network is being made or mended, or has a pod that is not ready."""
+
+
+TURNS = {Urgency.ROUTINE: 2, Urgency.CHANGED: 2, Urgency.UNWELL: 4}
+"""Passes that may run however busy the operator is. Each kind has its own, so none shuts another out."""
 PROBE_SECONDS, LATE_SECONDS = 0.02, 0.002
 """One more may begin whenever a timer of the first length is late by less than the second: those that run only wait."""
 
@@ -21,20 +33,18 @@ PROBE_SECONDS, LATE_SECONDS = 0.02, 0.002
 class PassQueue:
     """First come, first served among passes in the same hurry."""
 
-    def __init__(
-        self, urgent: int = URGENT_TURNS, routine: int = ROUTINE_TURNS, late_seconds: float = LATE_SECONDS
-    ) -> None:
-        self._turns, self._late_seconds = {True: urgent, False: routine}, late_seconds
-        self._waiting: dict[asyncio.Event, Callable[[], bool]] = {}
-        self._running: dict[asyncio.Event, bool] = {}
-        """Whether each was urgent when it began."""
+    def __init__(self, turns: Mapping[Urgency, int] = TURNS, late_seconds: float = LATE_SECONDS) -> None:
+        self._turns, self._late_seconds = Counter(turns), late_seconds
+        self._waiting: dict[asyncio.Event, Callable[[], Urgency]] = {}
+        self._running: dict[asyncio.Event, Urgency] = {}
+        """How urgent each was when it began."""
         self._probe: asyncio.TimerHandle | None = None
 
     @asynccontextmanager
-    async def turn(self, is_urgent: Callable[[], bool]) -> AsyncIterator[None]:
+    async def turn(self, urgency: Callable[[], Urgency]) -> AsyncIterator[None]:
         """Wait for a turn and keep it. A pass may become urgent while it waits."""
         admitted = asyncio.Event()
-        self._waiting[admitted] = is_urgent
+        self._waiting[admitted] = urgency
         try:
             self._fill_turns()
             await admitted.wait()
@@ -45,10 +55,10 @@ class PassQueue:
             self._fill_turns()
 
     def _fill_turns(self) -> None:
-        running = Counter(self._running.values())
-        for urgent, turns in self._turns.items():
-            waiting = (one for one, is_urgent in self._waiting.items() if is_urgent() == urgent)
-            for one in list(islice(waiting, max(0, turns - running[urgent]))):
+        free = dict(self._turns - Counter(self._running.values()))
+        for one, urgency in list(self._waiting.items()):
+            if free.get(kind := urgency()):
+                free[kind] -= 1
                 self._admit(one)
         if self._waiting and self._probe is None:
             due = asyncio.get_running_loop().time() + PROBE_SECONDS

@@ -6,6 +6,7 @@ The signs are events of the API server's watches, and that a node says anything 
 
 from __future__ import annotations
 
+import pickle
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
@@ -13,6 +14,14 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.service_status import HighWaterMark, Verdict
 from ccf_operator.ccf.node_responses import ConsensusDetails
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.effects import (
+    ApplyIdentity,
+    ApplyNetworkPolicy,
+    ApplyServices,
+    ApplyTrustedBudget,
+    Effect,
+    RemoveRecoveryBudget,
+)
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.pipeline import decide
 from ccf_operator.domain.requeue import STEADY, requeue_after
@@ -21,6 +30,8 @@ LONGEST_REST = timedelta(minutes=5)
 """After how long the clock is looked at: what is due by it alone is late by no more than that."""
 RESYNC = timedelta(hours=1)
 """After how long all is read anew, though nothing has shown a change: none shows of the member's Secret."""
+
+_MAINTAINING = (ApplyServices, ApplyNetworkPolicy, ApplyTrustedBudget, RemoveRecoveryBudget, ApplyIdentity)
 
 
 @dataclass(frozen=True)
@@ -67,13 +78,27 @@ def steady_network(context: ReadOnlyContext) -> SteadyNetwork | None:
     return SteadyNetwork(steady, status.high_water_mark) if steady and len(steady) == len(nodes) else None
 
 
-def stays_steady(seen: Observation, now: datetime) -> bool:
-    """Whether the time since a steady network was `seen` has made nothing due, so that no pass is needed."""
-    if now - seen.now >= RESYNC:
-        return False
-    later = replace(seen, now=now)
-    plan = decide(later)
-    return plan == decide(seen) and steady_network(ReadOnlyContext(later, plan.status)) is not None
+def only_maintains(effects: tuple[Effect, ...]) -> bool:
+    """Whether these are asked for in every pass, and no decision waits for them: no pass need look at their outcome."""
+    return all(isinstance(effect, _MAINTAINING) for effect in effects)
+
+
+class LastPass:
+    """The pass that has found a network steady: it left the status that it had `seen`, and asked for `effects`."""
+
+    def __init__(self, seen: Observation, effects: tuple[Effect, ...]) -> None:
+        self._pickled = pickle.dumps((seen, effects))  # a sixth of the memory, and nothing to collect garbage in
+
+    def stays_steady(self, now: datetime) -> bool:
+        """Whether the time since has made nothing due, so that no pass is needed."""
+        seen, effects = pickle.loads(self._pickled)
+        if now - seen.now >= RESYNC:
+            return False
+        later = replace(seen, now=now)
+        plan = decide(later)
+        if plan.effects != effects or plan.status.model_dump_json() != seen.status.model_dump_json():
+            return False
+        return steady_network(ReadOnlyContext(later, plan.status)) is not None
 
 
 def _may_have_to_propose(context: ReadOnlyContext) -> bool:

@@ -12,6 +12,7 @@ from ccf_operator.controller.loop import NetworkLoop
 from ccf_operator.controller.network_loops import NetworkLoops
 from ccf_operator.controller.observer import Observer
 from ccf_operator.controller.operator_member import OperatorMember
+from ccf_operator.controller.pass_queue import Urgency
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.plan import Plan
 from ccf_operator.kube.gateway import Gateway
@@ -123,10 +124,10 @@ async def test_which_networks_wait_for_their_turn_when_an_operator_starts(
     metadata = {"namespace": "money", "name": "bank-0", "uid": "0", "labels": {"ccf.dev/network": "bank"}}
     lists = [
         (watchers.pod_seen, {"metadata": metadata, "status": {"conditions": [{"type": "Ready", "status": ready}]}}),
-        (watchers.network_seen, {**network(), "status": {"phase": phase}}),
+        (watchers.network_seen, {**network(), "status": {"phase": phase, "service": {"openedAt": "2026-01-01"}}}),
     ]
     for see, raw in lists if pod_first else reversed(lists):
         see(raw)
     [loop] = built.loops
-    assert (loop.is_well and not loop.wake.urgent) is waits
+    assert loop.urgency() is (Urgency.ROUTINE if waits else Urgency.UNWELL)
     await watchers.close()

@@ -3,7 +3,7 @@ from __future__ import annotations
 import asyncio
 import math
 
-from ccf_operator.controller.pass_queue import PassQueue
+from ccf_operator.controller.pass_queue import PassQueue, Urgency
 from ccf_operator.model.cancellation import cancel_and_wait
 
 ALWAYS_BUSY, ALWAYS_IDLE = -math.inf, math.inf
@@ -13,13 +13,13 @@ class Passes:
     """Of networks with these names; none ends by itself."""
 
     def __init__(self, late_seconds: float, *names: str) -> None:
-        self.urgent: set[str] = set()
+        self.urgency = dict.fromkeys(names, Urgency.ROUTINE)
         self.begun: asyncio.Queue[str] = asyncio.Queue()
-        self._queue = PassQueue(urgent=1, routine=1, late_seconds=late_seconds)
+        self._queue = PassQueue(dict.fromkeys(Urgency, 1), late_seconds)
         self.tasks = {name: asyncio.create_task(self._reconcile(name)) for name in names}
 
     async def _reconcile(self, name: str) -> None:
-        async with self._queue.turn(lambda: name in self.urgent):
+        async with self._queue.turn(lambda: self.urgency[name]):
             self.begun.put_nowait(name)
             await asyncio.Future()
 
@@ -28,11 +28,19 @@ async def test_neither_urgent_nor_routine_passes_shut_the_others_out_and_no_turn
     passes = Passes(ALWAYS_BUSY, "a", "deleted", "b", "lost", "lost too", "c")
     async with asyncio.timeout(30):
         assert await passes.begun.get() == "a"
-        passes.urgent |= {"lost", "lost too"}
+        passes.urgency |= dict.fromkeys(("lost", "lost too"), Urgency.UNWELL)
         for ends, begins in (("deleted", "lost"), ("a", "b"), ("lost", "lost too"), ("b", "c")):
             await cancel_and_wait(passes.tasks[ends])
             assert await passes.begun.get() == begins
             assert passes.begun.empty()
+    await cancel_and_wait(*passes.tasks.values())
+
+
+async def test_a_change_of_a_network_that_is_well_waits_for_none_that_are_lost() -> None:
+    passes = Passes(ALWAYS_BUSY, "lost", "lost too", "changed")
+    passes.urgency |= {"lost": Urgency.UNWELL, "lost too": Urgency.UNWELL, "changed": Urgency.CHANGED}
+    async with asyncio.timeout(30):
+        assert [await passes.begun.get() for _ in range(2)] == ["lost", "changed"]
     await cancel_and_wait(*passes.tasks.values())
 
 

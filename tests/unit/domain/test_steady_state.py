@@ -9,7 +9,8 @@ import pytest
 from ccf_operator.api.operator_member_status import OperatorMemberStatus
 from ccf_operator.ccf.governance.state import GovernanceState, ProposalState
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.steady_state import SteadyNetwork, stays_steady, steady_network
+from ccf_operator.domain.pipeline import decide
+from ccf_operator.domain.steady_state import LastPass, SteadyNetwork, only_maintains, steady_network
 from unit.domain.world import World
 
 
@@ -82,9 +83,15 @@ def test_nor_may_one_whose_volumes_are_read_more_often() -> None:
 @pytest.mark.parametrize(("minutes", "stays"), [(5, True), (55, True), (60, False)])
 def test_time_alone_brings_no_pass_before_the_resync(minutes: int, stays: bool) -> None:
     seen = at_rest(storage={"scrubInterval": "0s"}).observe()
-    assert stays_steady(seen, seen.now + timedelta(minutes=minutes)) is stays
+    assert LastPass(seen, decide(seen).effects).stays_steady(seen.now + timedelta(minutes=minutes)) is stays
 
 
 def test_what_is_due_by_the_clock_brings_one() -> None:
     seen = at_rest(storage={"scrubInterval": "30m"}).observe()
-    assert not stays_steady(seen, seen.now + timedelta(minutes=45))
+    assert not LastPass(seen, decide(seen).effects).stays_steady(seen.now + timedelta(minutes=45))
+
+
+def test_one_pass_is_enough_unless_it_does_more_than_every_pass_does() -> None:
+    seen = at_rest(storage={"scrubInterval": "30m"}).observe()
+    assert only_maintains(decide(seen).effects)
+    assert not only_maintains(decide(replace(seen, now=seen.now + timedelta(minutes=45))).effects)

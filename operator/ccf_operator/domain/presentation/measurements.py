@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
+from functools import lru_cache
 
 from ccf_operator.api.attempt_status import AttemptPhase, CandidateResult
 from ccf_operator.api.required_action import Actor
@@ -47,7 +48,7 @@ METRICS: Mapping[str, str] = {
 """Metrics of a network, all gauges, with their help texts."""
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, slots=True)
 class Sample:
     """One value of a metric of `METRICS`; `labels` are those beside the network's own."""
 
@@ -63,8 +64,9 @@ def measure(context: ReadOnlyContext) -> Iterator[Sample]:
     yield from _states("ccf_network_quorum", "verdict", Verdict, status.quorum.verdict)
     for condition in status.conditions:
         for value in ("True", "False", "Unknown"):
-            labels = {"condition": condition.type, "status": value.lower()}
-            yield Sample("ccf_network_condition", condition.status == value, labels)
+            yield _state(
+                "ccf_network_condition", condition.status == value, condition=condition.type, status=value.lower()
+            )
     asked = status.required_action.actor if status.required_action is not None else None
     yield from _states("ccf_network_required_action", "actor", Actor, asked)
     yield Sample("ccf_network_nodes_wanted", context.spec.nodes)
@@ -91,7 +93,13 @@ def measure(context: ReadOnlyContext) -> Iterator[Sample]:
 
 def _states(metric: str, label: str, states: type[StrEnum], present: StrEnum | None) -> Iterator[Sample]:
     for state in states:
-        yield Sample(metric, state is present, {label: state.value})
+        yield _state(metric, state is present, **{label: state.value})
+
+
+@lru_cache(maxsize=512)
+def _state(metric: str, value: float, /, **labels: str) -> Sample:
+    """Most samples are of states, and the same for all networks: these share them."""
+    return Sample(metric, value, labels)
 
 
 def _commit_lag(context: ReadOnlyContext) -> int | None:

@@ -67,6 +67,8 @@ metrics:
   prometheusRule:
     # Install the alerts. Each has a section of its name in docs/how-to/monitor.md.
     enabled: false
+    # Where your people read that page: each alert links to its section there. Empty: its path in the repository.
+    runbookUrl: ""
   dashboard:
     # Install a Grafana dashboard, as a ConfigMap.
     enabled: false

@@ -25,6 +25,7 @@ from ccf_operator.uninstall import remaining
 from integration.conftest import CHART, OPERATOR_NAMESPACE, REPOSITORY, Helm
 from integration.control_plane import ControlPlane
 from integration.manifests import minimal
+from pages import blocks
 
 Create = Callable[..., dict[str, Any]]
 
@@ -328,6 +329,17 @@ def test_monitoring_is_set_up_where_it_is_wanted(helm: Helm) -> None:
     assert monitor["spec"]["selector"]["matchLabels"].items() <= pod["metadata"]["labels"].items()
     [endpoint] = monitor["spec"]["podMetricsEndpoints"]
     assert endpoint["port"] in {port["name"] for port in pod["spec"]["containers"][0]["ports"]}
+
+
+def test_the_values_of_the_page_on_monitoring_set_up_all_that_it_says(helm: Helm, tmp_path: Path) -> None:
+    [values] = [block.text for block in blocks("how-to/monitor.md") if block.language == "yaml"]
+    (tmp_path / "values.yaml").write_text(values)
+    rendered = _render(helm, "--values", str(tmp_path / "values.yaml"))
+    assert _one(rendered, "PodMonitor")["metadata"]["labels"]["release"] == "prometheus"
+    assert [one for one in rendered if "grafana_dashboard" in one["metadata"].get("labels", {})]
+    page = yaml.safe_load(values)["metrics"]["prometheusRule"]["runbookUrl"]
+    rules = [rule for group in _one(rendered, "PrometheusRule")["spec"]["groups"] for rule in group["rules"]]
+    assert [rule["annotations"]["runbook_url"] for rule in rules] == [f"{page}#{it['alert'].lower()}" for it in rules]
 
 
 def test_grafana_finds_the_dashboard_where_it_is_wanted(helm: Helm) -> None:

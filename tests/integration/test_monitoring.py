@@ -8,6 +8,7 @@ import socket
 import subprocess
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -15,6 +16,8 @@ import httpx
 import pytest
 import yaml
 
+from ccf_operator.controller import health
+from ccf_operator.controller.metrics import Metrics
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation.measurements import measure
 from ccf_operator.kube.gateway import Gateway
@@ -29,7 +32,20 @@ from unit.simulation import scenarios
 ALERTS = CHART / "alerts.yaml"
 MINUTE = 60
 LEADS = "ccf_operator_leader"
-FILLING = 'ccf_network_condition{namespace="prod",network="bank",condition="VolumeFilling",status="true"}'
+BANK = 'namespace="prod",network="bank"'
+CAUSES = {
+    "CCFQuorumSuspected": (f'ccf_network_quorum{{{BANK},verdict="Suspected"}}', "0x9 1x89 0x30"),
+    "CCFNetworkBlocked": (f'ccf_network_phase{{{BANK},phase="Blocked"}}', "0x9 1x89 0x30"),
+    "CCFNoLossTolerated": (f"ccf_network_tolerated_volume_losses{{{BANK}}}", "1x9 0x89 1x30"),
+    "CCFCertificatesExpiring": (
+        f'ccf_network_condition{{{BANK},condition="CertificatesExpiring",status="true"}}',
+        "0x9 1x89 0x30",
+    ),
+    "CCFVolumeFilling": (f'ccf_network_condition{{{BANK},condition="VolumeFilling",status="true"}}', "0x9 1x89 0x30"),
+    "CCFLedgerDamaged": (f'ccf_network_condition{{{BANK},condition="LedgersIntact",status="false"}}', "0x9 1x89 0x30"),
+    "CCFReconcileErrors": ('ccf_operator_reconcile_total{result="error"}', "0x9 1+1x89 90x30"),
+}
+"""For the alerts that no recovery brings: a series, and its values by the minute; amiss from the 10th to the 100th."""
 
 
 @pytest.fixture(scope="module")
@@ -112,14 +128,18 @@ def test_alerts_fire_and_resolve_along_a_recovery(programs: Path, tmp_path: Path
                 ],
             )
         ),
-        {
-            "interval": "1m",
-            "input_series": [
-                {"series": LEADS, "values": "1x60"},
-                {"series": FILLING, "values": "0x11 1x18 0x30"},
-            ],
-            "promql_expr_test": [firing(10), firing(20, "CCFVolumeFilling"), firing(40)],
-        },
+        *(
+            {
+                "interval": "1m",
+                "input_series": [
+                    {"series": LEADS, "values": "1x130"},
+                    {"series": f"ccf_network_nodes_wanted{{{BANK}}}", "values": "3x130"},
+                    {"series": series, "values": values},
+                ],
+                "promql_expr_test": [firing(9), firing(90, alert), firing(120)],
+            }
+            for alert, (series, values) in CAUSES.items()
+        ),
     ]
     test = {"rule_files": [str(ALERTS)], "evaluation_interval": "1m", "tests": cases}
     (tmp_path / "alerts.yaml").write_text(yaml.safe_dump(test))
@@ -183,6 +203,48 @@ def dashboard_queries() -> dict[str, list[str]]:
     return {one["title"]: [put_in(it["expr"]) for it in one["targets"]] for one in panels if one["type"] != "row"}
 
 
+async def answer(client: httpx.AsyncClient, path: str, **query: str) -> Any:
+    """What a Prometheus says; None while it starts, and of what it does not understand."""
+    try:
+        found = await client.get(path, params=query)
+    except httpx.TransportError:
+        return None
+    return found.json().get("data") if found.is_success else None
+
+
+async def result(client: httpx.AsyncClient, query: str) -> Any:
+    return ((await answer(client, "/api/v1/query", query=query)) or {}).get("result")
+
+
+async def test_alerts_fire_and_resolve_in_a_prometheus_that_scrapes_a_recovery(programs: Path, tmp_path: Path) -> None:
+    history, metrics, port, targets = scenarios.opened(), Metrics(), free_port(), tmp_path / "targets.json"
+    targets.write_text(json.dumps([{"targets": [f"127.0.0.1:{port}"]}]))
+    with prometheus(programs / "prometheus", tmp_path, targets) as address, metrics.leading():
+        async with (
+            health.serving(port, lambda: 1, lambda: (), metrics.registry),
+            httpx.AsyncClient(base_url=address) as client,
+        ):
+
+            async def until_firing(*alerts: str) -> None:
+                history.pass_time(MINUTE)
+                history.settle()
+                metrics.network_measured(
+                    "1", "prod", "bank", measure(ReadOnlyContext(history.observe(), history.status))
+                )
+
+                async def these_fire() -> bool:
+                    found = await result(client, 'ALERTS{alertstate="firing"}')
+                    return found is not None and {one["metric"]["alertname"] for one in found} == set(alerts)
+
+                await until(f"the alerts {alerts} alone", these_fire)
+
+            scenarios.kill(history)
+            await until_firing("CCFQuorumLost", "CCFMembersAwaited")
+            history.accept()
+            history.submit_shares()
+            await until_firing()
+
+
 async def test_a_prometheus_reads_what_the_operator_serves(
     programs: Path,
     operator_kubeconfig: Path,
@@ -197,16 +259,7 @@ async def test_a_prometheus_reads_what_the_operator_serves(
     targets.write_text("[]")
     with prometheus(programs / "prometheus", tmp_path, targets) as address:
         async with httpx.AsyncClient(base_url=address) as client:
-
-            async def answer(path: str, **query: str) -> Any:
-                try:
-                    found = await client.get(path, params=query)
-                except httpx.TransportError:
-                    return None
-                return found.json().get("data") if found.is_success else None  # it is starting
-
-            async def asked(query: str) -> Any:
-                return ((await answer("/api/v1/query", query=query)) or {}).get("result")
+            asked = partial(result, client)
 
             async def absent_fires() -> Any:
                 return await asked('ALERTS{alertname="CCFOperatorAbsent", alertstate="firing"}')
@@ -220,7 +273,7 @@ async def test_a_prometheus_reads_what_the_operator_serves(
                 )
 
             async def evaluated() -> Any:
-                groups = ((await answer("/api/v1/rules")) or {}).get("groups", [])
+                groups = ((await answer(client, "/api/v1/rules")) or {}).get("groups", [])
                 rules = [rule for group in groups for rule in group["rules"]]
                 return rules if rules and all(rule["health"] != "unknown" for rule in rules) else None
 

@@ -31,7 +31,8 @@ metadata:
     {{- with .Values.metrics.labels }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
-spec: {{- .Files.Get "alerts.yaml" | fromYaml | toYaml | nindent 2 }}
+{{- $page := "docs/how-to/monitor.md" }}
+spec: {{- .Files.Get "alerts.yaml" | replace $page (default $page .Values.metrics.prometheusRule.runbookUrl) | fromYaml | toYaml | nindent 2 }}
 {{- end }}
 {{- /* `helm upgrade --reuse-values` brings none of the values that are new in a chart. */ -}}
 {{- $dashboard := default dict .Values.metrics.dashboard }}

@@ -717,6 +717,8 @@ def every_disk_fills_after_the_choice() -> None:
     assert action is not None
     assert action.targets[0].removeprefix("PersistentVolumeClaim ") in volumes
     assert "1,234,567 bytes more must be free" in history.status.message
+    assert "ENOSPC" in history.status.message
+    assert "ENOSPC" in (history.status.next_step or "")
     for volume in volumes:
         history.cluster.drain(volume)
     ends_whole(history)

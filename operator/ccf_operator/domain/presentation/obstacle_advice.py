@@ -42,8 +42,8 @@ _API, _STORAGE, _SCHEDULER, _KUBELET, _CCF, _NETWORK = (
 
 _POLICIES = "kubectl get networkpolicy -n {namespace}"
 _GROW = (
-    "make room on {name}: raise spec.storage.size, which has volumes grow where their storage class allows it; or set "
-    "spec.storage.retention to KeepLineages, so that what no ledger needs goes"
+    "make room on {name} (ENOSPC): raise spec.storage.size, which has volumes grow where their storage class allows "
+    "it; or set spec.storage.retention to KeepLineages, so that what no ledger needs goes"
 )
 _DESCRIBE = "kubectl -n {namespace} describe {kind} {name}"
 

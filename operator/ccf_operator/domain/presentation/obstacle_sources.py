@@ -34,6 +34,8 @@ PASSES = timedelta(seconds=10)
 A scheduler that has not heard yet of the end of a pod finds no room for the next, and looks again within seconds.
 """
 
+_TOO_FULL = "too little space left on it (ENOSPC)"
+
 
 def find_obstacles(context: ReadOnlyContext) -> list[Obstacle]:
     """All that is in the way in this pass."""
@@ -206,7 +208,7 @@ def _full_candidates(context: ReadOnlyContext) -> Iterator[Obstacle]:
     for candidate in attempt.candidates if attempt is not None and attempt.winner is None else ():
         if candidate.missing_bytes is not None:
             about = f"PersistentVolumeClaim {candidate.volume}"
-            words = f"to recover its ledger, {candidate.missing_bytes:,} bytes more must be free"
+            words = f"{_TOO_FULL}: to recover its ledger, {candidate.missing_bytes:,} bytes more must be free"
             yield _obstacle(context, ObstacleSource.STORAGE, about, ObstacleReason.VOLUME_TOO_FULL, words)
 
 
@@ -222,7 +224,7 @@ def _full_volumes(context: ReadOnlyContext) -> Iterator[Obstacle]:
         yield _obstacle(context, ObstacleSource.STORAGE, about, ObstacleReason.VOLUME_TOO_FULL, words)
     for volume in unused_volumes(context):
         if (missing := missing_room(context, volume)) > 0:
-            words = f"a node on it would need {missing:,} bytes more than are free"
+            words = f"{_TOO_FULL}: a node on it would need {missing:,} bytes more than are free"
             yield _obstacle(
                 context,
                 ObstacleSource.STORAGE,

@@ -230,7 +230,8 @@ def test_a_candidate_that_lacked_room_is_told_once_with_the_bytes_where_it_says_
         return said(given.status(recorded, attempt=given.attempt(tried)))
 
     about = "Storage/PersistentVolumeClaim v-a"
-    assert told(1000) == [f"{about}/VolumeTooFull: to recover its ledger, 1,000 bytes more must be free"]
+    lacks = "too little space left on it (ENOSPC): to recover its ledger, 1,000 bytes more must be free"
+    assert told(1000) == [f"{about}/VolumeTooFull: {lacks}"]
     assert told(None) == [f"{about}/VolumeFull: a found no space left on it (ENOSPC)"]
 
 

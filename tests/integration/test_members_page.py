@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 import pytest_asyncio
 
-from ccf_operator.model.identity import key_fingerprint
+from ccf_operator.model.identity import expires_at, key_fingerprint
 from integration.control_plane import ControlPlane
 from integration.world.world import World, living
 from members import GeneratedMember, generate_member
@@ -122,7 +122,7 @@ async def test_the_page(world: World, members: Members) -> None:
 
 
 async def test_the_page_about_certificates(world: World, members: Members) -> None:
-    """The renewed certificate reaches clients, and nodes that join afterwards."""
+    """The renewed certificate reaches clients, and nodes that join afterwards; others' labels stay."""
     page = Reading("how-to/renew-certificates.md", __file__)
     await members.alice("export CCF_MEMBER_CERT=alice_cert.pem CCF_MEMBER_KEY=alice_privk.pem")
     await members.both("kubectl ccf ack bank")
@@ -132,6 +132,9 @@ async def test_the_page_about_certificates(world: World, members: Members) -> No
     [look] = page.section("See when they run out")
     shown = await members.alice(look.text)
     assert all(one["name"].removeprefix("bank") in shown for one in world.watch.nodes(serving=True))
+
+    [mark] = page.section("Let other tools follow the service's certificate")
+    assert f"{expires_at(world.certificate()):%Y-%m-%dT%H:%M:%SZ}" in await members.alice(mark.text)
 
     before = world.certificate()
     [renew] = page.section("Renew them as members")
@@ -145,6 +148,12 @@ async def test_the_page_about_certificates(world: World, members: Members) -> No
     await world.told()
     mounted = "kubectl get configmap bank-service-identity -o jsonpath='{.data.service_cert\\.pem}'"
     assert world.certificate().strip() in await members.alice(mounted)
+    selected = await members.alice("kubectl get configmaps -l example.com/trust=ledgers -o json")
+    [source] = json.loads(selected)["items"]
+    assert source["data"]["bundle.pem"].strip() == world.certificate().strip()
+    annotations = source["metadata"]["annotations"]
+    assert annotations["example.com/owner"] == "payments"
+    assert annotations["ccf.dev/not-after"] == f"{expires_at(world.certificate()):%Y-%m-%dT%H:%M:%SZ}"
 
     known = {one["name"] for one in world.watch.nodes()}
     world.kubelet.kill(world.watch.nodes(serving=True)[0]["name"])

@@ -53,6 +53,9 @@ SPEC_DIGEST = f"{GROUP}/spec-digest"
 CONFIG_DIGEST = f"{GROUP}/config-digest"
 """Annotation of a node's pod and of its ConfigMap: digest of the files as they were rendered for both."""
 
+NOT_AFTER = f"{GROUP}/not-after"
+"""Annotation of the ConfigMap with the service's identity: when the current certificate runs out (RFC 3339, UTC)."""
+
 CREATED_FOR = f"{GROUP}/created-for"
 """Annotation of a claim: the node it was made for."""
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from ccf_operator.api.service_status import ServiceStatus
-from ccf_operator.model import names
+from ccf_operator.model import labels, names
+from ccf_operator.model.identity import BadCertificate, expires_at
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.metadata import owned_metadata
 
@@ -31,9 +32,16 @@ def identity_config_map(network: NetworkRef, service: ServiceStatus) -> dict[str
     return {
         "apiVersion": "v1",
         "kind": "ConfigMap",
-        "metadata": owned_metadata(network, names.identity_config_map(network.name)),
+        "metadata": owned_metadata(network, names.identity_config_map(network.name), annotations=_validity(current)),
         "data": data,
     }
+
+
+def _validity(pem: str) -> dict[str, str]:
+    try:
+        return {labels.NOT_AFTER: f"{expires_at(pem):%Y-%m-%dT%H:%M:%SZ}"}
+    except BadCertificate:
+        return {}
 
 
 def _ended(pem: str) -> str:

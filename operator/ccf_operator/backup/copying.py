@@ -118,14 +118,16 @@ def _make_backup(
     if not order.verify:
         return made, sent
     fetch = _mended_from(volume, order.generation, store, say)
+    listed = store.files() | stored  # a file of the base that was changed meanwhile must not pass for read
     with suppress(BackupDamaged):
-        return with_checkpoint(made, read_back(fetch, made, base, scratch, say), base), sent
+        return with_checkpoint(made, read_back(fetch, made, base, scratch, say), base, listed), sent
     # A chunk had rotted before it was sent: here, since it was last verified, or where an earlier backup took it from.
     survey = _require_whole(lineage, store, say)
     by_digest_alone = _Known({}, frozenset(file.digest for file in made.files), NO_BASE)
     made, again = _send(volume, order, store, lineage, survey, by_digest_alone, clock, say)
+    listed = store.files()
     try:
-        return with_checkpoint(made, read_back(fetch, made, NO_BASE, scratch, say), NO_BASE), sent + again
+        return with_checkpoint(made, read_back(fetch, made, NO_BASE, scratch, say), NO_BASE, listed), sent + again
     except BackupDamaged as damage:
         raise _NotCopied(f"the store does not give back what it was sent: {damage}") from damage
 

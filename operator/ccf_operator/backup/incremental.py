@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
@@ -33,23 +34,37 @@ NO_BASE = Base()
 def find_base(
     trusted: Manifest | None, ledger: Sequence[LedgerFile], stored: Mapping[str, StoredObject], now: datetime
 ) -> Base:
-    """A backup that the operator vouches for, if these chunks of a volume go on from it, its files are all in the store
-    (`stored`, by digest), and all were read back lately. Raises OSError."""
+    """A backup that the operator vouches for, if these chunks of a volume go on from it, none of its files was removed
+    or written again in the store (`stored`, by digest), and all were read back lately. Raises OSError."""
     if trusted is None:
         return NO_BASE
     verified = _verified(trusted)
     is_recent = 0 <= now.timestamp() - verified.read_at < GOOD_FOR.total_seconds()
-    is_stored = all(file.digest in stored and stored[file.digest].size == file.size for file in trusted.files)
+    is_stored = trusted.listing is not None and trusted.listing == _digest_listing(trusted, stored)
     if is_recent and is_stored and verified.skipped == len(trusted.chunks) and _begins_with(ledger, trusted.chunks):
         return Base(trusted.chunks, trusted.snapshots, trusted.services, verified)
     return NO_BASE
 
 
-def with_checkpoint(manifest: Manifest, verified: VerifiedLedger, base: Base) -> Manifest:
-    """The manifest of a backup that was read back from its base on, so that it can be the base of the next."""
+def with_checkpoint(
+    manifest: Manifest, verified: VerifiedLedger, base: Base, stored: Mapping[str, StoredObject]
+) -> Manifest:
+    """The manifest of a backup that was read back from its base on, so that it can be the base of the next.
+
+    `stored` is what the store has listed before that.
+    """
     read_at = base.verified.read_at if base.chunks else manifest.created_at.timestamp()
     last = replace(verified, files=(), checkpoints=verified.checkpoints[-1:], read_at=read_at)
-    return manifest.model_copy(update={"checkpoint": checkpoints.dump(last).decode()})
+    listing = _digest_listing(manifest, stored)
+    return manifest.model_copy(update={"checkpoint": checkpoints.dump(last).decode(), "listing": listing})
+
+
+def _digest_listing(manifest: Manifest, stored: Mapping[str, StoredObject]) -> str | None:
+    """Of the sizes of a backup's files, and the times at which the store says they were written; None: one is gone."""
+    if any(file.digest not in stored for file in manifest.files):
+        return None
+    listed = [(stored[file.digest].size, stored[file.digest].written_at.isoformat()) for file in manifest.files]
+    return hashlib.sha256(repr(listed).encode()).hexdigest()
 
 
 def _verified(manifest: Manifest) -> VerifiedLedger:

@@ -72,8 +72,8 @@ class ServiceIdentity(_Model):
 class Manifest(_Model):
     """A backup. `tx_id` is the last transaction in it, `services` all that wrote it, the oldest first.
 
-    `checkpoint` is where the next incremental backup goes on (`backup.incremental`). Neither a restore nor a full
-    verification trusts it.
+    `checkpoint` is where the next incremental backup goes on, and `listing` how the store listed the files before they
+    were read back (`backup.incremental`). Neither a restore nor a full verification trusts them.
     """
 
     version: int = VERSION
@@ -92,6 +92,7 @@ class Manifest(_Model):
     snapshots: tuple[StoredFile, ...] = ()
     versions: LedgerVersions | None = None
     checkpoint: str | None = None
+    listing: Digest | None = None
 
     @property
     def files(self) -> tuple[StoredFile, ...]:

@@ -17,7 +17,8 @@ def expired(manifests: Iterable[Manifest], newest: Manifest, retention: Retentio
     """The backups that the retention ends of the schedule of the newest one, the oldest first.
 
     Those of other schedules are never among them, nor those that hold anything that the newest does not go on from:
-    of a service before one that was started anew, or with what was lost in a restore.
+    of a service before one that was started anew, with what was lost in a restore, or with more than a node had that
+    lags.
     """
     of_ledger = [one for one in manifests if one.schedule == newest.schedule and _goes_on_from(newest, one)]
     kept = retention.kept({one.backup: one.created_at for one in of_ledger})
@@ -26,7 +27,8 @@ def expired(manifests: Iterable[Manifest], newest: Manifest, retention: Retentio
 
 def _goes_on_from(newer: Manifest, older: Manifest) -> bool:
     shared, later = newer.services[: len(older.services)], newer.services[len(older.services) :]
-    return shared == older.services and (not later or TxID.parse(older.tx_id).seqno < later[0].since)
+    in_common = later[0].since - 1 if later else TxID.parse(newer.tx_id).seqno
+    return shared == older.services and TxID.parse(older.tx_id).seqno <= in_common
 
 
 def unreferenced(written: Mapping[str, datetime], manifests: Collection[Manifest], now: datetime) -> list[str]:

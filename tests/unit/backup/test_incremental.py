@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 from collections.abc import Iterator
 from datetime import timedelta
 from pathlib import Path
@@ -44,9 +45,11 @@ def first_stored_chunk(place: Path) -> Path:
 
 
 def rot(file: Path) -> None:
-    content = bytearray(file.read_bytes())
+    """As disks do it: the time of the last change stays."""
+    content, before = bytearray(file.read_bytes()), file.stat()
     content[100] ^= 1
     file.write_bytes(content)
+    os.utime(file, ns=(before.st_atime_ns, before.st_mtime_ns))
 
 
 def test_old_chunks_are_not_read_on_the_volume(service: WrittenService, tmp_path: Path) -> None:
@@ -68,6 +71,15 @@ def test_old_chunks_are_read_back_once_a_day_however_many_backups_lie_between(
 
 def test_a_chunk_that_is_gone_from_the_store_is_sent_again_at_once(service: WrittenService, tmp_path: Path) -> None:
     first_stored_chunk(tmp_path).unlink()
+    assert back_up(tmp_path, 1).verified
+    assert is_whole(tmp_path, 1)
+
+
+def test_a_chunk_that_was_overwritten_in_the_store_is_sent_again_at_once(
+    service: WrittenService, tmp_path: Path
+) -> None:
+    rot(stored := first_stored_chunk(tmp_path))
+    os.utime(stored, (0, stored.stat().st_mtime + 1))
     assert back_up(tmp_path, 1).verified
     assert is_whole(tmp_path, 1)
 

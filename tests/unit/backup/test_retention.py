@@ -60,3 +60,8 @@ def test_what_a_restore_has_left_behind_stays() -> None:
     recovered = ServiceIdentity(certificate="recovered", recovery_count=1, since=2)
     newest = newest.model_copy(update={"tx_id": "4.100", "services": (*newest.services, recovered)})
     assert expired([restored, later, newest], newest, Retention(keep_last=1)) == [restored]
+
+
+def test_the_backup_of_a_node_that_lags_ends_none_that_reaches_further() -> None:
+    further, newest = backup("a", NOON).model_copy(update={"tx_id": "2.90"}), backup("b", NOON + timedelta(hours=1))
+    assert expired([further, newest], newest, Retention(keep_last=1)) == []

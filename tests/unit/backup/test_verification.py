@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import json
 import shutil
 from collections.abc import Callable
@@ -9,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from ccf_operator.backup.manifest import digest_manifest, load
 from ccf_operator.backup.verification import verify_stored, verify_volume
 from contract.sandbox import FIXTURES
 from unit.backup.copies import copy, order, store_in
@@ -67,3 +69,17 @@ def test_the_snapshot_of_a_volume_may_end_in_the_middle_of_a_write(tmp_path: Pat
 
 def test_an_empty_volume_is_no_backup(tmp_path: Path) -> None:
     assert verify_volume(tmp_path, 0, silent).verified is False
+
+
+def test_a_manifest_of_an_earlier_operator_keeps_its_digest() -> None:
+    """Else an upgrade would have all backups found damaged: a field that is added must be None by default."""
+    said = {
+        **{"version": 1, "backup": "b", "backupUid": "u", "network": "n", "namespace": "s", "networkUid": "v"},
+        **{"node": "n-0", "createdAt": "2026-03-01T12:00:00.123456Z", "txId": "2.9", "recoveryCount": 0},
+        "services": [{"certificate": "PEM", "recoveryCount": 0, "since": 1}],
+        "chunks": [{"name": "ledger_1-9.committed", "size": 1, "digest": "0" * 64, "end": "1" * 64}],
+        "snapshots": [],
+        "versions": {"oldest": "6.0.1", "newest": "7.0.22", "running": "7.0.22", "runningSince": 5},
+    }
+    stored = json.dumps(said, indent=1).encode()
+    assert digest_manifest(load(stored)) == hashlib.sha256(stored).hexdigest()

@@ -87,7 +87,11 @@ def _damage(status: CCFBackupStatus, report: BackupReport) -> str | None:
         return report.problem or ""
     if report.service_key != status.service_key:
         return "it holds the ledger of another service than when it was made"
-    return f"it ends at {report.tx_id}, and was made up to {status.tx_id}" if report.tx_id != status.tx_id else None
+    if report.tx_id != status.tx_id:
+        return f"it ends at {report.tx_id}, and was made up to {status.tx_id}"
+    if status.manifest_digest not in (None, report.manifest_digest):  # restores go by its time and its versions of CCF
+        return "its manifest was changed since it was made"
+    return None
 
 
 def _report_without_pod(view: BackupView) -> BackupReport | None:

@@ -14,7 +14,7 @@ from unit.domain.backups.given import WANTED, backup_pod, condition, decide, net
 from unit.domain.given import at
 
 WEEK = 7 * 86400
-WHOLE = BackupReport("2.90", 1, "key", bytes=100, verified=True)
+WHOLE = BackupReport("2.90", 1, "key", manifest_digest="as made", bytes=100, verified=True)
 
 
 def made() -> CCFBackupStatus:
@@ -51,8 +51,9 @@ def test_when_a_backup_is_read_again(options: dict[str, str], asked: str | None,
         (BackupReport(verified=False, problem="ledger_1-42.committed is gone"), ("False", "Damaged")),
         (replace(WHOLE, tx_id="2.42"), ("False", "Damaged")),
         (replace(WHOLE, service_key="another"), ("False", "Damaged")),
+        (replace(WHOLE, manifest_digest="another"), ("False", "Damaged")),
     ],
-    ids=["whole", "a chunk is gone", "cut short", "exchanged"],
+    ids=["whole", "a chunk is gone", "cut short", "exchanged", "edited"],
 )
 def test_what_is_read_must_be_what_was_copied(report: BackupReport, verdict: tuple[str, str]) -> None:
     plan = read_back(made(), report)

@@ -12,7 +12,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from pathlib import Path
@@ -34,7 +34,11 @@ WITHIN = 900
 
 def measure(environment: Environment, size: int) -> Iterator[str]:
     """Back up a ledger of so many bytes while a client writes, delete its network, recover it from one of its
-    volumes, and restore it."""
+    volumes, and restore it.
+
+    A restore counts from the creation of its network. What it is compared with is the download and the recovery of the
+    volume from its adoption on: finding and reading it is the operator's work, not CCF's.
+    """
     if shutil.which("rclone") is None:
         raise NotReady("install rclone: the restore is compared with it")
     with (
@@ -56,13 +60,18 @@ def measure(environment: Environment, size: int) -> Iterator[str]:
         began = time.monotonic()
         download = ["rclone", "copy", "--config", "", f"bucket:{BUCKET}", f"{scratch}/downloaded"]
         subprocess.run(download, env={"PATH": os.environ["PATH"], **rclone_configuration(endpoint)}, check=True)
-        yield f"download by rclone: {time.monotonic() - began:.1f} s"
+        downloaded = time.monotonic() - began
+        yield f"download by rclone: {downloaded:.1f} s"
         os.sync()  # rclone leaves that to whoever comes next
         yield f"the same, on the disk: {time.monotonic() - began:.1f} s"
-        yield from _open_again("recovery of one volume", bank)
+        shutil.rmtree(f"{scratch}/downloaded")
+        adopted, opened = yield from _open_again("recovery of one volume", bank)
+        baseline = downloaded + opened - adopted
+        yield f"download, and recovery from the adoption on: {baseline:.1f} s"
         for number in range(RESTORES):
             again = replace(bank, name=f"again-{number}", spec={**bank.spec, "restore": {"source": place}})
-            yield from _open_again("restore", again)
+            _, restored = yield from _open_again("restore", again)
+            yield f"restore: {restored / baseline:.2f} times that"
 
 
 def _back_up(bank: Network, place: dict[str, Any]) -> Iterator[str]:
@@ -83,7 +92,8 @@ def _describe(latencies: list[float]) -> str:
     return f"{len(latencies)} commits; {said}"
 
 
-def _open_again(how: str, again: Network) -> Iterator[str]:
+def _open_again(how: str, again: Network) -> Generator[str, None, tuple[float, float]]:
+    """Returns after how many seconds the volume was adopted, and the service open."""
     again.setting.faults.recycle_volumes()
     os.sync()
     began = time.monotonic()
@@ -93,16 +103,19 @@ def _open_again(how: str, again: Network) -> Iterator[str]:
 
     again.create()
     again.adopt(WITHIN)
+    adopted = time.monotonic() - began
     yield reached("on a volume, and adopted")
     again.wait_for("a person is asked", lambda status: status["reason"] == "ApprovalRequired", WITHIN)
     yield reached("recovered")
     again.approve_as_told()
     yield reached("approved")
     again.let_members_act_until("it is open", lambda status: status["recoveries"] == 1, WITHIN)
+    opened = time.monotonic() - began
     yield reached("open on three nodes")
     volumes = sorted(again.volumes())
     again.kubectl.delete("ccfnetwork", [again.name])
     again.kubectl.delete("pvc", volumes)
+    return adopted, opened
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from typing import Any
 
 from ccf_operator.model import labels
@@ -16,10 +17,10 @@ from integration.world.world import NETWORK, World
 KEPT: dict[str, Any] = {"persistentVolumeClaim": {"claimName": "kept"}}
 
 
-async def backup(world: World, name: str) -> str:
+async def backup(world: World, name: str, **options: Any) -> str:
     """Ask for a backup of the network; its path."""
     path = f"/apis/{labels.API_VERSION}/namespaces/{world.namespace}/{labels.BACKUP_PLURAL}"
-    spec = {"network": NETWORK, "destination": KEPT}
+    spec = {"network": NETWORK, "destination": KEPT, **options}
     await world.api.ask(
         "POST",
         path,
@@ -53,6 +54,45 @@ async def test_a_backup_is_made_beside_a_node_and_read_back(world: World) -> Non
     again = await verified(world, await backup(world, "second"))
     assert again["sentBytes"] < made["sentBytes"]
     await world.nothing_is_missing()
+
+
+async def read_again(world: World, path: str, request: str) -> Raw:
+    """The condition Verified of a backup, once it was read back on a request."""
+    await world.api.patch(path, {"metadata": {"annotations": {labels.VERIFY_REQUEST: request}}})
+
+    async def look() -> Raw | None:
+        status = (await world.api.get(path))["status"]
+        answered = status["verification"].get("request") == request and not status["verification"].get("pod")
+        return next(one for one in status["conditions"] if one["type"] == "Verified") if answered else None
+
+    found: Raw = await until("that it was read again", look)
+    return found
+
+
+async def test_a_tampered_chunk_and_a_tampered_manifest_are_found(world: World) -> None:
+    """The chunk is sent again, though the next backup is an incremental one."""
+    room = {"accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "1Gi"}}}
+    claim = {"metadata": {"name": "kept"}, "spec": room}
+    await world.api.ask("POST", f"/api/v1/namespaces/{world.namespace}/persistentvolumeclaims", claim)
+    await world.operator()
+    await world.open(1, snapshots=CHUNKS_OF_10)
+    for _ in range(12):
+        await world.write()
+    await verified(world, first := await backup(world, "first"))
+    store = world.kubelet.volume("kept") / world.namespace / NETWORK
+    said = json.loads((store / "backups" / "first.json").read_text())
+    chunk = said["chunks"][0]
+    (store / "files" / chunk["digest"]).write_bytes(bytes(chunk["size"]))
+    found = await read_again(world, first, "chunk")
+    assert found["reason"] == "Damaged"
+    assert chunk["name"] in found["message"]
+
+    await verified(world, await backup(world, "second", verify="Incremental"))
+    assert (await read_again(world, first, "mended"))["reason"] == "Whole"
+
+    (store / "backups" / "first.json").write_text(json.dumps({**said, "createdAt": "2100-01-01T00:00:00Z"}))
+    found = await read_again(world, first, "manifest")
+    assert (found["reason"], found["message"]) == ("Damaged", "its manifest was changed since it was made")
 
 
 async def test_a_schedule_has_the_backup_made_that_was_missed(world: World) -> None:
@@ -148,13 +188,14 @@ async def test_no_backup_is_restored_beside_the_service_that_it_is_of(world: Wor
 
 
 async def test_of_two_restores_of_one_backup_only_the_first_is_recovered(world: World) -> None:
+    """Nor are the volumes that the network has left, when somebody creates it again."""
     await world.operator()
     await world.open(1, snapshots=CHUNKS_OF_10)
     for _ in range(12):
         await world.write()
     await verified(world, await backup(world, "first"))
     source = {**KEPT, "prefix": f"{world.namespace}/{NETWORK}"}
-    spec = {**world.watch.versions[-1]["spec"], "restore": {"source": source}}
+    original = world.watch.versions[-1]["spec"]
     await world.delete()
     await world.watch.until("the end of the network", lambda s: s.gone)
     objects = world.path.rsplit("/", 2)[0]
@@ -170,15 +211,24 @@ async def test_of_two_restores_of_one_backup_only_the_first_is_recovered(world: 
         await until(f"{name} to show {words}", shows)
         return dict((await world.api.get(f"{objects}/{labels.PLURAL}/{name}"))["status"])
 
-    outcomes = {"one": "ApprovalRequired", "two": f"still exists, as {world.namespace}/one"}
+    async def adopt(name: str, shown: Raw) -> None:
+        decision = {"network": name, "action": "Adopt", "token": shown["orphanedVolumes"]["token"]}
+        await create(labels.DECISION_KIND, labels.DECISION_PLURAL, name, decision)
+
+    refused = f"still exists, as {world.namespace}/one"
+    outcomes = {"one": "ApprovalRequired", "two": refused}
     for name in outcomes:
-        await create(labels.KIND, labels.PLURAL, name, spec)
+        await create(labels.KIND, labels.PLURAL, name, {**original, "restore": {"source": source}})
     shown = {name: await showing(name, "'token'") for name in outcomes}
     for name, outcome in outcomes.items():
         assert "you vouch" in shown[name]["message"]
-        adopt = {"network": name, "action": "Adopt", "token": shown[name]["orphanedVolumes"]["token"]}
-        await create(labels.DECISION_KIND, labels.DECISION_PLURAL, name, adopt)
+        await adopt(name, shown[name])
         await showing(name, outcome)
+
+    world.watch.versions.clear()  # it is another object
+    await create(labels.KIND, labels.PLURAL, NETWORK, original)
+    await adopt(NETWORK, await showing(NETWORK, "'token'"))
+    await showing(NETWORK, refused)
 
 
 async def test_the_operators_member_has_the_open_chunk_closed(governed: World) -> None:

@@ -63,7 +63,7 @@ from ccf_operator.domain.effects import (
     Withdraw,
 )
 from ccf_operator.domain.observation import Observation, PodView, RefusedEffect
-from ccf_operator.domain.restore.from_backup import LedgerOrigin, continues_ledger, is_recovering_backup
+from ccf_operator.domain.restore.from_backup import LedgerOrigin, continues_ledger, is_recovering_adopted
 from ccf_operator.domain.service_identity import IdentityView
 from ccf_operator.kube.errors import Conflict, KubeError, MadeOtherwise, NameTaken, Newer, Unavailable, retry_after
 from ccf_operator.kube.gateway import Confirm, Gateway, Raw
@@ -250,10 +250,10 @@ class Executor:
                     scrubber_pod(observation.spec, network, image, record, whole, remove, peers, lineage)
                 )
             case CreateNode(node):
-                if is_recovering_backup(observation.spec, status):  # another may have begun since it was shown
+                if is_recovering_adopted(status):  # another may have begun since it was shown
                     service = status.service
                     origin = LedgerOrigin({*(service.adopted_from or ())}, service.public_key or "", service.first_key)
-                    await self._refuse_second_service(network, origin)
+                    await self._refuse_second_service(observation, network, origin)
                 token = secrets.token_urlsafe()
                 wanted = order(self.platform, network, observation.spec, status, observation.inputs, node, token)
                 files, pod = node_objects(wanted)
@@ -387,15 +387,16 @@ class Executor:
             )
         return found
 
-    async def _refuse_second_service(self, network: NetworkRef, origin: LedgerOrigin) -> None:
-        """Raises NotRenderable where another network goes on from the ledger of a backup."""
+    async def _refuse_second_service(self, observation: Observation, network: NetworkRef, origin: LedgerOrigin) -> None:
+        """Raises NotRenderable where another network goes on from the same ledger, and one of the two by a restore."""
         for place in self.namespaces or (None,):
             for raw in await self.gateway.list_networks(place):
                 metadata = raw["metadata"]
                 uid = str(metadata["uid"])
-                if uid != network.uid and continues_ledger(uid, status_of(raw), origin):
+                restores = observation.spec.restore is not None or "restore" in raw["spec"]
+                if restores and uid != network.uid and continues_ledger(uid, status_of(raw), origin):
                     raise NotRenderable(
-                        f"the service of this backup still exists, as {metadata['namespace']}/{metadata['name']}: two "
+                        f"the service of this ledger still exists, as {metadata['namespace']}/{metadata['name']}: two "
                         "would go on from one ledger. Delete the CCFNetwork that is not to; its claims stay"
                     )
 
@@ -405,7 +406,7 @@ class Executor:
         if known is None or known.service_key is None:
             raise NotRenderable(f"nothing is known of {volume}")
         origin = LedgerOrigin({known.network_uid}, known.service_key, known.first_service_key)
-        await self._refuse_second_service(network, origin)
+        await self._refuse_second_service(observation, network, origin)
         claim_found = await self._restored_claim(observation, network, volume)
         if claim_found is None:
             return ""

@@ -10,7 +10,6 @@ from collections.abc import Iterator, Set
 from dataclasses import dataclass
 from datetime import timedelta
 
-from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.contract.scan_report import ScanReport, parse_report
 from ccf_operator.contract.volume_annotation import write_annotation
@@ -75,10 +74,10 @@ def describe_restore(context: ReadOnlyContext) -> tuple[str, bool]:
     return f"{pod.name} is to fetch the backup{f': {waits}' if waits else ''}", False
 
 
-def is_recovering_backup(spec: CCFNetworkSpec, status: NetworkStatus) -> bool:
-    """Whether a person has adopted what was restored, and no winner is chosen yet."""
+def is_recovering_adopted(status: NetworkStatus) -> bool:
+    """Whether a person has adopted volumes, restored or found, and no winner is chosen yet."""
     attempt = status.attempt
-    return spec.restore is not None and status.adopted is not None and attempt is not None and attempt.winner is None
+    return status.adopted is not None and attempt is not None and attempt.winner is None
 
 
 @dataclass(frozen=True)

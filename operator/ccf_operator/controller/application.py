@@ -130,9 +130,9 @@ class Operator:
         if self._gateway is not None:
             await self._gateway.close()
 
-    def network_seen(self, raw: Raw) -> None:
+    def on_network(self, raw: Raw) -> None:
         """A CCFNetwork exists or has changed."""
-        self._watchers.network_seen(raw)
+        self._watchers.on_network(raw)
 
     def network_gone(self, namespace: str, network: str) -> None:
         """A CCFNetwork is not there any more."""
@@ -140,32 +140,32 @@ class Operator:
         if self._orphans is not None:
             self._orphans.network_gone(namespace, network)
 
-    def pod_seen(self, raw: Raw) -> None:
+    def on_pod(self, raw: Raw) -> None:
         """A pod of some network exists."""
-        self._watchers.pod_seen(raw)
+        self._watchers.on_pod(raw)
         if self._orphans is not None:
-            self._orphans.pod_seen(raw)
+            self._orphans.on_pod(raw)
         if self._backups is not None:
-            self._backups.pod_seen(raw)
+            self._backups.on_pod(raw)
 
-    def backup_seen(self, raw: Raw) -> None:
+    def on_backup(self, raw: Raw) -> None:
         """A CCFBackup exists, or has changed."""
         if self._backups is not None:
-            self._backups.backup_seen(raw)
+            self._backups.on_backup(raw)
         if self._schedules is not None:
-            self._schedules.backup_seen(raw)
+            self._schedules.on_backup(raw)
 
     def backup_gone(self, raw: Raw) -> None:
         """A CCFBackup is not there any more."""
         if self._backups is not None:
             self._backups.backup_gone(raw)
         if self._schedules is not None:
-            self._schedules.backup_seen(raw)
+            self._schedules.on_backup(raw)
 
-    def schedule_seen(self, raw: Raw) -> None:
+    def on_schedule(self, raw: Raw) -> None:
         """A CCFBackupSchedule exists, or has changed."""
         if self._schedules is not None:
-            self._schedules.schedule_seen(raw)
+            self._schedules.on_schedule(raw)
 
     def listed(self) -> None:
         """A watch has begun with a list: it may have missed something before."""
@@ -175,9 +175,9 @@ class Operator:
         """Something of this network has changed."""
         self._watchers.wake(namespace, network)
 
-    def owned_object_seen(self, raw: Raw, *, deleted: bool) -> None:
+    def on_owned_object(self, raw: Raw, *, deleted: bool) -> None:
         """An object that a network owns exists, has changed or is gone."""
-        self._watchers.owned_object_seen(raw, deleted=deleted)
+        self._watchers.on_owned_object(raw, deleted=deleted)
 
     def cluster_object_changed(self, kind: str, name: str) -> None:
         """A machine or a PersistentVolume has changed in a way that matters."""

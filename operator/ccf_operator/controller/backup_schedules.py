@@ -49,7 +49,7 @@ class BackupSchedules:
     """Why no schedule may be seen to now, if none may: what has been done would not be kept."""
     _watched: dict[str, _Watched] = field(default_factory=dict)
 
-    def schedule_seen(self, raw: Raw) -> None:
+    def on_schedule(self, raw: Raw) -> None:
         """A CCFBackupSchedule exists, or has changed."""
         metadata = raw["metadata"]
         namespace, name, uid = metadata["namespace"], metadata["name"], str(metadata["uid"])
@@ -64,7 +64,7 @@ class BackupSchedules:
         self._watched[uid] = _Watched(namespace, name, metadata.get("generation"), task, wake)
         task.add_done_callback(lambda _: self._watched.pop(uid, None))
 
-    def backup_seen(self, raw: Raw) -> None:
+    def on_backup(self, raw: Raw) -> None:
         """A CCFBackup has changed: the schedule that it is of may go on."""
         schedule = ((raw.get("spec") or {}).get("schedule") or {}).get("name")
         for one in self._watched.values():
@@ -83,7 +83,7 @@ class BackupSchedules:
             wake.clear()
             pause: float | None = LONGEST_WAIT
             try:
-                pause = await self.look(namespace, name, uid)
+                pause = await self.reconcile(namespace, name, uid)
             except (KubeError, ValidationError) as error:
                 log.warning("a schedule of backups could not be seen to", error=str(error))
             except Exception:
@@ -92,8 +92,8 @@ class BackupSchedules:
                 return
             await interruptible_sleep(wake, pause)
 
-    async def look(self, namespace: str, name: str, uid: str) -> float | None:
-        """Have made what is due; seconds until the next look, None if the schedule is gone.
+    async def reconcile(self, namespace: str, name: str, uid: str) -> float | None:
+        """Have made what is due; seconds until the next pass, None if the schedule is gone.
 
         The backup is made before the status says so: it has a name by which it is found again.
         """

@@ -62,7 +62,7 @@ class Backups:
     _timers: dict[str, asyncio.TimerHandle] = field(default_factory=dict)
     _closed: bool = False
 
-    def backup_seen(self, raw: Raw) -> None:
+    def on_backup(self, raw: Raw) -> None:
         """A CCFBackup exists: see to it when something is due. Until then it costs no request."""
         metadata = raw["metadata"]
         spec, status = (
@@ -80,7 +80,7 @@ class Backups:
         self.metrics.backup_gone(raw["metadata"]["uid"])
         self._start_at(raw, None)
 
-    def pod_seen(self, raw: Raw) -> None:
+    def on_pod(self, raw: Raw) -> None:
         """A pod exists: if it is of a backup, see to that, though it may have finished or be gone by now."""
         metadata = raw["metadata"]
         uid = (metadata.get("labels") or {}).get(labels.BACKUP_UID)

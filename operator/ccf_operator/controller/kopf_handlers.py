@@ -49,25 +49,25 @@ class Application(Protocol):
     async def close(self) -> None:
         """End every loop and disconnect."""
 
-    def network_seen(self, raw: Raw) -> None:
+    def on_network(self, raw: Raw) -> None:
         """A CCFNetwork exists or has changed."""
 
     def network_gone(self, namespace: str, network: str) -> None:
         """A CCFNetwork is not there any more."""
 
-    def pod_seen(self, raw: Raw) -> None:
+    def on_pod(self, raw: Raw) -> None:
         """A pod of some network exists."""
 
-    def backup_seen(self, raw: Raw) -> None:
+    def on_backup(self, raw: Raw) -> None:
         """A CCFBackup exists, or has changed."""
 
     def backup_gone(self, raw: Raw) -> None:
         """A CCFBackup is not there any more."""
 
-    def schedule_seen(self, raw: Raw) -> None:
+    def on_schedule(self, raw: Raw) -> None:
         """A CCFBackupSchedule exists, or has changed."""
 
-    def owned_object_seen(self, raw: Raw, *, deleted: bool) -> None:
+    def on_owned_object(self, raw: Raw, *, deleted: bool) -> None:
         """An object that a network owns exists, has changed or is gone."""
 
     def cluster_object_changed(self, kind: str, name: str) -> None:
@@ -133,7 +133,7 @@ def registry(
         if event["type"] == _GONE:
             application.network_gone(raw["metadata"]["namespace"], raw["metadata"]["name"])
         else:
-            application.network_seen(raw)
+            application.on_network(raw)
 
     @kopf.on.event(labels.GROUP, "v1alpha1", labels.DECISION_PLURAL, registry=handlers, id="decision")
     async def decision(event: kopf.RawEvent, **_: Any) -> None:
@@ -148,7 +148,7 @@ def registry(
         if event["type"] == _GONE:
             application.backup_gone(raw)
         else:
-            application.backup_seen(raw)
+            application.on_backup(raw)
 
     @kopf.on.event(
         labels.GROUP, "v1alpha1", labels.SCHEDULE_PLURAL, registry=handlers, id="schedule", when=backup_in_shard
@@ -157,7 +157,7 @@ def registry(
     def schedule(event: Mapping[str, Any]) -> None:
         if event["type"] != _GONE:
             raw: Any = event["object"]
-            application.schedule_seen(raw)
+            application.on_schedule(raw)
 
     for group, version, plural in _WAKING:
         kopf.on.event(group, version, plural, registry=handlers, id=plural)(_waker(application))
@@ -175,7 +175,7 @@ def registry(
     def orphans(event: Mapping[str, Any]) -> None:
         if event["type"] != _GONE:  # those that are there at the start, too
             raw: Any = event["object"]
-            application.pod_seen(raw)
+            application.on_pod(raw)
 
     return handlers
 
@@ -242,7 +242,7 @@ def _drift_seer(application: Application, kind: str) -> Any:
         if event["type"] is None:
             application.listed()
         # Objects of a list do not say what they are.
-        application.owned_object_seen({**raw, "kind": kind}, deleted=event["type"] == _GONE)
+        application.on_owned_object({**raw, "kind": kind}, deleted=event["type"] == _GONE)
 
     return see
 

@@ -45,7 +45,7 @@ class NetworkLoops:
     def __len__(self) -> int:
         return sum(len(watched) for watched in self._running.values())
 
-    def network_seen(self, raw: Raw) -> None:
+    def on_network(self, raw: Raw) -> None:
         """A CCFNetwork exists, or has changed. Changes of status alone are our own and wake nobody."""
         metadata = raw["metadata"]
         key: Key = (metadata["namespace"], metadata["name"])
@@ -76,7 +76,7 @@ class NetworkLoops:
         running[uid] = _RunningLoop(loop, task, seen)
         task.add_done_callback(lambda done: self._ended(key, uid, done))
 
-    def pod_seen(self, raw: Raw) -> None:
+    def on_pod(self, raw: Raw) -> None:
         """A pod exists. If it is not ready, its network goes first, though its status is of before that."""
         key, pod = (raw["metadata"]["namespace"], network_name(raw) or ""), pod_view(raw)
         if pod.ready:
@@ -94,7 +94,7 @@ class NetworkLoops:
         for watched in self._running.get((namespace, name), {}).values():
             watched.loop.wake.set()
 
-    def owned_object_seen(self, raw: Raw, *, deleted: bool) -> None:
+    def on_owned_object(self, raw: Raw, *, deleted: bool) -> None:
         """An object that was made for a network is there, has changed or is gone: wake it if others have done that."""
         metadata = raw["metadata"]
         network = str((metadata.get("labels") or {}).get(labels.NETWORK))

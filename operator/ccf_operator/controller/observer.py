@@ -118,7 +118,7 @@ class Observer:
         self._machines_used: frozenset[str] = frozenset()
         self._identity: tuple[tuple[str, str], IdentityView] | None = None
         """What the ConfigMap for clients said, with the version of it: it is read again when it has changed."""
-        self._watched_since = self._last_look = clock()
+        self._watched_since = self._last_observed_at = clock()
 
     def cluster_object_changed(self, kind: str, name: str) -> bool:
         """A Node or PersistentVolume has changed: whether the network uses it. The next pass reads it anew."""
@@ -159,7 +159,7 @@ class Observer:
             self._volume_snapshots(network, status),
             self._answers(network, pods, NetworkStatus() if is_deleting(raw) else status),
         )
-        seen = Observation(
+        partial = Observation(
             now=self._clock(),
             namespace=network.namespace,
             name=network.name,
@@ -197,21 +197,21 @@ class Observer:
             names=self._resolving.what_is_known(names_to_resolve(status.nodes)),
         )
         (pods, machines, namespace_terminating), governance, share_reports = await asyncio.gather(
-            self._pods_and_around_them(network, seen), self._governance(seen), self._share_reports(seen)
+            self._pods_and_around_them(network, partial), self._governance(partial), self._share_reports(partial)
         )
         now = self._clock()
-        if now - self._last_look > LONGEST_GAP:
+        if now - self._last_observed_at > LONGEST_GAP:
             self._watched_since = now
-        self._last_look = now
+        self._last_observed_at = now
         return replace(
-            seen,
+            partial,
             now=now,
             watched_since=self._watched_since,
             pods=pods,
             machines=machines,
             namespace_terminating=namespace_terminating,
             probes=self._reading_probes.said(network.namespace, pods.values(), network.uid),
-            events=self._reading_events.said(network.namespace, _stuck(seen, pods)),
+            events=self._reading_events.said(network.namespace, _stuck(partial, pods)),
             governance=governance,
             share_reports=share_reports,
         )

@@ -40,7 +40,7 @@ class OrphanedPods:
     _searches: set[asyncio.Task[None]] = field(default_factory=set)
     _unserved_since: float | None = None
 
-    def pod_seen(self, raw: Raw) -> None:
+    def on_pod(self, raw: Raw) -> None:
         """A pod of some network exists: see to it if its end was asked for and we hold it."""
         metadata = raw["metadata"]
         if metadata.get("deletionTimestamp") is None or labels.POD_FINALIZER not in (metadata.get("finalizers") or ()):
@@ -72,7 +72,7 @@ class OrphanedPods:
                 await asyncio.sleep(AGAIN_SECONDS)
                 continue
             for raw in pods:
-                self.pod_seen(raw)
+                self.on_pod(raw)
             return
 
     async def _see_to(self, raw: Raw) -> None:

@@ -84,19 +84,19 @@ def only_maintains(effects: tuple[Effect, ...]) -> bool:
 
 
 class LastPass:
-    """The pass that has found a network steady: it left the status that it had `seen`, and asked for `effects`."""
+    """The pass that has found a network steady: it left the status that it had observed, and asked for `effects`."""
 
-    def __init__(self, seen: Observation, effects: tuple[Effect, ...]) -> None:
-        self._pickled = pickle.dumps((seen, effects))  # a sixth of the memory, and nothing to collect garbage in
+    def __init__(self, observation: Observation, effects: tuple[Effect, ...]) -> None:
+        self._pickled = pickle.dumps((observation, effects))  # a sixth of the memory, and nothing to collect garbage in
 
     def stays_steady(self, now: datetime) -> bool:
         """Whether the time since has made nothing due, so that no pass is needed."""
-        seen, effects = pickle.loads(self._pickled)
-        if now - seen.now >= RESYNC:
+        observation, effects = pickle.loads(self._pickled)
+        if now - observation.now >= RESYNC:
             return False
-        later = replace(seen, now=now)
+        later = replace(observation, now=now)
         plan = decide(later)
-        if plan.effects != effects or plan.status.model_dump_json() != seen.status.model_dump_json():
+        if plan.effects != effects or plan.status.model_dump_json() != observation.status.model_dump_json():
             return False
         return steady_network(ReadOnlyContext(later, plan.status)) is not None
 

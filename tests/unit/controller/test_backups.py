@@ -56,7 +56,7 @@ async def test_a_pod_is_removed_that_an_operator_before_has_left(server: ApiServ
     if uid is not None:
         server.replace(BACKUP, backup(uid, DONE))
     backups = Backups(Gateway(server), "operator:1", lambda: START)
-    backups.pod_seen(server.objects[POD])
+    backups.on_pod(server.objects[POD])
     await seen_to(backups)
     assert POD not in server.objects
 
@@ -70,7 +70,7 @@ async def test_no_status_is_written_while_the_definition_would_not_keep_it(
     backups = Backups(
         Gateway(server), "operator:1", lambda: START, withheld=lambda: problems.pop() if problems else None
     )
-    backups.backup_seen(server.objects[BACKUP])
+    backups.on_backup(server.objects[BACKUP])
     async with asyncio.timeout(10):
         while not server.objects[BACKUP]["status"]:  # noqa: ASYNC110 - the server tells nobody
             await asyncio.sleep(0)
@@ -90,12 +90,12 @@ async def test_a_schedule_has_its_backup_made_with_what_stays_of_them(server: Ap
     metadata = {"name": "hourly", "namespace": "default", "uid": "uid", "creationTimestamp": created}
     server.replace(place, {"metadata": metadata, "spec": spec})
     schedules = BackupSchedules(Gateway(server), lambda: START)
-    assert await schedules.look("default", "hourly", "uid") is not None
+    assert await schedules.reconcile("default", "hourly", "uid") is not None
     [made] = [one for path, one in server.objects.items() if f"/{labels.BACKUP_PLURAL}/" in path]
     assert made["metadata"]["name"].startswith("hourly-")
     assert made["spec"]["schedule"] == {"name": "hourly", "keepLast": 24, "keepDaily": 14}
     assert server.objects[place]["status"]["lastScheduledAt"]
-    assert await schedules.look("default", "hourly", "another") is None
+    assert await schedules.reconcile("default", "hourly", "another") is None
 
 
 async def test_the_newest_verified_backup_of_a_network_is_measured(server: ApiServer) -> None:
@@ -105,7 +105,7 @@ async def test_the_newest_verified_backup_of_a_network_is_measured(server: ApiSe
         completed = (START + timedelta(hours=hours)).isoformat()
         conditions = [{"type": kind, "status": "True", "reason": "Whole"} for kind in ("Complete", "Verified")]
         status = {"conditions": conditions, "txID": tx_id, "completedAt": completed, "firstServiceKey": "first"}
-        backups.backup_seen(backup(tx_id, status))
+        backups.on_backup(backup(tx_id, status))
     where = {"namespace": "default", "network": "bank"}
     assert metrics.registry.get_sample_value("ccf_backup_verified_seqno", where) == 20
     metrics.backup_gone("2.20")
@@ -115,7 +115,7 @@ async def test_the_newest_verified_backup_of_a_network_is_measured(server: ApiSe
     metrics.network_measured("uid", "default", "bank", [Sample("ccf_network_committed_seqno", 25)], "first")
     assert metrics.registry.get_sample_value("ccf_backup_lag_transactions", where) == 15
     conditions[-1] |= {"status": "False", "reason": "Damaged"}
-    backups.backup_seen(backup("2.10", status))
+    backups.on_backup(backup("2.10", status))
     assert metrics.registry.get_sample_value("ccf_backup_verified_seqno", where) is None
 
 
@@ -124,7 +124,7 @@ async def test_a_backup_is_looked_at_again_when_its_verification_is_due(server: 
     now = due - timedelta(milliseconds=10)
     server.replace(BACKUP, backup("made", {**DONE, "completedAt": START.isoformat()}))
     backups = Backups(Gateway(server), "operator:1", lambda: now)
-    backups.backup_seen(server.objects[BACKUP])
+    backups.on_backup(server.objects[BACKUP])
     now = due
     async with asyncio.timeout(10):
         while "verification" not in server.objects[BACKUP]["status"]:  # noqa: ASYNC110 - the server tells nobody

@@ -46,8 +46,8 @@ async def test_one_loop_for_each_object_however_often_it_is_seen() -> None:
     watchers = NetworkLoops(built)
 
     for _ in range(3):
-        watchers.network_seen(network())
-    watchers.network_seen({"metadata": {**network()["metadata"], "name": "vault", "uid": "2"}})
+        watchers.on_network(network())
+    watchers.on_network({"metadata": {**network()["metadata"], "name": "vault", "uid": "2"}})
 
     assert [loop.name for loop in built.loops] == ["bank", "vault"]
     assert len(watchers) == 2
@@ -57,10 +57,10 @@ async def test_one_loop_for_each_object_however_often_it_is_seen() -> None:
 async def test_our_own_status_wakes_nobody_and_the_users_changes_do() -> None:
     built = Built()
     watchers = NetworkLoops(built)
-    watchers.network_seen(network())
+    watchers.on_network(network())
     [loop] = built.loops
 
-    watchers.network_seen({**network(resourceVersion="9"), "status": {"phase": "Running"}})
+    watchers.on_network({**network(resourceVersion="9"), "status": {"phase": "Running"}})
     assert not loop.wake.is_set()
 
     for change in (
@@ -70,7 +70,7 @@ async def test_our_own_status_wakes_nobody_and_the_users_changes_do() -> None:
         {"finalizers": ["other"]},
     ):
         loop.wake.clear()
-        watchers.network_seen(network(**change))
+        watchers.on_network(network(**change))
         assert loop.wake.is_set(), change
     await watchers.close()
 
@@ -78,8 +78,8 @@ async def test_our_own_status_wakes_nobody_and_the_users_changes_do() -> None:
 async def test_a_pod_wakes_its_own_network_only() -> None:
     built = Built()
     watchers = NetworkLoops(built)
-    watchers.network_seen(network())
-    watchers.network_seen({"metadata": {**network()["metadata"], "name": "vault", "uid": "2"}})
+    watchers.on_network(network())
+    watchers.on_network({"metadata": {**network()["metadata"], "name": "vault", "uid": "2"}})
 
     watchers.wake("money", "vault")
     watchers.wake("elsewhere", "bank")
@@ -92,8 +92,8 @@ async def test_an_object_made_anew_under_the_same_name_has_a_loop_of_its_own() -
     built = Built()
     watchers = NetworkLoops(built)
 
-    watchers.network_seen(network(uid="1"))
-    watchers.network_seen(network(uid="2"))
+    watchers.on_network(network(uid="1"))
+    watchers.on_network(network(uid="2"))
 
     assert [loop.uid for loop in built.loops] == ["1", "2"]
     await watchers.close()
@@ -101,7 +101,7 @@ async def test_an_object_made_anew_under_the_same_name_has_a_loop_of_its_own() -
 
 async def test_no_failure_ends_a_loop_and_closing_does() -> None:
     watchers = NetworkLoops(Built())
-    watchers.network_seen(network())
+    watchers.on_network(network())
     for _ in range(10):
         await asyncio.sleep(0)
     assert len(watchers) == 1
@@ -109,7 +109,7 @@ async def test_no_failure_ends_a_loop_and_closing_does() -> None:
     await watchers.close()
 
     assert len(watchers) == 0
-    watchers.network_seen(network())
+    watchers.on_network(network())
     assert len(watchers) == 0
 
 
@@ -123,8 +123,8 @@ async def test_which_networks_wait_for_their_turn_when_an_operator_starts(
     watchers = NetworkLoops(built := Built())
     metadata = {"namespace": "money", "name": "bank-0", "uid": "0", "labels": {"ccf.dev/network": "bank"}}
     lists = [
-        (watchers.pod_seen, {"metadata": metadata, "status": {"conditions": [{"type": "Ready", "status": ready}]}}),
-        (watchers.network_seen, {**network(), "status": {"phase": phase, "service": {"openedAt": "2026-01-01"}}}),
+        (watchers.on_pod, {"metadata": metadata, "status": {"conditions": [{"type": "Ready", "status": ready}]}}),
+        (watchers.on_network, {**network(), "status": {"phase": phase, "service": {"openedAt": "2026-01-01"}}}),
     ]
     for see, raw in lists if pod_first else reversed(lists):
         see(raw)

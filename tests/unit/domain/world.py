@@ -226,7 +226,7 @@ class World:
 
     def step(self, crash_after: int | None = None) -> Plan:
         """One pass; `crash_after` n: the operator dies after n effects."""
-        plan = self.history.look(stop_after=crash_after)
+        plan = self.history.reconcile(stop_after=crash_after)
         self.history.late.clear()
         return plan
 

@@ -52,12 +52,12 @@ def _machine(history: History, pick: int) -> Machine:
 
 
 def _look(history: History, pick: int, how: int) -> None:
-    history.look(stop_after=how if pick == 1 else None, lost_update=pick == 2)
+    history.reconcile(stop_after=how if pick == 1 else None, lost_update=pick == 2)
 
 
 def _looks(history: History, pick: int, how: int) -> None:
     for _ in range(how + 1):
-        history.look()
+        history.reconcile()
 
 
 def _on_pod(act: Callable[[History, Pod, int], None]) -> Callable[[History, int, int], None]:
@@ -109,7 +109,7 @@ def _torn_look(history: History, pick: int, how: int) -> None:
         lambda: history.pass_time(3),
         lambda: history.submit_shares(),
     )
-    history.look(between=meanwhile[how % len(meanwhile)])
+    history.reconcile(between=meanwhile[how % len(meanwhile)])
 
 
 def _partition(history: History, pick: int, how: int) -> None:

@@ -206,7 +206,7 @@ class History:
     def _reachable(self, pod: Pod) -> bool:
         return pod.machine is not None and self.cluster.machines[pod.machine].on
 
-    def look(
+    def reconcile(
         self,
         *,
         stop_after: int | None = None,
@@ -361,7 +361,7 @@ class History:
         """Look until nothing changes any more."""
         before = None
         for _ in range(looks):
-            self.look()
+            self.reconcile()
             after = (self.status, self.cluster.outline())
             if after == before:
                 return
@@ -518,7 +518,7 @@ class History:
         """The network is deleted by mistake, and applied again."""
         self.deleting = True
         for _ in range(60):
-            self.look()
+            self.reconcile()
             if self.gone:
                 break
         else:
@@ -708,7 +708,7 @@ class History:
             machine = record.machine.name if record.machine is not None else ""
             if may_be_running(record) and record.pod_uid and not self._may_be_reported(record.name) and not runs:
                 self.cluster.give_up(machine, deleted=False, lingers=True)
-                self.look()
+                self.reconcile()
                 self.cluster.take_back(machine)
 
     def _may_be_reported(self, name: str) -> bool:
@@ -762,7 +762,7 @@ class History:
         self.settle()
         before = self.status
         for _ in range(3):
-            plan = self.look()
+            plan = self.reconcile()
             if self.status != before:
                 raise Violation("a network at rest gets another status at each pass")
             busy = [e for e in plan.effects if not isinstance(e, fx.ApplyServices | fx.ApplyIdentity | _APPLIED)]

@@ -102,7 +102,7 @@ def _refuse_all(history: History, pick: int, how: int) -> None:
 def _conflicts(history: History, pick: int, how: int) -> None:
     """Status updates meet a conflict so many times: nothing of what was decided is done."""
     for _ in range(1 + how):
-        history.look(lost_update=True)
+        history.reconcile(lost_update=True)
 
 
 def _late_answers(history: History, pick: int, how: int) -> None:

@@ -80,11 +80,11 @@ def ends_with_a_person(history: History) -> None:
     assert history.status.attempt.winner is None
 
 
-def look_until(history: History, what: Callable[[], object], looks: int = 60) -> None:
+def reconcile_until(history: History, what: Callable[[], object], looks: int = 60) -> None:
     for _ in range(looks):
         if what():
             return
-        history.look()
+        history.reconcile()
     raise AssertionError(f"never came: {history.status.phase} {history.status.reason} {history.status.message}")
 
 
@@ -101,7 +101,7 @@ def awaiting_members() -> History:
     """A network that was lost and recovered, and whose members are asked to open it."""
     history = opened()
     kill(history)
-    look_until(history, lambda: asked(history))
+    reconcile_until(history, lambda: asked(history))
     return history
 
 
@@ -119,8 +119,8 @@ def every_other_operator_dies_of_its_first_effect() -> None:
     history = opened()
     kill(history, *names(history)[:2])
     for _ in range(40):
-        history.look(stop_after=0)
-        history.look()
+        history.reconcile(stop_after=0)
+        history.reconcile()
     ends_whole(history)
     assert [past.number for past in history.status.history] == [1]
 
@@ -132,7 +132,7 @@ def kubelets_are_cut_off() -> None:
         history.cluster.machines[name].cut = True
     for _ in range(30):
         history.pass_time(30)
-        history.look()
+        history.reconcile()
         history.write()
     assert history.status.attempt is None
     ends_whole(history)
@@ -145,7 +145,7 @@ def everybody_is_silent() -> None:
         history.process(pod.name).mute = True
     for _ in range(30):
         history.pass_time(60)
-        history.look()
+        history.reconcile()
         assert history.status.attempt is None
     ends_whole(history)
     assert history.status.recoveries == 0
@@ -158,7 +158,7 @@ def the_operator_is_cut_off() -> None:
     history.cut_operator_off()
     for _ in range(30):
         history.pass_time(60)
-        history.look()
+        history.reconcile()
         history.write()
         assert history.status.attempt is None
         assert {pod.name for pod in history.processes()} == before
@@ -186,10 +186,10 @@ def a_candidate_hangs() -> None:
     volume = next(pod.volume for pod in history.processes() if pod.process is leader)
     history.append_in_vain(leader.pod, 3)
     kill(history)
-    look_until(history, lambda: len(history.processes()) == 3)
+    reconcile_until(history, lambda: len(history.processes()) == 3)
     freeze_candidates(history, volume)
     for _ in range(40):
-        history.look()
+        history.reconcile()
         history.pass_time(60)
     assert chosen(history), history.status.message
 
@@ -204,9 +204,9 @@ def a_candidate_that_could_be_no_better_hangs() -> None:
     """What `stage` has read and verified of its ledger says so: the others need not wait for it."""
     history = opened()
     kill(history)
-    look_until(history, lambda: len(history.processes()) == 3)
+    reconcile_until(history, lambda: len(history.processes()) == 3)
     freeze_candidates(history, *[pod.volume for pod in history.processes()[1:]])
-    look_until(history, lambda: chosen(history), looks=5)
+    reconcile_until(history, lambda: chosen(history), looks=5)
     ends_whole(history)
 
 
@@ -217,10 +217,10 @@ def those_that_have_all_recover_last() -> None:
     commits(history, 3)
     volumes = [pod.volume for pod in history.processes() if pod.name != third]
     kill(history)
-    look_until(history, lambda: len(history.processes()) == 3)
+    reconcile_until(history, lambda: len(history.processes()) == 3)
     freeze_candidates(history, *volumes)
     for _ in range(5):
-        history.look()
+        history.reconcile()
     assert not chosen(history)
     for pod in history.processes():
         pod.process.frozen = False  # type: ignore[union-attr]
@@ -284,12 +284,12 @@ def joiners_go_on_before_their_trust_was_seen_committed() -> None:
     for process in history.ccf.processes.values():
         process.slow = process is not first
     history.trust_and_remove()
-    history.look()
+    history.reconcile()
     for process in history.ccf.processes.values():
         process.slow = False
     history.ccf.spread(first)
     history.kill(first.pod)
-    history.look()
+    history.reconcile()
     commits(history)
     kill(history)
     ends_whole(history)
@@ -329,7 +329,7 @@ def the_others_elect_one_that_commits_nothing() -> None:
         process.gets = len(process.log)
     for _ in range(20):
         history.pass_time(5)
-        history.look()
+        history.reconcile()
         assert joiner.alive, "it is part of the configuration that is committed in the end"
     assert history.status.quorum.verdict is Verdict.DEGRADED
     elected = next(process for process in others if process.leads)
@@ -349,7 +349,7 @@ def a_survivor_cannot_be_fenced() -> None:
     history.cluster.machines[history.cluster.pods[third].machine or ""].cut = True
     kill(history, first, second)
     for _ in range(40):
-        history.look()
+        history.reconcile()
         history.pass_time(20)
     assert chosen(history), history.status.message
     ends_whole(history)
@@ -365,9 +365,9 @@ def a_survivor_that_is_needed_cannot_be_fenced() -> None:
     for machine in machines[:2]:
         history.cluster.power_off(machine)
         history.cluster.power_on(machine)
-    look_until(history, lambda: history.status.attempt is not None)
+    reconcile_until(history, lambda: history.status.attempt is not None)
     for _ in range(40):
-        history.look()
+        history.reconcile()
         history.pass_time(20)
     assert history.status.attempt is not None
     assert history.status.attempt.phase is AttemptPhase.AWAITING_APPROVAL
@@ -377,11 +377,11 @@ def a_candidate_lies(how: int, result: CandidateResult) -> None:
     """What it says does not fit what its ledger was found to be."""
     history = opened()
     kill(history)
-    look_until(history, lambda: len(history.processes()) == 3)
+    reconcile_until(history, lambda: len(history.processes()) == 3)
     liar = history.processes()[0]
     assert liar.process is not None
     liar.process.lie = how
-    look_until(history, lambda: chosen(history))
+    reconcile_until(history, lambda: chosen(history))
     attempt = history.status.attempt
     assert attempt is not None
     assert {c.node: c.result for c in attempt.candidates}[liar.name] is result
@@ -471,12 +471,12 @@ def an_approval_is_of_what_was_shown() -> None:
     for machine in history.cluster.machines:
         history.cluster.power_off(machine, unsynced=1)
     history.heal()
-    look_until(history, lambda: history.status.reason == "ApprovalRequired")
+    reconcile_until(history, lambda: history.status.reason == "ApprovalRequired")
     attempt = history.status.attempt
     assert attempt is not None
     shown = attempt.token
     history.decide(Action.EXCLUDE, volume=attempt.candidates[0].volume)
-    history.look()
+    history.reconcile()
     history.decide(Action.APPROVE, token=shown)
     ends_with_a_person(history)
     history.see_to_the_end(decides=True)
@@ -510,7 +510,7 @@ def a_joiner_dies_while_the_ledger_is_read() -> None:
     history.submit_shares(reading=30)
     history.kill(next(p.pod for p in history.ccf.processes.values() if p.alive and p.target))
     for _ in range(10):
-        history.look()
+        history.reconcile()
     ends_whole(history)
 
 
@@ -530,7 +530,7 @@ def a_ledger_does_not_decrypt() -> None:
     history = opened()
     kill(history)
     for _ in range(4):
-        look_until(history, lambda: asked(history))
+        reconcile_until(history, lambda: asked(history))
         attempt = history.status.attempt
         assert attempt is not None
         assert attempt.winner is not None
@@ -560,7 +560,7 @@ def members_open_it_unasked_and_it_is_lost() -> None:
     """Nobody looked between the choice and the loss: that the service was open is on the winner's volume alone."""
     history = opened()
     kill(history)
-    look_until(history, lambda: chosen(history))
+    reconcile_until(history, lambda: chosen(history))
     history.accept()
     history.submit_shares()
     commits(history)
@@ -577,7 +577,7 @@ def an_impostor_answers() -> None:
     pod.impostor = True
     for _ in range(10):
         history.pass_time(20)
-        history.look()
+        history.reconcile()
     record = history.status.node(pod.name)
     assert record is not None
     assert "not the node" in (record.note or "")
@@ -590,7 +590,7 @@ def members_are_slow() -> None:
     step = history.status.next_step
     for _ in range(20):
         history.pass_time(10**5)
-        history.look()
+        history.reconcile()
     assert (history.status.phase, history.status.next_step) == (Phase.AWAITING_MEMBERS, step)
     ends_whole(history)
 
@@ -599,13 +599,13 @@ def an_opening_is_seen_before_it_commits() -> None:
     """The winner says Open to itself, then dies: a dead end that CCF cannot leave (CCF facts §8.8)."""
     history = awaiting_members()
     history.accept()
-    history.look()
+    history.reconcile()
     leader = history.recovering_leader()
     assert leader is not None
     for process in history.ccf.group(leader):
         process.slow = True
     history.submit_shares(commit=False)
-    history.look()
+    history.reconcile()
     history.kill(leader.pod)
     ends_whole(history)
 
@@ -646,7 +646,7 @@ def opened_by_two_that_die_while_the_others_cannot_go_on() -> None:
     for joiner in first:
         joiner.slow = True
     history.spec = history.spec.model_copy(update={"nodes": 5})
-    look_until(history, lambda: len(winner.nodes()) == 5)
+    reconcile_until(history, lambda: len(winner.nodes()) == 5)
     for joiner in first:
         joiner.slow, joiner.side = False, 1
     history.pass_time(1)
@@ -661,7 +661,7 @@ def opened_by_two_that_die_while_the_others_cannot_go_on() -> None:
 def the_winner_dies_before_anybody_was_asked() -> None:
     history = opened(1)
     kill(history)
-    look_until(history, lambda: chosen(history))
+    reconcile_until(history, lambda: chosen(history))
     kill(history)
     ends_whole(history)
     assert [past.result for past in history.status.history].count(AttemptResult.SUPERSEDED) >= 1
@@ -680,7 +680,7 @@ def the_winners_disk_fills(*received: int, after: tuple[Callable[[History], None
     def joined() -> list[Process]:
         return [it for pod, it in history.ccf.processes.items() if pod not in before and it.joined is not None]
 
-    look_until(history, lambda: len(joined()) == len(received))
+    reconcile_until(history, lambda: len(joined()) == len(received))
     for members_act in after:
         members_act(history)
     first = history.status.attempt
@@ -691,7 +691,7 @@ def the_winners_disk_fills(*received: int, after: tuple[Callable[[History], None
         joiner.gets = 10**6
     for _ in range(40):
         for _ in range(5):
-            history.look()
+            history.reconcile()
         history.accept()
         history.submit_shares()
         history.trust_and_remove()
@@ -708,11 +708,13 @@ def every_disk_fills_after_the_choice() -> None:
     """How much room is needed is told, and it goes on once there is as much."""
     history = opened()
     kill(history)
-    look_until(history, lambda: chosen(history))
+    reconcile_until(history, lambda: chosen(history))
     volumes = list(history.cluster.claims)
     for volume in volumes:
         history.cluster.fill(volume)
-    look_until(history, lambda: any(it.reason == ObstacleReason.VOLUME_TOO_FULL for it in history.status.obstacles))
+    reconcile_until(
+        history, lambda: any(it.reason == ObstacleReason.VOLUME_TOO_FULL for it in history.status.obstacles)
+    )
     action = history.status.required_action
     assert action is not None
     assert action.targets[0].removeprefix("PersistentVolumeClaim ") in volumes
@@ -742,10 +744,10 @@ def a_drill() -> None:
     """A person ends a service that is well; a client that holds on to it writes to the last."""
     history = opened()
     history.start_recovery()
-    look_until(history, lambda: history.status.start is not None)
+    reconcile_until(history, lambda: history.status.start is not None)
     while history.status.attempt is None:
         history.write()
-        history.look()
+        history.reconcile()
     ends_whole(history)
     assert history.status.recoveries == 1
 
@@ -755,7 +757,7 @@ def a_drill_whose_operator_dies_at_every_effect() -> None:
     history.start_recovery()
     for effects in range(12):
         history.write()
-        history.look(stop_after=effects % 4)
+        history.reconcile(stop_after=effects % 4)
         history.do_late()
     ends_whole(history)
     assert history.status.recoveries == 1
@@ -769,7 +771,7 @@ def a_drill_that_is_cut_off() -> None:
     history.start_recovery()
     for _ in range(20):
         history.pass_time(30)
-        history.look()
+        history.reconcile()
         history.write()
     assert history.status.attempt is None
     assert history.status.reason == "EndingNodes"
@@ -783,9 +785,9 @@ def what_hangs_is_given_up() -> None:
     for pod in history.processes()[:2]:
         history.process(pod.name).frozen = True
     history.pass_time(60)
-    look_until(history, lambda: history.status.reason == "QuorumSuspected")
+    reconcile_until(history, lambda: history.status.reason == "QuorumSuspected")
     history.start_recovery()
-    look_until(history, lambda: history.status.attempt is not None)
+    reconcile_until(history, lambda: history.status.attempt is not None)
     ends_whole(history)
 
 
@@ -804,7 +806,7 @@ def it_is_deleted_and_applied_again() -> None:
 def it_is_deleted_in_the_middle_of_a_recovery() -> None:
     history = opened()
     kill(history)
-    look_until(history, lambda: chosen(history))
+    reconcile_until(history, lambda: chosen(history))
     history.delete_and_apply()
     history.see_to_the_end(decides=True)
     ends_whole(history)
@@ -832,7 +834,7 @@ def the_status_is_lost_after_a_pod_has_gone() -> None:
     history = opened()
     gone = names(history)[0]
     history.delete_by_hand(gone)
-    look_until(history, lambda: gone not in history.cluster.pods)
+    reconcile_until(history, lambda: gone not in history.cluster.pods)
     history.lose_status()
     history.pass_time(60)
     ends_whole(history)
@@ -842,7 +844,7 @@ def the_status_is_lost_before_anything_was_recovered() -> None:
     """Candidates run of which nobody knows: a person ends them, and adopts what is found."""
     history = opened()
     kill(history)
-    look_until(history, lambda: len(history.processes()) == 3)
+    reconcile_until(history, lambda: len(history.processes()) == 3)
     history.lose_status()
     ends_with_the_persons_word(history)
 
@@ -853,7 +855,7 @@ def the_status_is_lost_while_members_are_awaited() -> None:
     history.accept()
     history.submit_shares(reading=5)
     history.lose_status()
-    history.look()
+    history.reconcile()
     assert (history.status.phase, history.status.reason) == (Phase.BLOCKED, "VolumesFound")
     history.settle()
     assert history.is_whole(), (history.status.phase, history.status.reason, history.status.message)
@@ -897,7 +899,7 @@ def it_is_written_that_it_is_lost(history: History) -> None:
     """The operator dies before it does anything of that."""
     for _ in range(10):
         if history.status.attempt is None:
-            history.look(stop_after=0)
+            history.reconcile(stop_after=0)
     assert history.status.attempt is not None
 
 
@@ -919,7 +921,7 @@ def a_node_comes_back_before_its_volumes_candidate_was_made() -> None:
     come_back(history, "m1")
     history.cluster.machines["m1"].cut = False
     for _ in range(3):
-        history.look()
+        history.reconcile()
     ends_whole(history)
     assert history.status.recoveries == 0
 
@@ -929,17 +931,17 @@ def there_are_two_services(of_two: Action = Action.ABORT) -> None:
     history = opened(trusted=True)
     history.of_two = of_two
     believed_gone(history, "m0", "m1")
-    look_until(history, lambda: history.status.attempt is not None)
+    reconcile_until(history, lambda: history.status.attempt is not None)
     history.pass_time(700)
-    look_until(history, lambda: history.status.reason == "ApprovalRequired")
+    reconcile_until(history, lambda: history.status.reason == "ApprovalRequired")
     history.decide(Action.APPROVE)
-    look_until(history, lambda: asked(history))
+    reconcile_until(history, lambda: asked(history))
     history.accept()
     history.submit_shares()
     come_back(history, "m0", "m1")
     history.pass_time(2)
     history.write()
-    history.look()
+    history.reconcile()
     assert (history.status.phase, history.status.reason) == (Phase.BLOCKED, "TwoServices")
     history.see_to_the_end(decides=True)
     ends_whole(history)
@@ -994,14 +996,14 @@ def candidates_get_too_little_memory() -> None:
         history.cluster.too_little_for = container
         kill(history)
         for _ in range(60):
-            history.look()
+            history.reconcile()
             history.pass_time(10)
         assert history.status.reason == Reason.NOTHING_RECOVERED
         assert "OOMKilled" in history.status.message
         assert history.status.next_step.startswith("raise spec.pods.resources.limits.memory")
         history.cluster.too_little_for = None
         for _ in range(20):
-            history.look()
+            history.reconcile()
             history.pass_time(120)
         assert "OOMKilled" not in history.status.message
         ends_whole(history)
@@ -1013,7 +1015,7 @@ def candidates_are_evicted_before_they_start() -> None:
     history.cluster.sticks += [PodState.ATTACHING] * 30
     kill(history)
     for _ in range(60):
-        history.look()
+        history.reconcile()
         for pod in [p for p in history.cluster.pods.values() if p.machine and p.stuck and not p.rejected]:
             history.cluster.reject(pod.name, "Evicted", runs_on=False, reports="deleted")
         history.pass_time(5)
@@ -1022,7 +1024,7 @@ def candidates_are_evicted_before_they_start() -> None:
     assert "mend what has ended the candidates" in history.status.next_step
     history.cluster.sticks.clear()
     for _ in range(10):
-        history.look()
+        history.reconcile()
         history.pass_time(120)
     ends_whole(history)
 
@@ -1031,13 +1033,13 @@ def a_candidate_is_rejected_that_runs_on() -> None:
     """It is silent, and its kubelet reports its end only once it is asked for that: then another takes its place."""
     history = opened(1, trusted=True)
     kill(history)
-    look_until(history, lambda: history.processes())
+    reconcile_until(history, lambda: history.processes())
     [candidate] = names(history)
     history.process(candidate).answers_after = 14.0
-    history.look()
+    history.reconcile()
     history.cluster.reject(candidate, "Evicted", runs_on=True, reports="deleted")
     for _ in range(80):
-        history.look()
+        history.reconcile()
         history.pass_time(10)
     assert chosen(history), history.status.message
     ends_whole(history)
@@ -1086,7 +1088,7 @@ def a_winner_is_rejected_and_its_end_is_never_reported() -> None:
     """Who waits for it is told how to find out whether it still runs, and what to say where it does not."""
     history = opened(1, trusted=True)
     kill(history, *names(history))
-    look_until(history, lambda: chosen(history))
+    reconcile_until(history, lambda: chosen(history))
     (winner,) = names(history)
     history.cluster.reject(winner, "NodeAffinity", runs_on=False, reports="never")
     ends_whole(history)
@@ -1158,7 +1160,7 @@ def a_volume_is_deleted_by_force_and_all_nodes_die() -> None:
     history.settle()
     assert "have the members replace it" in history.status.next_step
     kill(history)
-    look_until(history, lambda: chosen(history))
+    reconcile_until(history, lambda: chosen(history))
     assert f"its PersistentVolume {lost.volume} is gone" in {one.detail for one in _candidates(history)}
     ends_whole(history)
 
@@ -1180,16 +1182,16 @@ def a_candidates_pod_is_gone_before_its_end_was_seen() -> None:
     history = opened(1, trusted=True)
     history.cluster.sticks += [PodState.PULLING]
     kill(history)
-    look_until(history, lambda: len(history.cluster.pods) == 1 and not history.processes())
+    reconcile_until(history, lambda: len(history.cluster.pods) == 1 and not history.processes())
     for _ in range(3):
-        history.look()
+        history.reconcile()
     [pod] = history.cluster.pods.values()
     pod.finalizer = False
     history.delete_by_hand(pod.name)
     while pod.name in history.cluster.pods:
         history.pass_time(1)
     for _ in range(40):
-        history.look()
+        history.reconcile()
         history.pass_time(10)
     assert history.status.reason == Reason.NOTHING_RECOVERED
     assert f"{pod.name} may still run" in history.status.message
@@ -1203,7 +1205,7 @@ def it_is_refused_to_end_the_losers() -> None:
     history.refused = frozenset({fx.DeletePod})
     kill(history)
     for _ in range(40):
-        history.look()
+        history.reconcile()
         history.pass_time(10)
     assert history.status.reason == Reason.LOSERS_REMAIN
     assert "a policy says no" in history.status.message
@@ -1218,12 +1220,12 @@ def the_namespace_is_deleted_at_any_moment() -> None:
         history = opened() if looks is not None else History(3)
         kill(history)
         for _ in range(looks or 0):
-            history.look()
+            history.reconcile()
             history.accept()
             history.submit_shares()
         history.cluster.namespace_terminating = True
         for _ in range(10):
-            history.look()
+            history.reconcile()
         assert "Namespace default: NamespaceTerminating" in history.status.message, looks
         assert history.status.next_step, looks
         assert "makes claims anew" not in history.status.next_step
@@ -1239,7 +1241,7 @@ def claims_are_deleted_whose_volumes_stay() -> None:
 def a_claim_is_deleted_in_the_middle_of_a_recovery() -> None:
     history = opened()
     kill(history, *names(history)[:2])
-    look_until(history, lambda: history.status.attempt is not None)
+    reconcile_until(history, lambda: history.status.attempt is not None)
     history.delete_claims(*history.cluster.claims, retained=False)
     history.settle()
     ends_whole(history)
@@ -1252,7 +1254,7 @@ def a_claim_of_the_name_with_nothing_of_ours_is_put_in_place() -> None:
     [name, *_] = sorted(history.cluster.claims)
     history.delete_claims(name, retained=True)
     kill(history, *[pod.name for pod in history.processes() if pod.volume == name])
-    look_until(history, lambda: name not in history.cluster.claims)
+    reconcile_until(history, lambda: name not in history.cluster.claims)
     history.cluster.released.clear()
     history.cluster.create_claim(name)
     history.cluster.claims[name].machine = "m4"
@@ -1283,7 +1285,7 @@ def an_old_status_is_put_back_and_a_recovery_started() -> None:
     running = set(names(history))
     history.put_back_this(before)
     history.start_recovery()
-    history.look()
+    history.reconcile()
     assert history.status.decisions[0].state is DecisionState.REFUSED, history.status.decisions[0].message
     assert history.status.service.recovery_count == 1
     ends_whole(history)
@@ -1298,7 +1300,7 @@ def an_old_status_is_put_back_when_all_have_ended() -> None:
     history.pass_time(5)
     history.put_back_this(before)
     history.start_recovery()
-    history.look()
+    history.reconcile()
     assert history.status.decisions[0].state is DecisionState.REFUSED
     history.settle()
     assert (history.status.reason, history.status.attempt) == ("StatusOutdated", None)
@@ -1332,8 +1334,8 @@ def stays_as_it_is(network: History, **fields: object) -> None:
     assert primary is not None
     network.edit_status(**fields)
     primary.mute = True
-    network.look()
-    network.look()
+    network.reconcile()
+    network.reconcile()
     primary.mute = False
     ends_whole(network)
     assert set(names(network)) == running, fields
@@ -1347,7 +1349,7 @@ def an_adoption_that_is_over_is_put_back() -> None:
     history.lose_status()
     history.settle()
     history.decide_as_told()
-    look_until(history, lambda: history.status.adopted is not None)
+    reconcile_until(history, lambda: history.status.adopted is not None)
     adopted = history.status.adopted
     history.see_to_the_end(decides=True)
     commits(history, 3)
@@ -1358,7 +1360,7 @@ def a_start_that_is_over_is_put_back() -> None:
     """The decision is on record still, and it was to end all nodes once."""
     history = opened()
     history.start_recovery()
-    look_until(history, lambda: history.status.start is not None)
+    reconcile_until(history, lambda: history.status.start is not None)
     start = history.status.start
     history.see_to_the_end()
     commits(history, 3)
@@ -1395,7 +1397,7 @@ def candidates_are_edited_out_of_an_attempt() -> None:
     """The one that was chosen is needed to know what holds the ledger of the service once that is open."""
     history = opened()
     kill(history, *names(history)[:2])
-    look_until(history, lambda: chosen(history))
+    reconcile_until(history, lambda: chosen(history))
     attempt = history.status.attempt
     assert attempt is not None
     history.edit_status(attempt=attempt.model_copy(update={"candidates": []}))
@@ -1425,7 +1427,7 @@ def a_late_pod_is_no_sign_of_an_old_status() -> None:
     """An operator that was held up creates a node that is forgotten: it says itself that it is outside."""
     history = opened()
     kill(history, *names(history)[:2])
-    history.look(stop_after=0)
+    history.reconcile(stop_after=0)
     history.see_to_the_end()
     history.do_late()
     history.pass_time(5)
@@ -1436,7 +1438,7 @@ def a_new_node_lags_while_nodes_are_replaced() -> None:
     """No other is replaced before it has caught up."""
     history = opened()
     history.correct_image(IMAGES[1])
-    look_until(history, lambda: "transition_node_to_trusted" in history.status.next_step)
+    reconcile_until(history, lambda: "transition_node_to_trusted" in history.status.next_step)
     [newcomer] = [pod for pod in history.processes() if pod.image == IMAGES[1]]
     leader, process = history.leader(), history.process(newcomer.name)
     assert leader is not None
@@ -1444,7 +1446,7 @@ def a_new_node_lags_while_nodes_are_replaced() -> None:
     for _ in range(40):
         history.trust_and_remove()
         commits(history)
-        history.look()
+        history.reconcile()
     assert len([pod for pod in history.processes() if pod.image == IMAGES[1]]) == 1
     process.gets = 10**6
     ends_whole(history)

@@ -8,7 +8,7 @@ from itertools import count
 import pytest
 
 from unit.simulation.history import History
-from unit.simulation.scenarios import asked, check_whole, chosen, kill, look_until, opened
+from unit.simulation.scenarios import asked, check_whole, chosen, kill, opened, reconcile_until
 
 
 def a_majority_is_killed(history: History) -> None:
@@ -17,7 +17,7 @@ def a_majority_is_killed(history: History) -> None:
 
 def the_winner_is_killed(history: History) -> None:
     kill(history)
-    look_until(history, lambda: chosen(history))
+    reconcile_until(history, lambda: chosen(history))
     attempt = history.status.attempt
     assert attempt is not None
     assert attempt.winner is not None
@@ -26,7 +26,7 @@ def the_winner_is_killed(history: History) -> None:
 
 def the_recovered_service_is_lost(history: History) -> None:
     kill(history)
-    look_until(history, lambda: asked(history))
+    reconcile_until(history, lambda: asked(history))
     history.accept()
     history.submit_shares()
     history.pass_time(1)

@@ -23,7 +23,7 @@ def drain(history: GovernedHistory, machine: str, *, least: int) -> timedelta:
     """
     began = history.now
     history.cluster.machines[machine].cordoned = True
-    history.look()  # who evicts before the operator has seen the mark may have one node of three
+    history.reconcile()  # who evicts before the operator has seen the mark may have one node of three
     for _ in range(200):
         pods = [pod for pod in history.cluster.pods.values() if pod.machine == machine]
         if not pods:
@@ -32,7 +32,7 @@ def drain(history: GovernedHistory, machine: str, *, least: int) -> timedelta:
             if not pod.deleting:
                 history.evict(pod.name)
         history.pass_time(5)
-        history.look()
+        history.reconcile()
         commits(history)
         assert trusted_and_alive(history) >= least
     raise AssertionError(history.status.message)
@@ -60,7 +60,7 @@ def test_where_no_machine_is_left_one_node_goes_after_a_while_and_no_second() ->
     for _ in range(100):
         assert not history.evict(second)
         history.pass_time(5)
-        history.look()
+        history.reconcile()
 
     history.heal()
     ends_whole(history)

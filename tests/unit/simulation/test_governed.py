@@ -23,7 +23,7 @@ pytestmark = pytest.mark.filterwarnings("error::RuntimeWarning")
 def settled_after(history: GovernedHistory, looks: int = 40) -> None:
     """As many passes as a replacement takes, with the pauses between."""
     for _ in range(looks):
-        history.look()
+        history.reconcile()
 
 
 def test_a_lost_minority_is_replaced_though_every_operator_dies_of_its_first_effect() -> None:
@@ -31,8 +31,8 @@ def test_a_lost_minority_is_replaced_though_every_operator_dies_of_its_first_eff
     [*_, victim] = names(history)
     kill(history, victim)
     for _ in range(60):
-        history.look(stop_after=0)
-        history.look()
+        history.reconcile(stop_after=0)
+        history.reconcile()
     assert victim not in names(history)
     assert history.status.recoveries == 0
     ends_whole(history)
@@ -118,7 +118,7 @@ def _one_of_three_lags(*, seconds: float) -> GovernedHistory:
     history.process(slow).slow = True
     history.write(to=[first, last])
     history.pass_time(seconds)
-    history.look()
+    history.reconcile()
     history.spec = history.spec.model_copy(update={"nodes": 2})
     history.generation += 1
     return history
@@ -127,14 +127,14 @@ def _one_of_three_lags(*, seconds: float) -> GovernedHistory:
 def test_a_node_may_go_while_the_last_write_is_on_its_way_to_another() -> None:
     history = _one_of_three_lags(seconds=0)
     [*_, last] = names(history)
-    history.look()
+    history.reconcile()
     assert history.process(last).node_id not in history.trusted()
 
 
 def test_the_node_goes_that_has_fallen_behind() -> None:
     history = _one_of_three_lags(seconds=10)
     _, slow, _ = names(history)
-    history.look()
+    history.reconcile()
     assert history.process(slow).node_id not in history.trusted()
 
 
@@ -146,7 +146,7 @@ def test_the_check_of_the_quorum_bites_where_a_node_has_fallen_behind(monkeypatc
     history = _one_of_three_lags(seconds=10)
     monkeypatch.setattr(proposals, "next_change", _whoever_lags)
     with pytest.raises(Violation, match="no quorum"):
-        history.look()
+        history.reconcile()
 
 
 def _all_at_once(now: Membership, joiners: list[str], surplus: list[str], wanted: int) -> NodeChange:

@@ -8,7 +8,7 @@ from ccf_operator.api.reasons import Reason
 from ccf_operator.api.status import Phase
 from unit.simulation.history import History
 from unit.simulation.kubernetes_model import IMAGES
-from unit.simulation.scenarios import check_whole, ends_whole, kill, look_until, opened
+from unit.simulation.scenarios import check_whole, ends_whole, kill, opened, reconcile_until
 
 
 def open_and_check(history: History) -> None:
@@ -23,7 +23,7 @@ def open_and_check(history: History) -> None:
 
 def test_an_image_is_asked_once_before_the_first_node() -> None:
     history = History(ccfVersion=None)
-    history.look()
+    history.reconcile()
     assert (history.status.reason, history.status.nodes) == (Reason.PROBING_IMAGE, [])
     open_and_check(history)
     assert history.cluster.probes.made == 1
@@ -35,7 +35,7 @@ def test_an_image_that_cannot_be_pulled_is_named_until_it_is_corrected() -> None
     assert (history.status.phase, history.status.reason) == (Phase.CREATING, Reason.PROBING_IMAGE)
     assert "mistyped" in history.status.next_step
     history.pass_time(700)
-    history.look()
+    history.reconcile()
     assert (history.status.phase, history.status.reason) == (Phase.BLOCKED, Reason.IMAGE_REFUSED)
     assert history.status.nodes == []
     history.correct_image()
@@ -45,7 +45,7 @@ def test_an_image_that_cannot_be_pulled_is_named_until_it_is_corrected() -> None
 def test_a_probe_that_somebody_deletes_is_made_again() -> None:
     history = History(ccfVersion=None)
     for _ in range(3):
-        history.look()
+        history.reconcile()
         history.cluster.probes.pods.clear()
     open_and_check(history)
 
@@ -77,7 +77,7 @@ def test_a_recovery_with_an_image_that_nobody_has_run_asks_it_first_where_the_on
     history.cluster.probes.answers[IMAGES[1]] = "CCF host: ccf-7.0.1"
     history.spec = history.spec.model_copy(update={"ccf_version": None, "image": "ccf:next"})
     kill(history)
-    look_until(history, lambda: history.status.fallback is not None and not history.status.fallback.is_used, 600)
+    reconcile_until(history, lambda: history.status.fallback is not None and not history.status.fallback.is_used, 600)
     assert all(record.image == IMAGES[0] for record in history.status.nodes)
     assert "ccf:next" in history.status.message
     history.correct_image(IMAGES[1])

@@ -18,7 +18,7 @@ from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.decision import Action
 from unit.simulation.events import HARMLESS, PEOPLE, Event, events, happen
 from unit.simulation.history import History
-from unit.simulation.scenarios import asked, chosen, kill, look_until, opened
+from unit.simulation.scenarios import asked, chosen, kill, opened, reconcile_until
 from unit.simulation.search import SEARCH
 
 pytestmark = pytest.mark.filterwarnings("error::RuntimeWarning")
@@ -29,34 +29,34 @@ Point = Callable[[History], None]
 def begun(history: History) -> None:
     """It is written that a recovery begins, and nothing is done of it."""
     for _ in range(10):
-        history.look(stop_after=0)
+        history.reconcile(stop_after=0)
         if history.status.attempt is not None:
             return
 
 
 def fenced(history: History) -> None:
-    look_until(history, lambda: history.status.attempt is not None)
+    reconcile_until(history, lambda: history.status.attempt is not None)
 
 
 def recovering(history: History) -> None:
-    look_until(history, lambda: phase(history) is AttemptPhase.RECOVERING)
+    reconcile_until(history, lambda: phase(history) is AttemptPhase.RECOVERING)
 
 
 def shown(history: History) -> None:
     while phase(history) is not AttemptPhase.AWAITING_APPROVAL:
-        history.look()
+        history.reconcile()
         history.pass_time(60)
 
 
 def approved(history: History) -> None:
     shown(history)
     history.decide(Action.APPROVE)
-    look_until(history, lambda: chosen(history))
+    reconcile_until(history, lambda: chosen(history))
 
 
 def awaited(history: History) -> None:
     approved(history)
-    look_until(history, lambda: asked(history))
+    reconcile_until(history, lambda: asked(history))
 
 
 def accepted(history: History) -> None:
@@ -66,7 +66,7 @@ def accepted(history: History) -> None:
 
 def accepted_and_seen(history: History) -> None:
     accepted(history)
-    history.look()
+    history.reconcile()
 
 
 def opened_unseen(history: History) -> None:
@@ -77,7 +77,7 @@ def opened_unseen(history: History) -> None:
 
 def opened_and_seen(history: History) -> None:
     opened_unseen(history)
-    look_until(history, lambda: history.status.recoveries == 1)
+    reconcile_until(history, lambda: history.status.recoveries == 1)
 
 
 def lost_unseen(history: History) -> None:
@@ -89,12 +89,12 @@ def lost_unseen(history: History) -> None:
 
 def lost_and_seen(history: History) -> None:
     lost_unseen(history)
-    look_until(history, lambda: bool(history.status.prior_networks))
+    reconcile_until(history, lambda: bool(history.status.prior_networks))
 
 
 def lost_and_shown(history: History) -> None:
     lost_and_seen(history)
-    look_until(history, lambda: history.status.attempt is not None)
+    reconcile_until(history, lambda: history.status.attempt is not None)
     history.settle()
 
 

@@ -32,7 +32,7 @@ def serves_until_rolled_out(history: GovernedHistory, looks: int = 300) -> None:
     """Clients write before and after each look, and each time something is committed."""
     for _ in range(looks):
         commits(history)
-        history.look()
+        history.reconcile()
         if phase_of(history) is RolloutPhase.COMPLETE:
             return
     raise AssertionError(history.status.rollout)
@@ -56,7 +56,7 @@ def test_operators_die_after_some_effects_and_all_nodes_are_replaced(effects: in
     history = opened()
     history.correct_image(NEW)
     for number in range(300):
-        history.look(stop_after=effects if number % 3 else None)
+        history.reconcile(stop_after=effects if number % 3 else None)
         commits(history)
     assert images(history) == {NEW}
     ends_whole(history)
@@ -80,13 +80,13 @@ def test_a_node_is_replaced_because_a_person_wants_it() -> None:
     named, *others = names(history)
     disk = history.cluster.pods[named].volume
     history.roll_out(replace=[named])
-    history.look()
+    history.reconcile()
     serves_until_rolled_out(history)
     assert set(others) < set(names(history))
     assert named not in names(history)
     ends_whole(history)
     history.correct_image(NEW)
-    history.look()
+    history.reconcile()
     serves_until_rolled_out(history)
     assert disk not in {history.cluster.pods[name].volume for name in names(history)}
 
@@ -95,14 +95,14 @@ def serves_for(history: GovernedHistory, minutes: int) -> None:
     for _ in range(3 * minutes):
         history.pass_time(20)
         commits(history)
-        history.look()
+        history.reconcile()
 
 
 def new_node(history: GovernedHistory, number: int) -> str:
     """Of a rollout that begins now, in the moment in which it is trusted."""
     before = history.trusted()
     for _ in range(100):
-        history.look()
+        history.reconcile()
         new = [r.name for r in history.status.nodes if r.node_id in history.trusted() - before]
         if len(new) == number:
             return new[-1]
@@ -146,7 +146,7 @@ def test_a_rollback_whose_nodes_do_not_start_stops_until_a_person_acts() -> None
     history = opened()
     history.correct_image(NEW)
     failing = new_node(history, 3)
-    history.look()
+    history.reconcile()
     runs_out_of_memory(history, failing)
     history.cluster.spoiled[IMAGES[0]] = CRASHING_IMAGE
     serves_for(history, minutes=10)
@@ -166,10 +166,10 @@ def test_the_way_back_outlives_the_last_old_node() -> None:
     old = set(names(history))
     history.correct_image(NEW)
     runs_out_of_memory(history, new_node(history, 4))
-    history.look()
+    history.reconcile()
     kill(history, *old & set(names(history)))
     for _ in range(120):
-        history.look()
+        history.reconcile()
     assert (phase_of(history), images(history)) == (RolloutPhase.STOPPED, {IMAGES[0]})
 
 
@@ -225,14 +225,14 @@ def test_an_image_that_does_not_start_stops_the_rollout_and_others_keep_the_quor
     history.correct_image(BROKEN_IMAGE)
     for _ in range(60):
         history.pass_time(130)
-        history.look()
+        history.reconcile()
     assert phase_of(history) is RolloutPhase.STOPPED
     assert history.status.phase is Phase.RUNNING
     assert "kubectl ccf rollout abort bank" in history.status.next_step
     assert len(names(history)) == 3
     kill(history, names(history)[-1])
     for _ in range(60):
-        history.look()
+        history.reconcile()
     assert len(names(history)) == 3, "one that ends is replaced by one of before"
     assert images(history) == {IMAGES[0]}
     history.correct_image()
@@ -243,7 +243,7 @@ def test_a_loss_of_quorum_in_the_middle_is_recovered_first_and_the_rollout_goes_
     history = opened()
     history.correct_image(NEW)
     while NEW not in images(history):
-        history.look()
+        history.reconcile()
     kill(history, *names(history)[:3])
     history.see_to_the_end()
     assert history.status.recoveries == 1
@@ -258,12 +258,12 @@ def test_nothing_is_replaced_while_the_rollout_is_paused() -> None:
     before = names(history)
     history.correct_image(NEW)
     for _ in range(40):
-        history.look()
+        history.reconcile()
     assert names(history) == before
     assert phase_of(history) is RolloutPhase.PAUSED
     assert not history.status.next_step
     history.roll_out(paused=False)
-    history.look()
+    history.reconcile()
     serves_until_rolled_out(history)
     ends_whole(history)
 
@@ -280,7 +280,7 @@ def test_no_node_goes_while_those_who_stay_lack_what_is_committed(nodes: int, wh
     late.slow = True
     commits(history, writes=30)
     history.pass_time(6)
-    history.look()
+    history.reconcile()
     if nodes == 3:
         history.correct_image(NEW)
     else:
@@ -288,7 +288,7 @@ def test_no_node_goes_while_those_who_stay_lack_what_is_committed(nodes: int, wh
         history.generation += 1
     for _ in range(30):
         commits(history)
-        history.look()
+        history.reconcile()
     ends_whole(history)
     assert len(names(history)) == nodes
 
@@ -299,7 +299,7 @@ def test_a_rollout_waits_for_what_is_missing() -> None:
     history.cluster.sticks += [PodState.ATTACHING] * 3
     history.correct_image(NEW)
     for _ in range(20):
-        history.look()
+        history.reconcile()
     assert phase_of(history) is RolloutPhase.WAITING
     ends_whole(history)
     assert images(history) == {NEW}
@@ -325,7 +325,7 @@ def asks_for(image: str) -> GovernedHistory:
 def recovers_as_it_is(history: History) -> None:
     """Members do their part, and nobody corrects anything."""
     for _ in range(60):
-        history.look()
+        history.reconcile()
         history.accept()
         history.submit_shares()
         if history.status.recoveries and history.status.phase is Phase.RUNNING:
@@ -339,7 +339,7 @@ def test_a_recovery_does_not_wait_for_an_image_that_nobody_has_seen_run(image: s
     history = asks_for(image)
     for _ in range(looks):
         history.pass_time(10)
-        history.look()
+        history.reconcile()
     kill(history)
     recovers_as_it_is(history)
     assert images(history) == {IMAGES[0]}
@@ -353,7 +353,7 @@ def test_an_image_that_cannot_be_had_though_its_version_is_named_holds_up_no_rec
     history = opened()
     history.correct_image(BROKEN_IMAGE)
     for _ in range(4):
-        history.look()
+        history.reconcile()
     kill(history)
     recovers_as_it_is(history)
     assert images(history) == {IMAGES[0]}
@@ -363,10 +363,10 @@ def test_an_image_that_cannot_be_had_though_its_version_is_named_holds_up_no_rec
 def test_what_replaces_a_node_that_has_ended_is_of_an_image_that_runs(image: str) -> None:
     history = asks_for(image)
     for _ in range(4):
-        history.look()
+        history.reconcile()
     kill(history, names(history)[-1])
     for _ in range(30):
-        history.look()
+        history.reconcile()
     assert images(history) == {IMAGES[0]}
     assert len(names(history)) == 3
 
@@ -378,7 +378,7 @@ def test_an_image_that_is_no_more_to_be_had_makes_way_for_the_one_of_the_spec(im
     history.cluster.spoiled[IMAGES[0]] = image
     kill(history)
     for _ in range(20):
-        history.look()
+        history.reconcile()
     assert not images(history)
     history.correct_image(NEW)
     recovers_as_it_is(history)

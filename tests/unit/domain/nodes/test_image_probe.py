@@ -62,7 +62,7 @@ def test_what_it_answers_is_known_from_then_on_and_the_pod_goes() -> None:
 
 
 @pytest.mark.parametrize(
-    ("pod_seen", "output", "after", "problem", "detail"),
+    ("on_pod", "output", "after", "problem", "detail"),
     [
         (None, None, 601, ImageProblem.NOT_STARTED, "could not be made"),
         (probe(), None, 600, None, ""),
@@ -95,9 +95,9 @@ def test_what_it_answers_is_known_from_then_on_and_the_pod_goes() -> None:
     ],
 )
 def test_every_wait_ends_with_a_reason(
-    pod_seen: PodView | None, output: ProbeOutput | None, after: float, problem: ImageProblem | None, detail: str
+    on_pod: PodView | None, output: ProbeOutput | None, after: float, problem: ImageProblem | None, detail: str
 ) -> None:
-    work = looked(unborn(asked()), pod_seen, output, after=after)
+    work = looked(unborn(asked()), on_pod, output, after=after)
     [found] = work.status.images
     assert (found.problem, found.version) == (problem, None)
     assert detail in found.detail

@@ -116,7 +116,7 @@ def rollout_stopped() -> Observation:
     world.history.correct_image("ccf:7-not-there")
     for _ in range(60):
         world.history.pass_time(130)
-        world.history.look()
+        world.history.reconcile()
     return world.observe()
 
 

@@ -125,7 +125,7 @@ def test_a_service_that_was_not_open_yet_is_taken_up_once_it_is() -> None:
     leader = history.leader()
     assert leader is not None
     history.lose_status()
-    history.look()
+    history.reconcile()
     assert history.status.reason == "VolumesFound"
     history.ccf.change_status(leader, OPEN)
     history.settle()

@@ -394,10 +394,17 @@ class Executor:
                 metadata = raw["metadata"]
                 uid = str(metadata["uid"])
                 restores = observation.spec.restore is not None or "restore" in raw["spec"]
-                if restores and uid != network.uid and continues_ledger(uid, status_of(raw), origin):
+                if not restores or uid == network.uid:
+                    continue
+                other = f"{metadata['namespace']}/{metadata['name']}"
+                try:
+                    status = status_of(raw)
+                except Unreadable as error:
+                    raise NotRenderable(f"whether {other} goes on from this ledger is not known: {error}") from error
+                if continues_ledger(uid, status, origin):
                     raise NotRenderable(
-                        f"the service of this ledger still exists, as {metadata['namespace']}/{metadata['name']}: two "
-                        "would go on from one ledger. Delete the CCFNetwork that is not to; its claims stay"
+                        f"the service of this ledger still exists, as {other}: two would go on from one ledger. "
+                        "Delete the CCFNetwork that is not to; its claims stay"
                     )
 
     async def _show(self, observation: Observation, network: NetworkRef, volume: str, annotation: str) -> str:

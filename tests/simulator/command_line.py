@@ -14,7 +14,7 @@ from pathlib import Path
 
 from simulator import quote
 from simulator.config import Config, ConfigError, parse
-from simulator.exits import ABORT, NodeExit, abort
+from simulator.exits import ABORT, ABORT_OF_PROCESS_1, NodeExit, abort
 from simulator.faults import Faults
 from simulator.node import SimulatedNode
 from simulator.units import seconds
@@ -142,12 +142,10 @@ def _leave(reason: NodeExit) -> None:
         os._exit(0)
     logging.error(reason.reason)
     sys.stdout.flush()
+    print(reason.stderr, file=sys.stderr, flush=True)
     if reason.code != ABORT:
-        print(reason.reason, file=sys.stderr, flush=True)
         os._exit(reason.code)
-    print("terminate called after throwing an instance of 'std::logic_error'", file=sys.stderr)
-    print(f"  what():  {reason.reason}", file=sys.stderr, flush=True)
     if os.getpid() == 1:
-        os._exit(ABORT)  # process 1 does not die of its own SIGABRT
+        os._exit(ABORT_OF_PROCESS_1)
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     os.abort()

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 ABORT = 134
+ABORT_OF_PROCESS_1 = 139
+"""Its own SIGABRT does not reach it, and the C library goes on to a segmentation fault."""
 PID_FILE_EXISTS = 103
 BAD_START = 105
 CREATION_FAILED = 1
@@ -10,12 +12,25 @@ NO_SERVICE_CERTIFICATE = 255
 
 
 class NodeExit(Exception):
-    """The node ends with `code`; `reason` goes to standard error."""
+    """The node ends with `code`; `reason` goes to the log, and `stderr` is the last that it prints."""
 
-    def __init__(self, code: int, reason: str) -> None:
+    def __init__(self, code: int, reason: str, stderr: str | None = None) -> None:
         super().__init__(reason)
-        self.code, self.reason = code, reason
+        self.code, self.reason, self.stderr = code, reason, stderr or reason
 
 
 def abort(reason: str) -> NodeExit:
-    return NodeExit(ABORT, reason)
+    return NodeExit(ABORT, reason, _uncaught("std::logic_error", reason))
+
+
+def fatal_error(reason: str) -> NodeExit:
+    """The abort of a node that asks its host for it: the exception that ends it says nothing."""
+    thrown = (
+        "2026-01-01T00:00:00.000000Z 0   [fail ] CCF/src/ds/messaging.h:168           | "
+        f"Exception while processing message <AdminMessage::fatal_error_msg:1968599046> of size {len(reason) + 8}"
+    )
+    return NodeExit(ABORT, reason, f"{reason}\n{thrown}\n{_uncaught('std::exception', 'std::exception')}")
+
+
+def _uncaught(kind: str, what: str) -> str:
+    return f"terminate called after throwing an instance of '{kind}'\n  what():  {what}"

@@ -12,7 +12,7 @@ from typing import Any
 
 from simulator import http1
 from simulator.config import Address, JoinCommand
-from simulator.exits import abort
+from simulator.exits import fatal_error
 from simulator.http1 import Request, Response
 
 
@@ -68,7 +68,8 @@ class Joiner:
                 target, hops = http1.location(response, target)[0], hops + 1
                 response = await self._exchange(target, request)
         except ssl.SSLCertVerificationError as error:
-            raise abort(f"Early error when joining: certificate verification failed: {error.verify_message}") from error
+            why = f"certificate verification failed: {error.verify_message}"
+            raise fatal_error(f"Early error when joining: {why}") from error
         except (OSError, TimeoutError) as error:
             self._log(f"Could not reach {target}, will try again: {error or type(error).__name__}")
             return None
@@ -84,7 +85,7 @@ class Joiner:
         """Make good what the target has refused, or raise NodeExit."""
         reason = response.body.decode(errors="replace")
         if self._fetch is None or "StartupSeqnoIsOld" not in reason:
-            raise abort(f"Join request to {target} returned {response.status}: {reason}")
+            raise fatal_error(f"Join request to {target} returned {response.status}: {reason}")
         self._log(f"Join request to {target} was refused, fetching a newer snapshot: {reason}")
         await self._fetch(target)
 

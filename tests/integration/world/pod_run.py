@@ -213,7 +213,7 @@ class PodRun:
         finally:
             self._alive = False
             self.dns.withdraw(name)
-        ccf = {"terminated": {**_ended(how.code, how.reason[-1000:]), "startedAt": started}}
+        ccf = {"terminated": {**_ended(how.code, how.stderr[-2048:]), "startedAt": started}}
         self._say("Succeeded" if how.code == 0 else "Failed", stage=staged, ccf=ccf)
 
     async def _start_node(self) -> None:

@@ -9,9 +9,11 @@ can never start.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from datetime import datetime
 
 from ccf_operator.api.node_status import Ended, EndEvidence, Machine, NeverRan, NodeRecord, StopReason
+from ccf_operator.ccf.failure_log import failure_in
 from ccf_operator.contract.stage_report import ExitCode, parse_report
 from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES, UNTIL_IT_RUNS
 from ccf_operator.domain.observation import MachineView, PodView, Terminated
@@ -158,7 +160,8 @@ def _reported(
     if ended.reason in _COULD_NOT_START:
         return _by_report(EndEvidence.NEVER_STARTED, ended, now)
     kept = ended.reason not in _NOT_SEEN_BY_THE_RUNTIME and has_run_on(machine, machines)
-    return _by_report(EndEvidence.CONTAINER_TERMINATED, ended, now, disk_kept=kept)
+    said = replace(ended, message=failure_in(ended.message))
+    return _by_report(EndEvidence.CONTAINER_TERMINATED, said, now, disk_kept=kept)
 
 
 def _staging_failed(pod: PodView, now: datetime) -> Ended | None:

@@ -1,0 +1,54 @@
+from __future__ import annotations
+
+import pytest
+
+from ccf_operator.ccf.failure_log import failure_in
+
+REFUSED = (
+    'Join request to bank-0.bank-nodes:8444 returned 401 Bad Request: {"error":{"code":"InvalidQuote","message":'
+    '"Quote host data is not authorised"}}. Shutting down node gracefully.'
+)
+UNPARSED = "An error occurred while parsing the join network response"
+NOT_APPENDED = "Exception while processing message <::consensus::ledger_append:2> of size 9"
+ABORTED = ("terminate called after throwing an instance of 'std::exception'", "  what():  std::exception")
+THROWN = ("terminate called after throwing an instance of 'std::logic_error'", "  what():  Could not bind")
+
+
+def logged(level: str, text: str) -> str:
+    return f"2026-12-25T19:13:03.603795Z 1   [{level:5}] CCF/src/node/node_state.h:696        | {text}"
+
+
+CUT = logged("info", "Created join node")[40:]
+TO_HOST = logged("fail", "Exception while processing message <AdminMessage::fatal_error_msg:1968599046> of size 258")
+
+
+@pytest.mark.parametrize(
+    ("output", "failure"),
+    [
+        pytest.param(
+            (
+                CUT,
+                logged("info", "Ready"),
+                logged("fail", REFUSED),
+                logged("fail", UNPARSED),
+                REFUSED,
+                TO_HOST,
+                *ABORTED,
+            ),
+            (UNPARSED, REFUSED),
+            id="a joiner of 7.0.0-dev7 that is refused",
+        ),
+        pytest.param(
+            (REFUSED, logged("fail", REFUSED), *ABORTED, logged("fail", UNPARSED), TO_HOST),
+            (UNPARSED, REFUSED),
+            id="the streams in another order",
+        ),
+        pytest.param((CUT, logged("fail", NOT_APPENDED), *ABORTED), (NOT_APPENDED,), id="a full disk"),
+        pytest.param((logged("info", "Ready"), *THROWN), THROWN, id="an exception that says why"),
+        pytest.param(("sh: 1: a | b: not found",), ("sh: 1: a | b: not found",), id="no log of CCF"),
+        pytest.param(ABORTED, ABORTED, id="nothing better"),
+        pytest.param((), (), id="nothing"),
+    ],
+)
+def test_the_reason_comes_last(output: tuple[str, ...], failure: tuple[str, ...]) -> None:
+    assert failure_in("\n".join(output)) == "\n".join(failure)

@@ -13,7 +13,7 @@ from pathlib import Path
 from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.backup.incremental import NO_BASE, Base, find_base, with_checkpoint
 from ccf_operator.backup.manifest import BadManifest, Manifest, StoredFile, digest_end, digest_manifest
-from ccf_operator.backup.object_store import BackupStore, Corrupted, StoredObject, StoreFailed
+from ccf_operator.backup.object_store import PART, BackupStore, Corrupted, StoredObject, StoreFailed
 from ccf_operator.backup.parallel import map_in_parallel
 from ccf_operator.backup.retention import GRACE, expired, unreferenced
 from ccf_operator.backup.verification import (
@@ -248,10 +248,16 @@ def _send(
 
     def stored(path: Path) -> StoredFile:
         size, end = path.stat().st_size, digest_end(path)
-        digest = known.files.get((path.name, size, end)) or _digest(path)
+        digest = known.files.get((path.name, size, end))
+        # Hashing is most of the work: what fits into memory is read once.
+        content = path.read_bytes() if digest is None and size <= PART else None
+        digest = digest or (_digest(path) if content is None else hashlib.sha256(content).hexdigest())
         if digest not in known.stored:
             say("sending", file=path.name, size=size)
-            store.add_file(path, digest, size)
+            if content is None:
+                store.add_file(path, digest, size)
+            else:
+                store.add_content(path.name, content, digest)
             sent.append(size)
         return StoredFile(name=path.name, size=size, digest=digest, end=end)
 

@@ -135,15 +135,20 @@ class BackupStore:
 
     def add_file(self, source: Path, digest: str, size: int) -> None:
         """Store a file under its digest. Raises Corrupted, and stores nothing, if it has another; OSError."""
-        path, pieces = f"{FILES}/{digest}", self._pieces(source, digest)
-        with _failures(source.name):
-            if size <= PART:
-                obstore.put(self._writer, path, b"".join(pieces), use_multipart=False)
-            else:
-                with self._large:  # one at a time: so many parts of it are in memory
-                    obstore.put(
-                        self._writer, path, pieces, use_multipart=True, chunk_size=PART, max_concurrency=PARALLEL
-                    )
+        path, pieces = f"{FILES}/{digest}", _pieces(source, digest)
+        if size <= PART:
+            self.add_content(source.name, b"".join(pieces), digest)
+            return
+        with _failures(source.name), self._large:  # one at a time: so many parts of it are in memory
+            paced = self._paced(pieces)
+            obstore.put(self._writer, path, paced, use_multipart=True, chunk_size=PART, max_concurrency=PARALLEL)
+        self._advance()
+
+    def add_content(self, name: str, content: bytes, digest: str) -> None:
+        """Store a file of at most `PART` bytes under the digest that the caller has computed of these very bytes."""
+        self.throttle(len(content))
+        with _failures(name):
+            obstore.put(self._writer, f"{FILES}/{digest}", content, use_multipart=False)
         self._advance()
 
     def read_file(self, digest: str, target: Path) -> None:
@@ -217,15 +222,20 @@ class BackupStore:
                 self._advance()
                 yield from page
 
-    def _pieces(self, source: Path, digest: str) -> Iterator[bytes]:
-        read = hashlib.sha256()
-        with source.open("rb") as reading:
-            while piece := reading.read(PIECE):
-                read.update(piece)
-                self.throttle(len(piece))
-                yield piece
-        if read.hexdigest() != digest:
-            raise Corrupted(f"{source.name} has changed while it was read")
+    def _paced(self, pieces: Iterator[bytes]) -> Iterator[bytes]:
+        for piece in pieces:
+            self.throttle(len(piece))
+            yield piece
+
+
+def _pieces(source: Path, digest: str) -> Iterator[bytes]:
+    read = hashlib.sha256()
+    with source.open("rb") as reading:
+        while piece := reading.read(PIECE):
+            read.update(piece)
+            yield piece
+    if read.hexdigest() != digest:
+        raise Corrupted(f"{source.name} has changed while it was read")
 
 
 class _failures:
@@ -311,12 +321,14 @@ def open_store(
         options["credential_provider"] = lambda: _credentials(mounted)
     elif not _has_identity():
         raise ValueError(f"there is no {_KEY}, nor has the cloud given this pod an identity")
+    is_plain = (location.endpoint or "").startswith("http://")
+    options["unsigned_payload"] = not is_plain  # TLS protects it, and a signature would hash all once more
     if location.server_side_encryption is not None:
         options["server_side_encryption"] = location.server_side_encryption
     if location.sse_kms_key_id is not None:
         options["sse_kms_key_id"] = location.sse_kms_key_id
     client: Any = {
-        "allow_http": (location.endpoint or "").startswith("http://"),
+        "allow_http": is_plain,
         "timeout": patience,
         # Of what is sent, the answer only counts: a slow line needs the time.
         "read_timeout": patience / 2,

@@ -12,6 +12,7 @@ from ccf_operator.ccf.governance.gov_api import NotCommitted
 from integration.operator_member import SECRET, Grant, secret_of, usable
 from integration.rollouts import NEW_IMAGE, complete
 from integration.world.consortium import NotWritten
+from integration.world.network_watch import PATIENCE
 from integration.world.world import World
 from members import generate_operator_member
 from simulator.quote import host_data
@@ -34,7 +35,7 @@ async def governed(world: World, grant: Grant) -> World:
 async def replace_all(world: World, image: str) -> int:
     """Give the network another image, and write until all nodes are replaced; how often that came off."""
     await world.api.patch(world.path, {"spec": {"image": image}})
-    done = asyncio.create_task(world.watch.until("all nodes are replaced", complete))
+    done = asyncio.create_task(world.watch.until("all three nodes are replaced", complete, within=3 * PATIENCE))
     written = 0
     while not done.done():
         # The node that it has asked may be stopped just then: it asks another.

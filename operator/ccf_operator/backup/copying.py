@@ -249,7 +249,7 @@ def _send(
     def stored(path: Path) -> StoredFile:
         size, end = path.stat().st_size, digest_end(path)
         digest = known.files.get((path.name, size, end))
-        # Hashing is most of the work: what fits into memory is read once.
+        # What is sent from memory cannot have changed since it was hashed: once is enough.
         content = path.read_bytes() if digest is None and size <= PART else None
         digest = digest or (_digest(path) if content is None else hashlib.sha256(content).hexdigest())
         if digest not in known.stored:

@@ -24,7 +24,7 @@ def volume_user(context: ReadOnlyContext, service: ServiceView) -> int | None:
     users = [(record.node_id, pod.run_as_user) for record in context.live_nodes() if (pod := context.pod(record))]
     if of_leader is None or recorded in {user for _, user in users} - {None}:
         return recorded
-    trusted = service.configs[-1].nodes if service.configs else frozenset()
+    trusted = service.trusted
     count = Counter(user for node, user in users if node in trusted and user is not None)
     return max(count, key=lambda user: (count[user], user == of_leader), default=of_leader)
 

@@ -61,7 +61,7 @@ def ensure_nodes(context: Context, observed: ServiceView, surge: int = 0) -> Mem
     _stop_removable(context, leader, target)
     stop_failed_joiners(context, joiners, observed, active)
     _stop_ended_nodes(context.status.nodes, active)
-    trusted = observed.configs[-1].nodes if observed.configs else frozenset()
+    trusted = observed.trusted
     living = [node for node in trusted if (r := context.by_node_id(node)) is not None and r.ended is None]
     unknown = sum(context.by_node_id(node) is None for node in trusted)
     coming = [
@@ -125,7 +125,7 @@ def _stop_ended_nodes(records: list[NodeRecord], active: frozenset[str]) -> None
 def _governance(
     context: ReadOnlyContext, observed: ServiceView, leader: NodeAnswers, joiners: list[NodeRecord]
 ) -> MembershipChanges:
-    trusted = observed.configs[-1].nodes if observed.configs else frozenset()
+    trusted = observed.trusted
     status = {row.node_id: row.status for row in leader.nodes}
     trust = tuple(
         r for r in joiners if r.stop is None and r.node_id is not None and status.get(r.node_id) == NodeStatus.PENDING

@@ -41,6 +41,11 @@ class ServiceView:
     configs: tuple[ConsensusConfig, ...] = ()
 
     @property
+    def trusted(self) -> frozenset[str]:
+        """CCF ids of the nodes of the newest configuration, which need not be committed; none where none is seen."""
+        return self.configs[-1].nodes if self.configs else frozenset()
+
+    @property
     def leader(self) -> NodeAnswers | None:
         """What the agreed primary said."""
         return self.answers.get(self.primary) if self.primary is not None else None

@@ -313,7 +313,7 @@ def _stop_the_old(live_nodes: Iterable[NodeRecord]) -> None:
 
 def _trusted_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[NodeRecord]:
     """Nodes of the attempt that answer, and are in the newest configuration of its network."""
-    trusted = observed.configs[-1].nodes if observed.configs else frozenset()
+    trusted = observed.trusted
     mine = (record for record in context.live_nodes() if record.attempt == context.attempt.number)
     return [record for record in mine if record.name in observed.answers and record.node_id in trusted]
 

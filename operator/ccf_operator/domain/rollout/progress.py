@@ -62,7 +62,7 @@ def plan_rollout(context: Context, observed: ServiceView) -> RolloutPlan:
     update_unhealthy_nodes(context, observed)
     set_replaced_volumes_aside(context)
     old = nodes_to_replace(context, observed)
-    trusted = _trusted(observed)
+    trusted = observed.trusted
     goes_back = _has_way_back(context)
     context.status.rollout = rollout = _current(context, observed, old)
     if rollout is None or rollout.phase is RolloutPhase.COMPLETE or rollout.previous.is_same(rollout.to):
@@ -175,7 +175,7 @@ def _current(context: Context, observed: ServiceView, old: Sequence[NodeRecord])
         rollout.failure, rollout.started_at = None, context.now
         context.status.join_failures = None
         context.record_event("RolloutResumed", "new nodes are tried again")
-    rollout.failure = rollout.failure or _new_failure(context, rollout, _trusted(observed))
+    rollout.failure = rollout.failure or _new_failure(context, rollout, observed.trusted)
     return rollout.model_copy(update={**numbers, "drained_machines": drained or rollout.drained_machines})
 
 
@@ -213,7 +213,7 @@ def _without_old_nodes(
 ) -> RolloutStatus | None:
     """A rollout is complete once the last new node has caught up, and the last removal is committed; until then it may
     fail."""
-    failures, trusted = context.status.join_failures, _trusted(observed)
+    failures, trusted = context.status.join_failures, observed.trusted
     if failures is not None and failures.spec_digest not in (None, pod_spec_digest(context.spec)):
         context.status.join_failures = None  # they are about what nobody wants any more
     if before is None or before.phase is RolloutPhase.COMPLETE:
@@ -239,11 +239,6 @@ def describe_revisions(rollout: RolloutStatus) -> str:
     if rollout.previous.image != rollout.to.image:
         return ", ".join(filter(None, (f"{rollout.previous.image} becomes {rollout.to.image}", drained)))
     return drained or f"the image stays {rollout.to.image}"
-
-
-def _trusted(observed: ServiceView) -> frozenset[str]:
-    """CCF ids of the nodes of the newest configuration, which need not be committed."""
-    return observed.configs[-1].nodes if observed.configs else frozenset()
 
 
 def _ids(records: Sequence[NodeRecord]) -> tuple[str, ...]:

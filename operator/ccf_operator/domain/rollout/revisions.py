@@ -92,7 +92,7 @@ def nodes_to_replace(
 
     One whose removal the operator's member has proposed stays the first, so that members' ballots are not lost.
     """
-    trusted = observed.configs[-1].nodes if observed.configs else frozenset()
+    trusted = observed.trusted
     proposed = proposed_by_operator_member(context)
     found = [r for r in context.live_nodes() if r.node_id in trusted and goes(context, r)]
 

@@ -25,7 +25,7 @@ from e2e.cluster.layout import HOST_ADDRESS
 from e2e.harness.client import commit_latencies
 from e2e.harness.environment import Environment, NotReady
 from e2e.harness.network import Network
-from integration.bucket import BUCKET, KEYS, rclone_configuration, serving_bucket
+from integration.bucket import BUCKET, KEYS, rclone_configuration, serving_private_bucket
 
 QUIET_SECONDS = 20
 RESTORES = 3
@@ -43,23 +43,27 @@ def measure(environment: Environment, size: int) -> Iterator[str]:
         raise NotReady("install rclone: the restore is compared with it")
     with (
         tempfile.TemporaryDirectory() as scratch,
-        serving_bucket(Path(scratch), host=HOST_ADDRESS) as endpoint,
+        serving_private_bucket(Path(scratch), HOST_ADDRESS) as store,
         new_network(environment) as bank,
     ):
         bank.spec["ledgerSignatures"] = {"delay": "100ms"}  # the default of a second would hide what a copy costs
         open_with_ledger(bank, size, snapshot_interval(size))
-        bank.kubectl.apply({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "keys"}, "stringData": KEYS})
-        place = {
-            "s3": {"bucket": BUCKET, "endpoint": endpoint, "credentialsSecretRef": {"name": "keys"}},
-            "prefix": "b",
+        keys = {**KEYS, "ca.crt": store.authority}
+        bank.kubectl.apply({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "keys"}, "stringData": keys})
+        bucket = {
+            "bucket": BUCKET,
+            "endpoint": store.endpoint,
+            "credentialsSecretRef": {"name": "keys"},
+            "certificateAuthority": {"secretKeyRef": {"name": "keys", "key": "ca.crt"}},
         }
+        place = {"s3": bucket, "prefix": "b"}
         yield from _back_up(bank, place)
         others = bank.volumes() - {bank.volume_of(bank.primary())}
         bank.kubectl.delete("ccfnetwork", [bank.name])
         bank.kubectl.delete("pvc", sorted(others))
         began = time.monotonic()
         download = ["rclone", "copy", "--config", "", f"bucket:{BUCKET}", f"{scratch}/downloaded"]
-        subprocess.run(download, env={"PATH": os.environ["PATH"], **rclone_configuration(endpoint)}, check=True)
+        subprocess.run(download, env={"PATH": os.environ["PATH"], **rclone_configuration(store)}, check=True)
         downloaded = time.monotonic() - began
         yield f"download by rclone: {downloaded:.1f} s"
         os.sync()  # rclone leaves that to whoever comes next
@@ -75,8 +79,13 @@ def measure(environment: Environment, size: int) -> Iterator[str]:
 
 
 def _back_up(bank: Network, place: dict[str, Any]) -> Iterator[str]:
-    primary, quiet_until = bank.interface(bank.primary()), time.monotonic() + QUIET_SECONDS
-    yield f"without a copy: {_describe(commit_latencies(primary, lambda: time.monotonic() > quiet_until))}"
+    primary = bank.interface(bank.primary())
+
+    def without_a_copy() -> str:
+        until = time.monotonic() + QUIET_SECONDS
+        return _describe(commit_latencies(primary, lambda: time.monotonic() > until))
+
+    yield f"before the copy: {without_a_copy()}"
     spec = {"network": bank.name, "destination": place}
     bank.kubectl.apply({"apiVersion": "ccf.dev/v1alpha1", "kind": "CCFBackup", "metadata": {"name": "b"}, "spec": spec})
     with ThreadPoolExecutor() as pool:
@@ -84,6 +93,7 @@ def _back_up(bank: Network, place: dict[str, Any]) -> Iterator[str]:
         verified = pool.submit(bank.kubectl.run, *wait, timeout=WITHIN)
         yield f"beside the copy: {_describe(commit_latencies(primary, verified.done))}"
         verified.result()
+    yield f"after the copy: {without_a_copy()}"
 
 
 def _describe(latencies: list[float]) -> str:

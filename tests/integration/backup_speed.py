@@ -1,7 +1,7 @@
 """What a copy of a ledger costs beside `rclone copy`: `python -m integration.backup_speed RCLONE [MEGABYTES [ROUNDS]]`.
 
-Both copy the same directory to the same S3 server on loopback, each in a process of its own, in turn. Not a test: its
-numbers are for docs/performance.md.
+Both copy the same directory to the same S3 server on loopback, over TLS, each in a process of its own, in turn. Not a
+test: its numbers are for docs/performance.md.
 """
 
 from __future__ import annotations
@@ -16,11 +16,11 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from ccf_operator.ccf.ledger.files import read_lineage
-from ccf_operator.contract.backup_order import Location, RestoreOrder, dump_order
+from ccf_operator.contract.backup_order import AUTHORITIES, Location, RestoreOrder, dump_order
 from ccf_operator.contract.layout import VERIFIED
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.surveying import survey_and_remember
-from integration.bucket import BUCKET, KEY, SECRET, rclone_configuration, serving_bucket
+from integration.bucket import BUCKET, KEYS, rclone_configuration, serving_private_bucket
 from unit.backup.copies import order, written_on
 from unit.ccf.written_service import WrittenService
 from unit.stage.volumes import silent
@@ -52,9 +52,13 @@ class Run:
 
 def main(rclone: str, megabytes: int = 1000, rounds: int = 3) -> None:
     """Measure and print."""
-    with tempfile.TemporaryDirectory() as scratch, serving_bucket(Path(scratch) / "s3") as endpoint:
-        os.environ.update(rclone_configuration(endpoint))
-        place, volume = Path(scratch), Path(scratch) / "volume"
+    with tempfile.TemporaryDirectory() as scratch, serving_private_bucket(Path(scratch)) as store:
+        os.environ.update(rclone_configuration(store))
+        place, volume, endpoint = Path(scratch), Path(scratch) / "volume", store.endpoint
+        for directory in ("keys", "scratch"):
+            (place / directory).mkdir()
+        for name, content in {**KEYS, AUTHORITIES: store.authority}.items():
+            (place / "keys" / name).write_text(content)
         with written_on(volume) as service:
             _write(service, megabytes * 1_000_000)
             _verify_as_scrubbing_does(volume)
@@ -92,14 +96,9 @@ def _rclone(program: str, volume: Path, to: str, what: str) -> Run:
 
 
 def _copier(place: Path, endpoint: str, to: str, what: str, **options: object) -> Run:
-    keys, scratch = place / "keys", place / "scratch"
-    for directory in (keys, scratch):
-        directory.mkdir(exist_ok=True)
-    (keys / "AWS_ACCESS_KEY_ID").write_text(KEY)
-    (keys / "AWS_SECRET_ACCESS_KEY").write_text(SECRET)
     wanted = order(f"{to}-{time.time_ns()}", location=Location(f"copier/{to}", BUCKET, endpoint), **options)
     command = [sys.executable, "-m", "ccf_operator.backup", "copy", "--order", dump_order(wanted)]
-    command += ["--volume", str(place / "volume"), "--scratch", str(scratch), "--store", str(keys)]
+    command += ["--volume", str(place / "volume"), "--scratch", str(place / "scratch"), "--store", str(place / "keys")]
     return _measured(f"copier: {what}", [*command, "--termination-log", str(place / "report")])
 
 
@@ -112,6 +111,7 @@ def _restorer(place: Path, endpoint: str, of: str) -> Run:
 
 
 def _measured(what: str, command: list[str]) -> Run:
+    os.sync()  # or this one pays for what the one before has left to be written
     # A process begins with the peak of the one that it was forked from: this one is large, a small one stands between.
     made = subprocess.run([sys.executable, "-S", "-c", _LAUNCH, *command], capture_output=True, text=True)
     assert made.returncode == 0, f"{what} has failed: {made.stderr[-1000:]}"

@@ -2,13 +2,22 @@
 
 from __future__ import annotations
 
+import ipaddress
 import os
 import socket
 import subprocess
 import time
 from collections.abc import Iterator
 from contextlib import closing, contextmanager, suppress
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
+
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
+from cryptography.x509.oid import NameOID
 
 from go_programs import built
 
@@ -16,6 +25,7 @@ BUCKET, LOCKED = "backups", "locked"
 """A bucket that there is, and one that `make_locked_bucket` makes."""
 KEY, SECRET = "a-key", "a-secret-that-nobody-sees"
 KEYS = {"AWS_ACCESS_KEY_ID": KEY, "AWS_SECRET_ACCESS_KEY": SECRET}
+_AUTHORITY = "authority.pem"
 
 
 @contextmanager
@@ -39,6 +49,25 @@ def serving_bucket(directory: Path, *options: str, host: str = "127.0.0.1") -> I
             server.terminate()
 
 
+@dataclass(frozen=True)
+class PrivateStore:
+    """A server whose certificate is of a private authority; `options` are those of any such server."""
+
+    endpoint: str
+    directory: Path
+    authority: str
+    options: tuple[str, ...]
+
+
+@contextmanager
+def serving_private_bucket(directory: Path, host: str = "127.0.0.1") -> Iterator[PrivateStore]:
+    """The same over TLS."""
+    authority, options = _authority_and_certificate(directory, host)
+    (directory / _AUTHORITY).write_text(authority)
+    with serving_bucket(directory, *options, host=host) as endpoint:
+        yield PrivateStore(endpoint, directory, authority, tuple(options))
+
+
 def make_locked_bucket(directory: Path, endpoint: str) -> Path:
     """Make a bucket with object lock on the server in this directory; where its files are."""
     command = [_versitygw(), "admin", "--access", KEY, "--secret", SECRET, "--endpoint-url", endpoint]
@@ -49,11 +78,32 @@ def make_locked_bucket(directory: Path, endpoint: str) -> Path:
     return directory / "buckets" / LOCKED
 
 
-def rclone_configuration(endpoint: str) -> dict[str, str]:
+def rclone_configuration(store: PrivateStore) -> dict[str, str]:
     """Environment variables by which rclone knows the server as `bucket:`."""
-    settings = {"TYPE": "s3", "PROVIDER": "Other", "ENDPOINT": endpoint}
+    settings = {"TYPE": "s3", "PROVIDER": "Other", "ENDPOINT": store.endpoint}
     settings |= {"ACCESS_KEY_ID": KEY, "SECRET_ACCESS_KEY": SECRET, "FORCE_PATH_STYLE": "true"}
-    return {f"RCLONE_CONFIG_BUCKET_{name}": value for name, value in settings.items()}
+    remote = {f"RCLONE_CONFIG_BUCKET_{name}": value for name, value in settings.items()}
+    return remote | {"RCLONE_CA_CERT": str(store.directory / _AUTHORITY)}
+
+
+def _authority_and_certificate(directory: Path, host: str) -> tuple[str, list[str]]:
+    """The PEM of an authority, and the options of a server at this address with a certificate of it."""
+    authority_key, key = ec.generate_private_key(ec.SECP256R1()), ec.generate_private_key(ec.SECP256R1())
+    now, issuer = datetime.now(UTC), x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "Private authority")])
+
+    def certificate(of: ec.EllipticCurvePublicKey, subject: x509.Name, extension: x509.ExtensionType) -> str:
+        builder = x509.CertificateBuilder().subject_name(subject).issuer_name(issuer).public_key(of)
+        builder = builder.serial_number(x509.random_serial_number()).not_valid_before(now - timedelta(hours=1))
+        builder = builder.not_valid_after(now + timedelta(days=1)).add_extension(extension, critical=False)
+        return builder.sign(authority_key, hashes.SHA256()).public_bytes(Encoding.PEM).decode()
+
+    here = x509.SubjectAlternativeName([x509.IPAddress(ipaddress.ip_address(host))])
+    server = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "store")])
+    (directory / "cert.pem").write_text(certificate(key.public_key(), server, here))
+    private = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
+    (directory / "key.pem").write_bytes(private)
+    authority = certificate(authority_key.public_key(), issuer, x509.BasicConstraints(ca=True, path_length=None))
+    return authority, ["--cert", str(directory / "cert.pem"), "--key", str(directory / "key.pem")]
 
 
 def _versitygw() -> str:

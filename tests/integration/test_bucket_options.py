@@ -3,29 +3,22 @@
 from __future__ import annotations
 
 import hashlib
-import ipaddress
 import json
 import os
 import ssl
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 
 import pytest
-from cryptography import x509
-from cryptography.hazmat.primitives import hashes
-from cryptography.hazmat.primitives.asymmetric import ec
-from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
-from cryptography.x509.oid import NameOID
 
 from ccf_operator.backup.object_store import PART, StoreFailed, open_store
 from ccf_operator.contract.backup_order import AUTHORITIES, Location
 from ccf_operator.contract.backup_report import Failure
-from integration.bucket import BUCKET, KEY, LOCKED, SECRET, make_locked_bucket, serving_bucket
+from integration.bucket import BUCKET, KEY, LOCKED, SECRET, PrivateStore, make_locked_bucket, serving_private_bucket
 from unit.backup.copies import copy, order
 from unit.stage.volumes import with_snapshots
 
@@ -43,45 +36,13 @@ def credentials(tmp_path: Path) -> Path:
     return mounted
 
 
-def authority_and_certificate(directory: Path) -> tuple[str, list[str]]:
-    """The PEM of an authority, and the options of a server on loopback with a certificate of it."""
-    authority_key, key = ec.generate_private_key(ec.SECP256R1()), ec.generate_private_key(ec.SECP256R1())
-    now, issuer = datetime.now(UTC), x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "Private authority")])
-
-    def certificate(of: ec.EllipticCurvePublicKey, subject: x509.Name, extension: x509.ExtensionType) -> str:
-        builder = x509.CertificateBuilder().subject_name(subject).issuer_name(issuer).public_key(of)
-        builder = builder.serial_number(x509.random_serial_number()).not_valid_before(now - timedelta(hours=1))
-        builder = builder.not_valid_after(now + timedelta(days=1)).add_extension(extension, critical=False)
-        return builder.sign(authority_key, hashes.SHA256()).public_bytes(Encoding.PEM).decode()
-
-    here = x509.SubjectAlternativeName([x509.IPAddress(ipaddress.ip_address("127.0.0.1"))])
-    server = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "store")])
-    (directory / "cert.pem").write_text(certificate(key.public_key(), server, here))
-    private = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
-    (directory / "key.pem").write_bytes(private)
-    authority = certificate(authority_key.public_key(), issuer, x509.BasicConstraints(ca=True, path_length=None))
-    return authority, ["--cert", str(directory / "cert.pem"), "--key", str(directory / "key.pem")]
-
-
-@dataclass(frozen=True)
-class Store:
-    """A server whose certificate is of a private authority; `options` are those of any such server."""
-
-    endpoint: str
-    directory: Path
-    authority: str
-    options: tuple[str, ...]
-
-
 @pytest.fixture(scope="module")
-def store(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Store]:
-    directory = tmp_path_factory.mktemp("store")
-    authority, options = authority_and_certificate(directory)
-    with serving_bucket(directory / "s3", *options) as endpoint:
-        yield Store(endpoint, directory / "s3", authority, tuple(options))
+def store(tmp_path_factory: pytest.TempPathFactory) -> Iterator[PrivateStore]:
+    with serving_private_bucket(tmp_path_factory.mktemp("store")) as served:
+        yield served
 
 
-def test_a_certificate_of_a_private_authority(store: Store, credentials: Path, tmp_path: Path) -> None:
+def test_a_certificate_of_a_private_authority(store: PrivateStore, credentials: Path, tmp_path: Path) -> None:
     with_snapshots(tmp_path / "volume")
     location = Location("private", BUCKET, store.endpoint)
     with pytest.raises(StoreFailed, match="InvalidCertificate UnknownIssuer") as untrusted:
@@ -92,7 +53,7 @@ def test_a_certificate_of_a_private_authority(store: Store, credentials: Path, t
 
 
 @contextmanager
-def token_service(expected: str, of: Store) -> Iterator[str]:
+def token_service(expected: str, of: PrivateStore) -> Iterator[str]:
     """What gives credentials for a pod's token, as AWS' STS does."""
 
     class Handler(BaseHTTPRequestHandler):
@@ -120,7 +81,7 @@ def token_service(expected: str, of: Store) -> Iterator[str]:
 
 
 def test_a_pod_to_which_the_cloud_gives_an_identity(
-    store: Store, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    store: PrivateStore, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with_snapshots(tmp_path / "volume")
     (tmp_path / "mounted").mkdir()
@@ -136,7 +97,7 @@ def test_a_pod_to_which_the_cloud_gives_an_identity(
         assert copy(tmp_path / "volume", open_store(location, tmp_path / "mounted"), order("first")).verified
 
 
-def test_what_is_sent_is_locked(store: Store, credentials: Path, tmp_path: Path) -> None:
+def test_what_is_sent_is_locked(store: PrivateStore, credentials: Path, tmp_path: Path) -> None:
     with_snapshots(tmp_path / "volume")
     (credentials / AUTHORITIES).write_text(store.authority)
     content = os.urandom(PART + 1)

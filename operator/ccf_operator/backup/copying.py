@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import hashlib
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -13,7 +12,7 @@ from pathlib import Path
 from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.backup.incremental import NO_BASE, Base, find_base, with_checkpoint
 from ccf_operator.backup.manifest import BadManifest, Manifest, StoredFile, digest_end, digest_manifest
-from ccf_operator.backup.object_store import PART, BackupStore, Corrupted, StoredObject, StoreFailed
+from ccf_operator.backup.object_store import BackupStore, Corrupted, StoredObject, StoreFailed
 from ccf_operator.backup.parallel import map_in_parallel
 from ccf_operator.backup.retention import GRACE, expired, unreferenced
 from ccf_operator.backup.verification import (
@@ -248,16 +247,10 @@ def _send(
 
     def stored(path: Path) -> StoredFile:
         size, end = path.stat().st_size, digest_end(path)
-        digest = known.files.get((path.name, size, end))
-        # What is sent from memory cannot have changed since it was hashed: once is enough.
-        content = path.read_bytes() if digest is None and size <= PART else None
-        digest = digest or (_digest(path) if content is None else hashlib.sha256(content).hexdigest())
+        if (digest := known.files.get((path.name, size, end))) is None:
+            digest = store.ensure_file(path, size, known.stored)
         if digest not in known.stored:
-            say("sending", file=path.name, size=size)
-            if content is None:
-                store.add_file(path, digest, size)
-            else:
-                store.add_content(path.name, content, digest)
+            say("sent", file=path.name, size=size)
             sent.append(size)
         return StoredFile(name=path.name, size=size, digest=digest, end=end)
 
@@ -281,11 +274,6 @@ def _send(
         versions=LedgerVersions.model_validate(order.versions) if order.versions else None,
     )
     return manifest, sum(sent)
-
-
-def _digest(path: Path) -> str:
-    with path.open("rb") as reading:
-        return hashlib.file_digest(reading, "sha256").hexdigest()
 
 
 def _apply_retention(

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import hashlib
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
@@ -12,6 +11,7 @@ from ccf_operator.backup.object_store import StoredObject
 from ccf_operator.ccf.ledger import checkpoints
 from ccf_operator.ccf.ledger.checkpoints import NOTHING, VerifiedFile, VerifiedLedger
 from ccf_operator.ccf.ledger.files import LedgerFile
+from ccf_operator.model.digests import digest
 
 GOOD_FOR = timedelta(days=1)
 """After how long all of a ledger is read back again: stores lose bits, too."""
@@ -64,7 +64,7 @@ def _digest_listing(manifest: Manifest, stored: Mapping[str, StoredObject]) -> s
     if any(file.digest not in stored for file in manifest.files):
         return None
     listed = [(stored[file.digest].size, stored[file.digest].written_at.isoformat()) for file in manifest.files]
-    return hashlib.sha256(repr(listed).encode()).hexdigest()
+    return digest(listed, length=64)
 
 
 def _verified(manifest: Manifest) -> VerifiedLedger:

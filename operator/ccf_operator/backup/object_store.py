@@ -12,7 +12,7 @@ import os
 import re
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Container, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
@@ -133,19 +133,31 @@ class BackupStore:
             except AlreadyExistsError as error:
                 raise FileExistsError(f"there is a backup {manifest.backup} already") from error
 
+    def ensure_file(self, source: Path, size: int, stored: Container[str]) -> str:
+        """Store a file, unless its digest is among those that are `stored`; the digest. Raises as `add_file` does."""
+        if size <= PART:  # what is sent from memory cannot have changed since it was hashed: once is enough
+            content = source.read_bytes()
+            if (digest := hashlib.sha256(content).hexdigest()) not in stored:
+                self._put(source.name, content, digest)
+            return digest
+        with source.open("rb") as reading:
+            digest = hashlib.file_digest(reading, "sha256").hexdigest()
+        if digest not in stored:
+            self.add_file(source, digest, size)
+        return digest
+
     def add_file(self, source: Path, digest: str, size: int) -> None:
         """Store a file under its digest. Raises Corrupted, and stores nothing, if it has another; OSError."""
         path, pieces = f"{FILES}/{digest}", _pieces(source, digest)
         if size <= PART:
-            self.add_content(source.name, b"".join(pieces), digest)
+            self._put(source.name, b"".join(pieces), digest)
             return
         with _failures(source.name), self._large:  # one at a time: so many parts of it are in memory
             paced = self._paced(pieces)
             obstore.put(self._writer, path, paced, use_multipart=True, chunk_size=PART, max_concurrency=PARALLEL)
         self._advance()
 
-    def add_content(self, name: str, content: bytes, digest: str) -> None:
-        """Store a file of at most `PART` bytes under the digest that the caller has computed of these very bytes."""
+    def _put(self, name: str, content: bytes, digest: str) -> None:
         self.throttle(len(content))
         with _failures(name):
             obstore.put(self._writer, f"{FILES}/{digest}", content, use_multipart=False)

@@ -63,6 +63,15 @@ def copy_stream(
     return write_pieces(_read_pieces(source, size), target, progress)
 
 
+def copy_stream_unsynced(source: Readable, size: int, target: Path, progress: Callable[[int], None]) -> int:
+    """As `copy_stream`, without waiting for the disk: the caller syncs the file, too."""
+    descriptor = _create(target)
+    try:
+        return _write_pieces(descriptor, _read_pieces(source, size), progress)
+    finally:
+        os.close(descriptor)
+
+
 def _read_pieces(source: Readable, size: int | None) -> Iterator[bytes]:
     read = 0
     while piece := source.read(PIECE if size is None else min(PIECE, size - read)):
@@ -77,15 +86,20 @@ def write_pieces(
 
     Returns how many there were; the caller syncs the file's directory. Raises FileExistsError, OSError.
     """
-    written = 0
     descriptor = _create(target)
     try:
-        for piece in pieces:
-            written += _write(descriptor, piece)
-            progress(written)
+        written = _write_pieces(descriptor, pieces, progress)
         os.fsync(descriptor)
     finally:
         os.close(descriptor)
+    return written
+
+
+def _write_pieces(descriptor: int, pieces: Iterable[Buffer], progress: Callable[[int], None]) -> int:
+    written = 0
+    for piece in pieces:
+        written += _write(descriptor, piece)
+        progress(written)
     return written
 
 
@@ -104,7 +118,15 @@ def link_file(source: Path, target: Path, otherwise: Callable[[Path, Path], None
 
 def sync_directory(path: Path) -> None:
     """Make the names in a directory durable. Raises OSError."""
-    descriptor = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
+    _sync(os.open(path, os.O_RDONLY | os.O_DIRECTORY))
+
+
+def sync_file(path: Path) -> None:
+    """Make what a file holds durable. Raises OSError."""
+    _sync(os.open(path, os.O_RDONLY))
+
+
+def _sync(descriptor: int) -> None:
     try:
         os.fsync(descriptor)
     finally:

@@ -179,13 +179,17 @@ def _received(
     One that proves nothing is followed by the one before it; a ledger that does, by the whole of it, once.
     """
     from ccf_operator.ccf.ledger.snapshots import complete_snapshots
+    from ccf_operator.stage.background_survey import surveying_in_background
 
     before, evidence, snapshots = (generation / name for name in (HISTORY, EVIDENCE, SNAPSHOTS))
     clear(evidence)
     held = held_up_to(before)
     request = HistoryRequest(held, least)
     seqno = None
-    while receive(request, generation):
+    while True:
+        with surveying_in_background(generation.parent, before, say):
+            if not receive(request, generation):
+                break
         lineage = read_lineage([before, evidence])
         found = survey_and_remember(generation.parent, lineage, say, reading)
         start = find_starting_point([snapshots], lineage, found, least) if found.service_key == history.joins else None

@@ -17,14 +17,16 @@ import shutil
 import socket
 import ssl
 import time
+from collections import deque
 from collections.abc import Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import asdict, dataclass, field, replace
 from io import BufferedIOBase, BufferedReader
 from pathlib import Path
 
 from ccf_operator.ccf.ledger.files import chain, ledger_file, read_lineage
 from ccf_operator.contract.layout import HISTORY, SNAPSHOTS
-from ccf_operator.stage.durable_files import PIECE, copy_stream, sync_directory
+from ccf_operator.stage.durable_files import PIECE, copy_stream_unsynced, sync_directory, sync_file
 from ccf_operator.stage.generations import recorded_lineage
 from ccf_operator.stage.history import clear, held_up_to, keep_files, ledger_directories, snapshot_directories
 from ccf_operator.stage.joining import EVIDENCE, PARTIAL, HistoryRequest
@@ -37,6 +39,8 @@ PATIENCE = 120.0
 """Seconds that a joiner waits for somebody who has what it lacks, without the time that anybody is connected."""
 SILENCE = 30.0
 """Seconds without a byte after which a connection is given up."""
+_UNSYNCED = 16
+"""Files that may have been received before the disk has the first of them."""
 _LINE = 4096
 _RECEIVER, _SENDER = b"receiver", b"sender"
 
@@ -174,25 +178,46 @@ class Receiver:
             _remove_what_is_replaced(generation)
             if (free := shutil.disk_usage(generation).free) < size:
                 raise OSError(errno.ENOSPC, f"{size:,} bytes of the ledger are to be received, and {free:,} are free")
-            for _ in range(files):
-                described = _read_line(stream)
-                self._receive_file(stream, _target(generation, described), _number(described, "size"))
+            self._receive_files(stream, files, generation)
             for name in (HISTORY, SNAPSHOTS, EVIDENCE):
                 sync_directory(generation / name)
             _write_line(stream, {"received": files})
             return files > 0
 
-    def _receive_file(self, stream: BufferedIOBase, target: Path, size: int) -> None:
-        """Write a file that has its name only once it is whole: nobody can tell a cut-off one from that."""
+    def _receive_files(self, stream: BufferedIOBase, files: int, generation: Path) -> None:
+        """The next ones are received while the disk takes those before."""
+        unsynced: deque[Future[None]] = deque()
+        with ThreadPoolExecutor(1, thread_name_prefix="sync") as disk:
+            for _ in range(files):
+                described = _read_line(stream)
+                target = _target(generation, described)
+                partial = self._receive_file(stream, target, _number(described, "size"))
+                unsynced.append(disk.submit(_sync_and_rename, partial, target))
+                if len(unsynced) > _UNSYNCED:
+                    unsynced.popleft().result()
+        for one in unsynced:
+            one.result()
+
+    def _receive_file(self, stream: BufferedIOBase, target: Path, size: int) -> Path:
+        """Write a file under another name, which is returned: nobody can tell a cut-off one from one that is whole."""
         self.reading.expect(size)
         self.reading.enter(target.name)
         partial = target.with_name(target.name + PARTIAL)
         try:
-            if copy_stream(stream, size, partial, self.reading.reach) < size:
+            if copy_stream_unsynced(stream, size, partial, self.reading.reach) < size:
                 raise TransferFailed(f"the connection ended within {target.name}")
-            partial.replace(target)
-        finally:
+        except BaseException:
             partial.unlink(missing_ok=True)
+            raise
+        return partial
+
+
+def _sync_and_rename(partial: Path, target: Path) -> None:
+    try:
+        sync_file(partial)
+        partial.replace(target)
+    finally:
+        partial.unlink(missing_ok=True)
 
 
 def _remove_what_is_replaced(generation: Path) -> None:

@@ -1,0 +1,66 @@
+"""Surveying the files of a ledger while later ones are still being received.
+
+It judges nothing. What it has verified is remembered on the volume, and the survey that follows passes over that as far
+as the files are still the same (`surveying`).
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+from ccf_operator.ccf.ledger.checkpoints import VerifiedLedger
+from ccf_operator.ccf.ledger.files import LedgerFile, Lineage, chain, read_lineage
+from ccf_operator.ccf.ledger.survey import survey_lineage
+from ccf_operator.contract.layout import VERIFIED
+from ccf_operator.stage.checkpoint_file import write_verified
+from ccf_operator.stage.reading import Reading
+from ccf_operator.stage.surveying import Say, survey_on_volume
+
+AT_A_TIME = 8
+"""Files of one step. The end of a step is waited for, and that is not told as progress."""
+_PAUSE = 0.1
+"""Seconds until it looks again whether files have come."""
+
+
+@contextmanager
+def surveying_in_background(volume: Path, directory: Path, say: Say) -> Iterator[None]:
+    """Survey the committed files that come into a directory of a volume while the context lasts. Raises OSError."""
+    over, held = threading.Event(), len(_committed(directory))
+    with ThreadPoolExecutor(1, thread_name_prefix="survey") as pool:
+        surveyed = pool.submit(_follow, volume, directory, held, over, say)
+        try:
+            yield
+        finally:
+            over.set()
+    with suppress(OSError):  # the next survey takes longer, no more
+        if (verified := surveyed.result()) is not None:
+            write_verified(volume / VERIFIED, verified)
+
+
+def _follow(volume: Path, directory: Path, read: int, over: threading.Event, say: Say) -> VerifiedLedger | None:
+    """What was found whole, once there are more files than `read`; it stops at the first that is not."""
+    verified: VerifiedLedger | None = None
+    files: Sequence[LedgerFile] = ()
+    while not over.is_set():
+        if len(files) <= read and len(files := _committed(directory)) <= read:
+            over.wait(_PAUSE)
+            continue
+        read = min(read + AT_A_TIME, len(files))
+        lineage = Lineage(tuple(files[:read]), ())
+        if verified is None:
+            found = survey_on_volume(volume, lineage, lambda *_event, **_fields: None, Reading())
+        else:
+            found = survey_lineage(lineage, verified=verified)
+        if not found.sound:
+            break
+        verified = found.verified
+        say("surveyed-meanwhile", upTo=files[read - 1].path.name)
+    return verified
+
+
+def _committed(directory: Path) -> Sequence[LedgerFile]:
+    return chain(read_lineage([directory]).committed)

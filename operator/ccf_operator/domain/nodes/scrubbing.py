@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from datetime import datetime, timedelta
 
 from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.spec import AccessMode, CCFNetworkSpec, Retention
 from ccf_operator.api.status import Phase
 from ccf_operator.api.volume_status import LedgerCheck
@@ -115,6 +116,7 @@ def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
         # A short ledger is read in no time, at a recovery too; of a long one less than a tenth is left to read then.
         grown = committed - before >= max(context.spec.snapshots.tx_count, before // 10)
         grown = grown or (check is not None and _needs_measuring(context, record, check, committed - before))
+        grown = grown and not _gives_way_to_rollout(context, since)
         last_whole = check.whole_at if check is not None else None
         due = context.now - (last_whole or since) >= storage.scrub_interval
         if due or grown or _lacks_snapshot(context, check) or lacks_snapshot_for_upgrade(context, record, context.spec):
@@ -124,6 +126,13 @@ def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
             whole = whole or (check is not None and check.damage is not None)
             # Right after a recovery nothing is removed: somebody may still regret it.
             yield ScrubVolume(node=record.name, whole=whole, remove=_superseded(context, record) if due else ())
+
+
+def _gives_way_to_rollout(context: ReadOnlyContext, joined_at: datetime) -> bool:
+    """Whether the volume of a node that has just joined is left unread: the next joiner needs disks and processors."""
+    rollout = context.status.rollout
+    is_moving = rollout is not None and rollout.phase is not RolloutPhase.COMPLETE and not rollout.paused
+    return is_moving and context.now - joined_at < LEAST_INTERVAL
 
 
 def _needs_measuring(context: ReadOnlyContext, record: NodeRecord, check: LedgerCheck, since: int) -> bool:

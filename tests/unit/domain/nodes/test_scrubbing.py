@@ -6,6 +6,7 @@ import pytest
 
 from ccf_operator.api.attempt_status import Opening, PriorNetwork
 from ccf_operator.api.node_status import StopReason
+from ccf_operator.api.rollout_status import Revision, RolloutPhase, RolloutStatus
 from ccf_operator.api.service_status import HighWaterMark, LedgerVersions, QuorumStatus, Verdict
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.api.volume_status import LedgerCheck
@@ -305,3 +306,20 @@ def test_a_scrubber_that_ends_before_it_was_made_or_in_the_future_shows_a_wrong_
     found = work.status.volumes[0].check
     assert found is not None
     assert (found.clock_skew_seconds, found.at) == (skew, START if skew else at(finished))
+
+
+@pytest.mark.parametrize(
+    ("phase", "seconds", "expected"),
+    [
+        (RolloutPhase.STARTING_NODE, 599, []),
+        (RolloutPhase.STARTING_NODE, 600, [ScrubVolume("a")]),
+        (RolloutPhase.PAUSED, 60, [ScrubVolume("a")]),
+        (RolloutPhase.COMPLETE, 60, [ScrubVolume("a")]),
+    ],
+)
+def test_the_volume_of_a_new_node_waits_for_the_rollout_but_not_for_long(
+    phase: RolloutPhase, seconds: float, expected: list[Effect]
+) -> None:
+    made, paused = Revision(image="ccf", command=["ccf"]), phase is RolloutPhase.PAUSED
+    rollout = RolloutStatus(previous=made, to=made, generation=2, total=2, phase=phase, paused=paused, started_at=START)
+    assert changes(network(committed=100, rollout=rollout), after=seconds) == expected

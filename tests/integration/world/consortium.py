@@ -124,11 +124,12 @@ class Consortium:
     async def missing(self, node: SimulatedNode, certificate: str) -> list[Written]:
         """Entries that were committed and are not any more, or do not read back."""
         lost = []
-        for entry in self.committed:
-            status = await self._ask(node, certificate, "GET", f"/node/tx?transaction_id={entry.tx_id}")
-            found = await self._ask(node, certificate, "GET", f"/app/journal?key={entry.key}")
-            if status.json()["status"] != "Committed" or found.json().get("value") != entry.value:
-                lost.append(entry)
+        async with _connect(certificate) as http:  # a handshake costs many times what a request does
+            for entry in self.committed:
+                status = await _request(http, node, "GET", f"/node/tx?transaction_id={entry.tx_id}")
+                found = await _request(http, node, "GET", f"/app/journal?key={entry.key}")
+                if status.json()["status"] != "Committed" or found.json().get("value") != entry.value:
+                    lost.append(entry)
         return lost
 
     async def receipt(self, node: SimulatedNode, certificate: str, tx_id: str) -> None:
@@ -145,10 +146,23 @@ class Consortium:
     async def _ask(
         self, node: SimulatedNode, certificate: str, method: str, path: str, body: object = None
     ) -> httpx.Response:
-        tls = ssl.create_default_context(cadata=certificate)
-        async with httpx.AsyncClient(verify=tls, trust_env=False, timeout=10) as http:
-            url = f"https://{node.address('client')}{path}"
-            return await http.request(method, url, json=body, extensions={"sni_hostname": _name(node)})
+        async with _connect(certificate) as http:
+            return await _request(http, node, method, path, body)
+
+
+def _connect(certificate: str) -> httpx.AsyncClient:
+    return httpx.AsyncClient(verify=ssl.create_default_context(cadata=certificate), trust_env=False, timeout=10)
+
+
+async def _request(
+    http: httpx.AsyncClient, node: SimulatedNode, method: str, path: str, body: object = None
+) -> httpx.Response:
+    """A connection of an earlier view is closed with nothing done, and the next one is good (CCF facts §1)."""
+    url = f"https://{node.address('client')}{path}"
+    while True:
+        answer = await http.request(method, url, json=body, extensions={"sni_hostname": _name(node)})
+        if answer.status_code != 500 or "SessionConsistencyLost" not in answer.text:
+            return answer
 
 
 def _constitution() -> dict[str, str]:

@@ -1,4 +1,4 @@
-"""Entry point of the operator: `python -m ccf_operator`, set up by its environment (`controller.settings`)."""
+"""Entry point of the operator: `python -m ccf_operator [--shard INDEX/COUNT]`; see `controller.settings`."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import gc
 import resource
 import sys
 
-from ccf_operator.controller.settings import BadSettings, from_environment
+from ccf_operator.controller.settings import BadSettings, load
 from ccf_operator.model import logs, tracing
 
 TLS_BUFFER_BYTES = 16 * 1024
@@ -25,7 +25,7 @@ def _prepare_for_many_connections() -> None:
 def main() -> int:
     """Run until told to stop; 2 where the settings make no sense."""
     try:
-        settings = from_environment()
+        settings = load(sys.argv[1:])
     except BadSettings as error:
         print(f"ccf-operator: {error}", file=sys.stderr)
         return 2

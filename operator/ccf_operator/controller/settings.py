@@ -1,7 +1,9 @@
-"""The operator's settings, from its environment; the chart sets them."""
+"""The operator's settings, from its environment and its command line; the chart sets them."""
 
 from __future__ import annotations
 
+import argparse
+from collections.abc import Sequence
 from typing import Any, Literal
 
 from pydantic import Field, ValidationError, ValidationInfo, field_validator, model_validator
@@ -124,15 +126,32 @@ class Settings(BaseSettings):
         return given.strip(".")
 
 
-def from_environment() -> Settings:
-    """Settings from the variables of this process; an empty one counts as absent.
+def load(arguments: Sequence[str]) -> Settings:
+    """Settings from the variables of this process, of which an empty one counts as absent, and the arguments of its
+    command line, which win.
 
-    Raises BadSettings, naming the variable.
+    Raises BadSettings, naming the variable; SystemExit where the arguments ask for help, or make no sense.
     """
+    parser = argparse.ArgumentParser(prog="ccf-operator", epilog="All else is set by variables of the environment.")
+    parser.add_argument(
+        "--shard",
+        dest="CCF_OPERATOR_SHARD",
+        type=_shard_argument,
+        default=argparse.SUPPRESS,
+        metavar="INDEX/COUNT",
+        help="which share of the networks it looks after, from 0/COUNT on; in place of CCF_OPERATOR_SHARD",
+    )
     try:
-        return Settings()
+        return Settings(**vars(parser.parse_args(arguments)))
     except ValidationError as error:
         [first, *_] = error.errors()
         name = str(first["loc"][0])
         meant = {field.validation_alias: field.description for field in Settings.model_fields.values()}
         raise BadSettings(f"{name} ({meant[name]}): {first['msg']}") from error
+
+
+def _shard_argument(text: str) -> Shard:
+    try:
+        return Shard.parse(text)
+    except ValueError as error:  # argparse shows the words of no other error than its own
+        raise argparse.ArgumentTypeError(str(error)) from error

@@ -7,15 +7,15 @@ from unittest.mock import patch
 
 import pytest
 
-from ccf_operator.controller.settings import BadSettings, Settings, from_environment
+from ccf_operator.controller.settings import BadSettings, Settings, load
 from ccf_operator.controller.sharding import Shard
 
 LEAST = {"CCF_OPERATOR_IMAGE": "operator:1"}
 
 
-def settings_of(variables: dict[str, str]) -> Settings:
+def settings_of(variables: dict[str, str], *arguments: str) -> Settings:
     with patch.dict(os.environ, variables, clear=True):
-        return from_environment()
+        return load(arguments)
 
 
 def test_the_image_suffices() -> None:
@@ -60,6 +60,17 @@ def test_everything_can_be_set() -> None:
     assert settings.shard == Shard(1, 2)
     assert (settings.pod_name, settings.pod_namespace, settings.machine) == ("operator-abc", "operators", "m7")
     assert settings.pod_labels == {"app.kubernetes.io/name": "operator", "app.kubernetes.io/instance": "ops"}
+
+
+@pytest.mark.parametrize("variables", [{}, {"CCF_OPERATOR_SHARD": "0/2"}])
+def test_the_command_line_says_which_shard(variables: dict[str, str]) -> None:
+    assert settings_of({**LEAST, **variables}, "--shard", "2/3").shard == Shard(2, 3)
+
+
+def test_a_shard_on_the_command_line_that_makes_no_sense_is_named(capsys: pytest.CaptureFixture[str]) -> None:
+    with pytest.raises(SystemExit, match="2"):
+        settings_of(LEAST, "--shard", "2/2")
+    assert "--shard: should be INDEX/COUNT" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(

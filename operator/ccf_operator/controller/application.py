@@ -211,7 +211,9 @@ class Operator:
             name=name,
             uid=uid,
             wake=wake,
-            monitor=NodeMonitor(wake.set, clock=self.clock, notify_routine=wake.set_routine),
+            monitor=NodeMonitor(
+                wake.set, clock=self.clock, notify_routine=wake.set_routine, polled=self.metrics.node_polled
+            ),
             pass_queue=self._pass_queue,
             gaps=self.gaps,
             awaited=self._awaited,

@@ -18,11 +18,12 @@ from ccf_operator.api.backup_schedule import VerifiedBackup
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.controller.node_poller import Ask
 from ccf_operator.controller.sharding import ALL, Shard
-from ccf_operator.domain.presentation.attempt_parts import parts
+from ccf_operator.domain.presentation.attempt_parts import TITLES, parts
 from ccf_operator.domain.presentation.measurements import METRICS, Sample
 from ccf_operator.model.txid import TxID
 
 _SECONDS = (0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 1800, 7200, 86400)
+_TIMED_STEPS = tuple(step for step in TITLES if step is not AttemptStep.LOSERS_GONE)
 
 
 class _Measured(NamedTuple):
@@ -145,6 +146,9 @@ class Metrics:
         ).labels(str(shard.index))
         shards = Gauge("ccf_operator_shards", "Among how many operators networks are split", registry=self.registry)
         shards.set(shard.count)
+        # From 0 on: Prometheus sees no increase in the first sample of a series, and recoveries are rare.
+        for step in _TIMED_STEPS:
+            self._steps.labels(step.value)
         for result in ("success", "error"):
             self._passes.labels(result)
         for result in ("answered", "silent"):
@@ -182,10 +186,14 @@ class Metrics:
 
         async def counted(*where: Any, **how: Any) -> NodeAnswers:
             answers = await ask(*where, **how)
-            self._polls.labels("answered" if answers.reached else "silent").inc()
+            self.node_polled(answers.reached)
             return answers
 
         return counted
+
+    def node_polled(self, answered: bool) -> None:
+        """A node was asked for its state, in a pass or between two."""
+        self._polls.labels("answered" if answered else "silent").inc()
 
     def api_answered(self, method: str, code: int) -> None:
         """The API server has answered a request with this status code; 0: it did not."""
@@ -218,5 +226,5 @@ class Metrics:
 def step_durations(timeline: Timeline) -> Iterator[tuple[AttemptStep, float]]:
     """The steps that were reached, each with the seconds since the one before it that was."""
     for part in parts(timeline):
-        if part.ended is not None and part.step is not AttemptStep.LOSERS_GONE:
+        if part.ended is not None and part.step in _TIMED_STEPS:
             yield part.step, max(0.0, (part.ended - part.begun).total_seconds())

@@ -49,6 +49,8 @@ class NodeMonitor:
     clock: Clock = now
     notify_routine: Callable[[], None] | None = None
     """Called in its place where the nodes are as they were, and a pass is due all the same."""
+    polled: Callable[[bool], None] = lambda _answered: None
+    """Called each time that a node was asked, with whether it has answered."""
     committed: HighWaterMark | None = None
     """The greatest TxID that a node has said to be committed: the status may lag behind it."""
 
@@ -108,10 +110,13 @@ class NodeMonitor:
                 tx_id = response_parsing.parse_commit(await node.connection.get("/node/commit"))
                 moved, node.tx_id = tx_id != node.tx_id, tx_id
                 if not moved and len(network.nodes) == 1:
+                    self.polled(True)
                     return True  # it has nobody to disagree with, and its ledger says that nothing has happened
                 consensus = response_parsing.parse_consensus(await node.connection.get("/node/consensus"))
         except _UNUSABLE:
+            self.polled(False)
             return False
+        self.polled(True)
         known, service = self.committed, network.mark.service
         if known is None or known.service != service or known.tx_id < tx_id:
             self.committed = HighWaterMark(tx_id=tx_id, service=service, seen_at=self.clock())

@@ -40,6 +40,10 @@ def test_a_step_takes_as_long_as_since_the_one_before_that_was_reached() -> None
     assert list(step_durations(Timeline())) == []
 
 
+def test_steps_are_counted_before_the_first_recovery() -> None:
+    assert Metrics().registry.get_sample_value("ccf_recovery_step_duration_seconds_count", {"step": "open"}) == 0
+
+
 def test_an_operator_that_leads_no_more_shows_no_network() -> None:
     metrics = Metrics()
     with metrics.leading():

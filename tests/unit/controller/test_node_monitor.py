@@ -75,6 +75,22 @@ async def test_a_node_that_says_the_same_is_asked_over_one_connection(tmp_path: 
     assert watch.committed.tx_id >= (2, 14), "what was heard counts though no status says so yet"
 
 
+async def test_each_poll_is_told_with_whether_it_was_answered(tmp_path: Path) -> None:
+    node, changed = Node(), asyncio.Event()
+    polls: list[bool] = []
+
+    def fails_at_the_third(asked: int) -> None:
+        if asked == 3:
+            node.answers["/node/commit"] = LOST
+
+    node.on_question = fails_at_the_third
+    async with serve(tmp_path, node.answer) as served:
+        watch = replace(monitor(served, changed.set), polled=polls.append)
+        async with asyncio.timeout(10), watch.watching(known(served), lambda: False):
+            await changed.wait()
+    assert polls == [True, True, False]
+
+
 @pytest.mark.parametrize(
     "change",
     [

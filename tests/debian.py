@@ -20,17 +20,18 @@ def installed(program: str, *packages: str) -> str:
     return found
 
 
-def unpacked(package: str, directory: Path) -> Path:
-    """The directory with a package's files, of one whose installation would start a service. Skips the test where it
+def unpacked(directory: Path, *packages: str) -> Path:
+    """The directory with the files of packages whose installation would start a service. Skips the test where they
     cannot be had."""
     if shutil.which("apt-get") is None:
-        pytest.skip(f"needs the files of Debian's package {package}")
-    for command in (["apt-get", "update", "-qq"], ["apt-get", "download", "-qq", package]):
+        pytest.skip(f"needs the files of Debian's {' '.join(packages)}")
+    for command in (["apt-get", "update", "-qq"], ["apt-get", "download", "-qq", *packages]):
         done = subprocess.run(command, cwd=directory, capture_output=True, text=True)
-    [archive] = directory.glob(f"{package}_*.deb") or [None]
-    if archive is None:
-        pytest.skip(f"needs {package}, which cannot be downloaded: {done.stderr.strip()}")
-    subprocess.run(["dpkg-deb", "--extract", str(archive), str(directory)], check=True)
+    for package in packages:
+        archive = next(directory.glob(f"{package}_*.deb"), None)
+        if archive is None:
+            pytest.skip(f"needs {package}, which cannot be downloaded: {done.stderr.strip()}")
+        subprocess.run(["dpkg-deb", "--extract", str(archive), str(directory)], check=True)
     return directory
 
 

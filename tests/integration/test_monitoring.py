@@ -1,13 +1,15 @@
-"""The operator's metrics and alerts, read by a real Prometheus."""
+"""The operator's metrics and alerts, read by a real Prometheus, and sent on by a real Alertmanager."""
 
 from __future__ import annotations
 
 import json
+import os
 import re
 import socket
 import subprocess
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import AsyncIterator, Callable, Iterator, Sequence
+from contextlib import asynccontextmanager, contextmanager
+from datetime import datetime, timedelta
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -15,7 +17,10 @@ from typing import Any
 import httpx
 import pytest
 import yaml
+from aiohttp import web
 
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.controller import health
 from ccf_operator.controller.metrics import Metrics
 from ccf_operator.domain.context import ReadOnlyContext
@@ -46,12 +51,14 @@ CAUSES = {
     "CCFReconcileErrors": ('ccf_operator_reconcile_total{result="error"}', "0x9 1+1x89 90x30"),
 }
 """For the alerts that no recovery brings: a series, and its values by the minute; amiss from the 10th to the 100th."""
+PANELS_OF_A_RECOVERY = {"Step", "Members awaited for", "Candidates"}
+PANELS_OF_THE_OPERATOR = {"Leader", "Passes", "Slowest of a hundred", "Requests to the API server", "Polls of nodes"}
 
 
 @pytest.fixture(scope="module")
 def programs(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Where `prometheus` and `promtool` are."""
-    return unpacked("prometheus", tmp_path_factory.mktemp("prometheus")) / "usr" / "bin"
+    """Where `prometheus`, `promtool` and `prometheus-alertmanager` are."""
+    return unpacked(tmp_path_factory.mktemp("prometheus"), "prometheus", "prometheus-alertmanager") / "usr" / "bin"
 
 
 def test_every_alert_has_a_section_that_says_what_to_do() -> None:
@@ -165,7 +172,53 @@ def free_port() -> int:
 
 
 @contextmanager
-def prometheus(program: Path, directory: Path, targets: Path) -> Iterator[str]:
+def process(command: Sequence[str | Path], log: Path) -> Iterator[None]:
+    with log.open("wb") as output, subprocess.Popen(command, stdout=output, stderr=subprocess.STDOUT) as started:
+        try:
+            yield
+        finally:
+            started.kill()
+
+
+@asynccontextmanager
+async def webhook(notified: dict[str, str]) -> AsyncIterator[str]:
+    """A receiver that keeps what it was told last of each alert, `firing` or `resolved`; its address."""
+
+    async def receive(request: web.Request) -> web.Response:
+        notified.update({one["labels"]["alertname"]: one["status"] for one in (await request.json())["alerts"]})
+        return web.Response()
+
+    application, port = web.Application(), free_port()
+    application.router.add_post("/", receive)
+    runner = web.AppRunner(application, access_log=None)
+    await runner.setup()
+    try:
+        await web.TCPSite(runner, "127.0.0.1", port).start()
+        yield f"http://127.0.0.1:{port}/"
+    finally:
+        await runner.cleanup()
+
+
+@contextmanager
+def alertmanager(program: Path, directory: Path, receiver: str) -> Iterator[str]:
+    """An Alertmanager that tells the webhook at `receiver` of every alert without delay; its host and port."""
+    address = f"127.0.0.1:{free_port()}"
+    configuration = {
+        "route": {"receiver": "test", "group_by": ["alertname"], "group_wait": "0s", "group_interval": "200ms"},
+        "receivers": [{"name": "test", "webhook_configs": [{"url": receiver, "send_resolved": True}]}],
+    }
+    (directory / "alertmanager.yaml").write_text(yaml.safe_dump(configuration))
+    arguments = [f"--config.file={directory}/alertmanager.yaml", f"--storage.path={directory}/notifications"]
+    arguments += [f"--web.listen-address={address}", "--cluster.listen-address="]
+    # Debian's build reads its templates from /usr/share and nowhere else: it alone sees the unpacked ones there.
+    unshare = ["unshare", "--mount", *(["--map-root-user"] if os.geteuid() else [])]
+    with_templates = ["sh", "-c", 'mount --bind "$0" /usr/share && exec "$@"', str(program.parents[1] / "share")]
+    with process([*unshare, *with_templates, program, *arguments], directory / "alertmanager.log"):
+        yield address
+
+
+@contextmanager
+def prometheus(program: Path, directory: Path, targets: Path, *alertmanagers: str) -> Iterator[str]:
     """A Prometheus with our alerts that scrapes what the file `targets` names; its address."""
     address = f"127.0.0.1:{free_port()}"
     found = [{"files": [str(targets)], "refresh_interval": "1s"}]
@@ -174,19 +227,15 @@ def prometheus(program: Path, directory: Path, targets: Path) -> Iterator[str]:
         "global": {"scrape_interval": "500ms", "scrape_timeout": "500ms", "evaluation_interval": "500ms"},
         "rule_files": [str(directory / "alerts.yaml")],
         "scrape_configs": [scrape],
+        "alerting": {"alertmanagers": [{"static_configs": [{"targets": list(alertmanagers)}]}]},
     }
     (directory / "alerts.yaml").write_text(yaml.safe_dump(impatient_alerts()))
     (directory / "prometheus.yaml").write_text(yaml.safe_dump(configuration))
     arguments = [f"--config.file={directory}/prometheus.yaml", f"--storage.tsdb.path={directory}/data"]
-    with (directory / "prometheus.log").open("wb") as log:
-        process = subprocess.Popen(
-            [program, *arguments, f"--web.listen-address={address}"], stdout=log, stderr=subprocess.STDOUT
-        )
-        try:
-            yield f"http://{address}"
-        finally:
-            process.kill()
-            process.wait()
+    # What is sent before an Alertmanager listens is lost, and would be sent again after a minute.
+    arguments += [f"--web.listen-address={address}", "--rules.alert.resend-delay=2s"]
+    with process([program, *arguments], directory / "prometheus.log"):
+        yield f"http://{address}"
 
 
 def dashboard_queries() -> dict[str, list[str]]:
@@ -216,33 +265,66 @@ async def result(client: httpx.AsyncClient, query: str) -> Any:
     return ((await answer(client, "/api/v1/query", query=query)) or {}).get("result")
 
 
-async def test_alerts_fire_and_resolve_in_a_prometheus_that_scrapes_a_recovery(programs: Path, tmp_path: Path) -> None:
+def with_room_and_expiry(status: NetworkStatus, now: datetime) -> NetworkStatus:
+    """The status with what the model of a network lacks: how full its volumes are, and when certificates run out."""
+    fuller = status.model_copy(deep=True)
+    for volume in fuller.volumes:
+        volume.check = LedgerCheck(at=now, generation=0, free_bytes=60, size_bytes=80)
+    for record in fuller.nodes:
+        record.certificate_expires_at = now + timedelta(days=365)
+    return fuller
+
+
+async def panels_with_numbers(client: httpx.AsyncClient) -> set[str]:
+    """Titles of the panels of which each query gives a number."""
+
+    async def gives_one(query: str) -> bool:
+        return any(one["value"][1] != "NaN" for one in await result(client, query) or [])
+
+    return {title for title, queries in dashboard_queries().items() if all([await gives_one(it) for it in queries])}
+
+
+async def test_a_recovery_that_prometheus_scrapes_is_alerted_and_shown(programs: Path, tmp_path: Path) -> None:
     history, metrics, port, targets = scenarios.opened(), Metrics(), free_port(), tmp_path / "targets.json"
     targets.write_text(json.dumps([{"targets": [f"127.0.0.1:{port}"]}]))
-    with prometheus(programs / "prometheus", tmp_path, targets) as address, metrics.leading():
-        async with (
-            health.serving(port, lambda: 1, lambda: (), metrics.registry),
-            httpx.AsyncClient(base_url=address) as client,
+    notified: dict[str, str] = {}
+    async with webhook(notified) as receiver, health.serving(port, lambda: 1, lambda: (), metrics.registry):
+        with (
+            metrics.leading(),
+            alertmanager(programs / "prometheus-alertmanager", tmp_path, receiver) as sending,
+            prometheus(programs / "prometheus", tmp_path, targets, sending) as address,
         ):
+            async with httpx.AsyncClient(base_url=address) as client:
 
-            async def until_firing(*alerts: str) -> None:
-                history.pass_time(MINUTE)
+                async def until_told(*alerts: str, panels: set[str]) -> None:
+                    history.pass_time(MINUTE)
+                    history.settle()
+                    samples = measure(
+                        ReadOnlyContext(history.observe(), with_room_and_expiry(history.status, history.now))
+                    )
+                    metrics.network_measured("1", "prod", "bank", samples)
+
+                    async def these_fire() -> bool:
+                        found = await result(client, 'ALERTS{alertstate="firing"}')
+                        return found is not None and {one["metric"]["alertname"] for one in found} == set(alerts)
+
+                    async def these_are_notified() -> bool:
+                        return {alert for alert, status in notified.items() if status == "firing"} == set(alerts)
+
+                    async def these_are_shown() -> bool:
+                        return panels <= await panels_with_numbers(client)
+
+                    await until(f"the alerts {alerts} alone", these_fire)
+                    await until(f"notifications of {alerts} alone", these_are_notified)
+                    await until(f"numbers in {panels}", these_are_shown)
+
+                scenarios.kill(history)
+                await until_told("CCFQuorumLost", "CCFMembersAwaited", panels=PANELS_OF_A_RECOVERY)
+                history.accept()
+                history.submit_shares()
                 history.settle()
-                metrics.network_measured(
-                    "1", "prod", "bank", measure(ReadOnlyContext(history.observe(), history.status))
-                )
-
-                async def these_fire() -> bool:
-                    found = await result(client, 'ALERTS{alertstate="firing"}')
-                    return found is not None and {one["metric"]["alertname"] for one in found} == set(alerts)
-
-                await until(f"the alerts {alerts} alone", these_fire)
-
-            scenarios.kill(history)
-            await until_firing("CCFQuorumLost", "CCFMembersAwaited")
-            history.accept()
-            history.submit_shares()
-            await until_firing()
+                metrics.recovery_ended(history.status.history[-1])
+                await until_told(panels=dashboard_queries().keys() - PANELS_OF_A_RECOVERY - PANELS_OF_THE_OPERATOR)
 
 
 async def test_a_prometheus_reads_what_the_operator_serves(
@@ -291,4 +373,4 @@ async def test_a_prometheus_reads_what_the_operator_serves(
                 answers = {title: [await asked(query) for query in queries] for title, queries in panels.items()}
             assert None not in [found for several in answers.values() for found in several], "a query is not PromQL"
             shown = {title for title, found in answers.items() if all(found)}
-            assert shown >= {"Phase", "Quorum", "Nodes", "Leader", "Passes", "Requests to the API server"}
+            assert shown >= {"Phase", "Quorum", "Nodes", *PANELS_OF_THE_OPERATOR}

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import os
 import subprocess
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import AbstractContextManager, contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Protocol
@@ -18,6 +18,7 @@ from e2e.harness.kubectl import Kubectl
 CLUSTER = Path(__file__).parents[1] / "cluster" / "cluster"
 KEPT = "by-a-scenario"
 OUT_OF_SERVICE = "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"
+NO_NEW_PODS = "ccf.dev/e2e:NoSchedule"
 
 
 class NotAlone(AssertionError):
@@ -72,6 +73,9 @@ class Faults(Protocol):
 
     def put_out_of_service(self, kubectl: Kubectl, machine: str) -> None:
         """A person's word that a machine is off and stays off: nothing of it runs."""
+
+    def no_new_pods(self, kubectl: Kubectl, *machines: str) -> AbstractContextManager[None]:
+        """These machines get no new pods meanwhile. Unlike a cordon, it is no sign of a drain."""
 
     def restart_kubelet(self, machine: str) -> None:
         """End a machine's kubelet and start it anew: it decides again about every pod. Processes go on meanwhile."""
@@ -179,6 +183,15 @@ class OwnCluster(Company):
         kubectl.run("taint", "node", machine, OUT_OF_SERVICE)
         self._out_of_service[machine] = kubectl
 
+    @contextmanager
+    def no_new_pods(self, kubectl: Kubectl, *machines: str) -> Iterator[None]:
+        self.disturb("a machine that gets no new pods")
+        kubectl.run("taint", "node", *machines, NO_NEW_PODS, "--overwrite")
+        try:
+            yield
+        finally:
+            kubectl.run("taint", "node", *machines, f"{NO_NEW_PODS}-")
+
     def restart_kubelet(self, machine: str) -> None:
         self.disturb("a kubelet that begins anew")
         _cluster("kubelet", "restart", machine)
@@ -280,6 +293,9 @@ class OtherCluster(Company):
 
     def put_out_of_service(self, kubectl: Kubectl, machine: str) -> None:
         pytest.skip("machines cannot be powered off on this cluster")
+
+    def no_new_pods(self, kubectl: Kubectl, *machines: str) -> AbstractContextManager[None]:
+        pytest.skip("machines are not tainted on this cluster")
 
     def restart_kubelet(self, machine: str) -> None:
         pytest.skip("kubelets cannot be restarted on this cluster")

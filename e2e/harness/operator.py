@@ -56,6 +56,20 @@ class Operator:
         """Name of the pod that holds the Lease, of several."""
         return str(self.kubectl.get("lease", f"{DEPLOYMENT}-leader")["spec"]["holderIdentity"])
 
+    def lead_from(self, machine: str) -> str:
+        """Of two operators, have the one that leads run on this machine, and the other not; the pod that leads."""
+        leader = eventually("one of the pods leads", self._leading_pod, within=30)
+        [standby] = self._pods() - {leader}
+        if self._machine_of(leader) == machine:
+            if self._machine_of(standby) == machine:
+                self._replace(standby, machine)
+            return leader
+        if self._machine_of(standby) != machine:
+            standby = self._replace(standby, *self.kubectl.names("nodes") - {machine})
+        self._replace(leader, machine)
+        eventually("the one that stood by leads", lambda: self.leader() == standby, within=30)
+        return standby
+
     @contextmanager
     def frozen(self, pod: str) -> Iterator[None]:
         """One operator stands still meanwhile, and then goes on as if nothing had been."""
@@ -69,6 +83,23 @@ class Operator:
         pods = self.kubectl.list("pods", "app.kubernetes.io/name=ccf-operator")
         containers = [c for pod in pods for c in pod["status"].get("containerStatuses", [])]
         return sum(c["ready"] and c["restartCount"] == 0 for c in containers)
+
+    def _leading_pod(self) -> str | None:
+        """None while there are not just two, or the Lease names one that is gone."""
+        leader, pods = self.leader(), self._pods()
+        return leader if leader in pods and len(pods) == 2 else None
+
+    def _machine_of(self, pod: str) -> str:
+        return str(self.kubectl.get("pod", pod)["spec"]["nodeName"])
+
+    def _replace(self, pod: str, *avoided: str) -> str:
+        """End an operator in order; the pod that is ready in its place, on none of the `avoided` machines."""
+        before = self._pods()
+        with self.faults.no_new_pods(self.kubectl, *avoided):
+            self.kubectl.delete("pod", [pod])
+            eventually("another operator is ready", lambda: self._counts() == (len(before), len(before)), within=90)
+        [new] = self._pods() - before
+        return new
 
     def _pods(self) -> set[str]:
         return self.kubectl.names("pods", "app.kubernetes.io/name=ccf-operator")

@@ -85,10 +85,10 @@ def test_a_machine_lost_with_the_operator_and_a_majority(
     network: NewNetwork, two_operators: Operator, measured: Measured
 ) -> None:
     bank = network(spec={"recovery": {"quorumLossWindow": "3s", "startDeadline": "10s"}}).busy()
-    leader = two_operators.leader()
-    machine = two_operators.kubectl.get("pod", leader)["spec"]["nodeName"]
-    on_it = next(name for name in bank.trusted() if bank.machine_of(name) == machine)
-    volume, another = bank.volume_of(on_it), next(name for name in bank.trusted() if name != on_it)
+    machine = bank.machine_of(bank.primary())
+    leader, primary = two_operators.lead_from(machine), bank.primary()
+    assert bank.machine_of(primary) == machine
+    volume, another = bank.volume_of(primary), next(name for name in bank.trusted() if name != primary)
     before = bank.uids()
     lost = time.monotonic()
     bank.setting.faults.power_off(machine)
@@ -99,6 +99,7 @@ def test_a_machine_lost_with_the_operator_and_a_majority(
     measured("another leads, after the machine was lost", f"{time.monotonic() - lost:.1f} s")
     eventually("a candidate is created", lambda: bank.uids() - before, within=60, every=0.1)
     measured("first candidate created, after the proof", f"{time.monotonic() - proven:.1f} s")
+    measured("first candidate created, after the machine was lost", f"{time.monotonic() - lost:.1f} s")
     attempt = bank.wait_for_winner()
     results = {candidate["volume"]: candidate["result"] for candidate in attempt["candidates"]}
     assert results.pop(volume) not in WHOLE
@@ -119,6 +120,7 @@ def test_a_leader_frozen_past_its_lease_does_no_harm_when_it_goes_on(
     with two_operators.frozen(leader):
         bank.kill(*bank.trusted()[:2])
         bank.wait_for("another operator has begun the recovery", lambda s: (s.get("attempt") or {}).get("candidates"))
+        assert two_operators.leader() not in ("", leader)
     attempt = bank.wait_for_winner()
     assert two_operators.leader() != leader
     nodes = [candidate["node"] for candidate in attempt["candidates"]]

@@ -16,7 +16,9 @@ RUN cd /opt/ccf-operator && rm -rf bin kubernetes/docs && for part in kubernetes
       find $part/models $part/api -name '*.py' ! -name __init__.py | xargs rm -f; done
 COPY operator/ccf_operator /opt/ccf-operator/ccf_operator
 # Bytecode that does not depend on when it was made, nor is out of date once a release has set the times of all files.
-RUN PYTHONHASHSEED=0 python3 -m compileall -q -f --invalidation-mode unchecked-hash /opt/ccf-operator
+# Nor do the modes depend on the umask of the checkout.
+RUN chmod -R u=rwX,go=rX /opt/ccf-operator/ccf_operator \
+    && PYTHONHASHSEED=0 python3 -m compileall -q -f --invalidation-mode unchecked-hash /opt/ccf-operator
 
 FROM ${BASE}
 LABEL org.opencontainers.image.title="ccf-operator" \

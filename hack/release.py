@@ -34,6 +34,8 @@ DOWNLOADS = "https://registry.example/ccf-operator/releases"
 """Where users find releases, unless `RELEASE_URL` says otherwise."""
 _EPOCH = "315532800"
 """1980, the earliest time that a zip can hold, in seconds since 1970."""
+_UMASK = 0o022
+"""Of the programs that make files: their modes are part of the plugin and the image."""
 _OF_THE_INSTALLATION = ("RECORD", "INSTALLER", "REQUESTED", "direct_url.json")
 """Files of an installed package that tell of the place where it was installed."""
 
@@ -66,7 +68,7 @@ def image() -> bytes:
         made = Path(directory) / "image.tar"
         command = ["buildah", "bud", *shlex.split(os.environ.get("BUILDAH_OPTIONS", "")), "--timestamp", _EPOCH]
         command += ["--tag", f"docker-archive:{made}:ccf-operator:{version()}", str(ROOT)]
-        subprocess.run(command, stdout=sys.stderr, check=True)
+        subprocess.run(command, stdout=sys.stderr, umask=_UMASK, check=True)
         return made.read_bytes()
 
 
@@ -149,7 +151,7 @@ def main(directory: Path) -> None:
 def _python(module: str, *arguments: str) -> bytes:
     environment = {**os.environ, "SOURCE_DATE_EPOCH": _EPOCH, "PIP_DISABLE_PIP_VERSION_CHECK": "1"}
     return subprocess.run(
-        [sys.executable, "-m", module, *arguments], env=environment, stdout=subprocess.PIPE, check=True
+        [sys.executable, "-m", module, *arguments], env=environment, stdout=subprocess.PIPE, umask=_UMASK, check=True
     ).stdout
 
 

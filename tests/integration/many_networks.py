@@ -1,15 +1,17 @@
-"""What many networks cost: `python -m integration.many_networks NUMBER NODES [OTHER]`.
+"""What many networks cost: `python -m integration.many_networks 1,50,1000 NODES [OTHER] [--seconds 60]`.
 
-Prints how long an operator in a process of its own takes to start; its processor time, memory, requests to the API
-server and TLS handshakes with nodes at rest; and how soon candidates are created when one network is lost, and a tenth
-of all. Then start and rest of another build: OTHER is a directory with its `operator` and `crds`. Each build has an API
-server of its own and opens its networks itself, for an old one does not understand the status of a new one.
+Prints, for each number of networks, how long an operator in a process of its own takes to start, and its processor
+time, memory, requests to the API server and TLS handshakes with nodes at rest; for the last number also how soon
+candidates are created when one network is lost, and a tenth of all. Then start and rest of another build: OTHER is a
+directory with its `operator` and `crds`. Each build has an API server of its own and opens its networks itself, for an
+old one does not understand the status of a new one.
 The API server, kubelets and CCF nodes are those of the integration tests. Networks that are not to be lost are copies
 of one, and share its nodes. Not a test: its numbers are for docs/performance.md.
 """
 
 from __future__ import annotations
 
+import argparse
 import asyncio
 import gc
 import io
@@ -19,9 +21,11 @@ import subprocess
 import sys
 import tempfile
 import time
+import traceback
 from collections import Counter
-from collections.abc import Sequence
-from contextlib import redirect_stdout, suppress
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
+from contextlib import AbstractContextManager, contextmanager, redirect_stdout, suppress
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -29,7 +33,8 @@ from typing import Any
 import httpx
 
 from ccf_operator.domain.requeue import JUST_STARTED, STEADY
-from ccf_operator.model import labels
+from ccf_operator.kube.api_requests import resource_path
+from ccf_operator.model import labels, names
 from ccf_operator.model.cancellation import cancel_and_wait
 from integration.control_plane import ControlPlane, running
 from integration.manifests import minimal
@@ -38,7 +43,7 @@ from integration.world.api import Api, Raw
 from integration.world.cluster_dns import ClusterDns
 from integration.world.consortium import Consortium
 from integration.world.kubelet import Kubelet
-from integration.world.network_copies import copy_network, read_network
+from integration.world.network_copies import apply_owned_objects, copy_network, read_network
 from integration.world.proxy import ApiProxy, Call, kubeconfig
 from members import generate_member
 from simulator import http1
@@ -47,173 +52,269 @@ REPOSITORY = Path(__file__).resolve().parents[2]
 NAMESPACE, COPIES = "default", "copies"
 ORIGINAL = "original"
 """The network that is copied, and never lost."""
-SECONDS = 60.0
-OPENED_AT_ONCE = 8
-PATIENCE = 300.0
-"""Seconds for which each thing is waited for."""
+AT_ONCE = 8
+"""Networks that are opened, or copied, side by side."""
+PATIENCE, PATIENCE_WITH_OTHERS = 150.0, 45.0
+"""Seconds for which a thing is waited for; for the start of another build, which may never be through with it."""
 _NETWORKS = f"/apis/ccf.dev/v1alpha1/namespaces/{NAMESPACE}/ccfnetworks"
-_PASS = "GET ccfnetworks NAME"
+_FRESH_PASS = "GET ccfnetworks NAME"
 _TICKS = os.sysconf("SC_CLK_TCK")
-_say = partial(print, file=sys.stdout, flush=True)
+_BEGAN, _OUTPUT = time.monotonic(), sys.stdout
 
 
-def main(number: int = 50, nodes: int = 1, others: Sequence[Path] = ()) -> None:
-    """Measure and print."""
+def _say(line: str) -> None:
+    print(f"[{time.monotonic() - _BEGAN:4.0f} s] {line}", file=_OUTPUT, flush=True)
+
+
+@dataclass
+class Requests:
+    """What an operator has been answered, beside its watches; counted as it comes, for the nodes share this process."""
+
+    kinds: Counter[str] = field(default_factory=Counter)
+    told_to_wait: int = 0
+    read_at: dict[str, float] = field(default_factory=dict)
+    """When each network object was first read, by its path."""
+    candidates_at: list[float] = field(default_factory=list)
+
+    async def count(self, call: Call) -> None:
+        """A hook of the proxy."""
+        self.kinds[kind := _kind(call)] += 1
+        self.told_to_wait += call.status == 429
+        if kind == _FRESH_PASS:
+            self.read_at.setdefault(call.path, time.monotonic())
+        if call.status == 201 and call.path.endswith("/pods") and b'"Recover"' in call.body:
+            self.candidates_at.append(time.monotonic())
+
+    @property
+    def statuses(self) -> int:
+        """How many statuses of networks were written."""
+        return self.kinds["PUT ccfnetworks NAME status"]
+
+
+@dataclass
+class Bench:
+    """One build, and the networks that it has been given so far."""
+
+    build: Path
+    scratch: Path
+    config: Path
+    api: Api
+    proxy: ApiProxy
+    kubelet: Kubelet
+    consortium: Consortium
+    nodes: int
+    networks: int = 0
+
+    def started(self, namespace: str = "") -> AbstractContextManager[OperatorProcess]:
+        """An operator of this build for one namespace, or for all."""
+        return operator(self.config, namespace, self.scratch / "operator.log", PYTHONPATH=str(self.build / "operator"))
+
+    def count_anew(self) -> Requests:
+        """The requests from now on."""
+        requests = Requests()
+        self.proxy.calls.clear()
+        self.proxy.after = requests.count
+        return requests
+
+    @contextmanager
+    def phase(self, title: str) -> Iterator[None]:
+        """What fails meanwhile is printed, and the next phase follows."""
+        try:
+            yield
+        except Exception:
+            log = self.scratch / "operator.log"
+            last = log.read_text().splitlines()[-10:] if log.exists() else []
+            _say("\n".join([f"{title}: FAILED", traceback.format_exc(limit=-3), *last]))
+
+
+def main(numbers: Sequence[int], nodes: int, others: Sequence[Path], seconds: float) -> None:
+    """Measure and print; `seconds` is how long each rest lasts."""
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     built = subprocess.run([REPOSITORY / "e2e/cluster/cluster", "binaries"], capture_output=True, text=True, check=True)
     binaries = Path(built.stdout.strip().splitlines()[-1])
     for build in (REPOSITORY, *others):
-        _say(f"{build}: {number} networks of {nodes} node(s)")
         with tempfile.TemporaryDirectory() as scratch, running(binaries, Path(scratch), "operator") as control_plane:
             control_plane.kubectl("apply", "--server-side", "-f", str(build / "crds")).check_returncode()
-            try:
-                asyncio.run(_measure(control_plane, Path(scratch), build, number, nodes))
-            except BaseException:
-                print(*(Path(scratch) / "operator.log").read_text().splitlines()[-20:], sep="\n", file=sys.stderr)
-                raise
+            control_plane.kubectl("create", "namespace", COPIES).check_returncode()
+            asyncio.run(_measure(control_plane, Path(scratch), build, sorted(numbers), nodes, seconds))
 
 
-async def _measure(control_plane: ControlPlane, scratch: Path, build: Path, number: int, nodes: int) -> None:
+async def _measure(
+    control_plane: ControlPlane, scratch: Path, build: Path, numbers: Sequence[int], nodes: int, seconds: float
+) -> None:
     dns, proxy, consortium = ClusterDns(), ApiProxy(control_plane), Consortium([generate_member("alice")])
     config = kubeconfig(scratch / "operator.kubeconfig", await proxy.start(), control_plane.token)
-    started = partial(operator, config, "", scratch / "operator.log", PYTHONPATH=str(build / "operator"))
-    lost = [f"bank-{one}" for one in range(min(number - 1, 1 + number // 10) if build is REPOSITORY else 0)]
-    settling = 2 * PATIENCE if build is REPOSITORY else 20 + number / 20  # one that looks every 5 s is never idle
     async with Api(control_plane) as api:
         kubelet = Kubelet(api, NAMESPACE, scratch, dns, ("m0", "m1", "m2"))
         await kubelet.register()
+        bench = Bench(build, scratch, config, api, proxy, kubelet, consortium, nodes)
         with dns.serving():
             hosting = asyncio.create_task(kubelet.run())
             for config_map in consortium.config_maps("bank"):
                 await api.ask("POST", f"/api/v1/namespaces/{NAMESPACE}/configmaps", config_map)
-            turns = asyncio.Semaphore(OPENED_AT_ONCE)
-
-            async def open_in_turn(name: str) -> None:
-                async with turns, asyncio.timeout(PATIENCE):
-                    await _open(api, kubelet, consortium, name, nodes)
-                proxy.calls.clear()
-                print(f"{name} is open", end="\r", file=sys.stderr)
-
-            with started():
-                await asyncio.gather(*map(open_in_turn, (ORIGINAL, *lost)))
-                await asyncio.sleep(STEADY)  # what is left to do would be left in each copy
-            await _copy(api, number - 1 - len(lost))
-            with started() as process:  # it makes the Services and budgets of the copies
-                await _start(process, proxy, number, "first start", settling)
-            with started() as process:
-                await _start(process, proxy, number, "start", settling)
-                await _at_rest(process, proxy, number)
-                await _scrape(process)
-                for networks in filter(None, (lost[:1], lost[1:])):
-                    await _lose(api, kubelet, proxy, networks)
+            await _open_all(bench, [ORIGINAL])
+            for number in numbers:
+                to_lose = 1 + number // 10 if build is REPOSITORY and number == numbers[-1] else 0
+                with bench.phase(f"{number} networks"):
+                    await _measure_number(bench, number, min(to_lose, number - bench.networks), seconds)
             await cancel_and_wait(hosting)
     await proxy.close()
 
 
-async def _copy(api: Api, number: int) -> None:
-    original = await read_network(api, NAMESPACE, ORIGINAL)
-    await api.ask("POST", "/api/v1/namespaces", {"metadata": {"name": COPIES}})
-    for one in range(number):
-        await copy_network(api, original, COPIES, f"copy-{one}")
-        print(f"copy-{one} is made", end="\r", file=sys.stderr)
+async def _measure_number(bench: Bench, number: int, to_lose: int, seconds: float) -> None:
+    lost = await _open_all(bench, [f"bank-{one}" for one in range(to_lose)]) if to_lose else []
+    await _copy(bench, number - bench.networks)
+    _say(f"=== {bench.build}: {bench.networks} networks of {bench.nodes} node(s), {len(lost)} of them to be lost")
+    with bench.started() as process:
+        with bench.phase("start"):
+            await _start(bench, process)
+        with bench.phase("rest"):
+            await _at_rest(bench, process, seconds)
+        if bench.build is REPOSITORY:
+            with bench.phase("scrape"):
+                await _scrape(process)
+        for networks in filter(None, (lost[:1], lost[1:])):
+            with bench.phase(f"{len(networks)} lost at once"):
+                await _lose(bench, networks)
 
 
-async def _until_watched(process: OperatorProcess, number: int) -> None:
-    async with httpx.AsyncClient(trust_env=False) as http:
-        watched = 0
-        while watched < number:
+async def _side_by_side(bench: Bench, make: Callable[[str], Awaitable[None]], wanted: Iterable[str]) -> list[str]:
+    """Make networks of these names; those that were made."""
+    waiting, made = iter(wanted), list[str]()
+
+    async def work() -> None:
+        for name in waiting:
+            bench.networks += 1
+            with bench.phase(name):
+                await asyncio.wait_for(make(name), PATIENCE)
+                made.append(name)
+            bench.proxy.calls.clear()
+
+    await asyncio.gather(*(work() for _ in range(AT_ONCE)))
+    return made
+
+
+async def _open_all(bench: Bench, wanted: Sequence[str]) -> list[str]:
+    """Open networks with nodes of their own; those that are open."""
+    with bench.started(NAMESPACE):
+        open_one = partial(_open, bench.api, bench.kubelet, bench.consortium, nodes=bench.nodes)
+        opened = await _side_by_side(bench, open_one, wanted)
+        await asyncio.sleep(STEADY)  # what is left to do would be left in each copy
+    _say(f"{len(opened)} opened")
+    return opened
+
+
+async def _copy(bench: Bench, number: int) -> None:
+    original = await read_network(bench.api, NAMESPACE, ORIGINAL)
+    budget = resource_path("policy/v1", "PodDisruptionBudget", NAMESPACE, names.trusted_budget(ORIGINAL))
+    # Another build makes its own: they look otherwise.
+    min_available = (await bench.api.get(budget))["spec"]["minAvailable"] if bench.build is REPOSITORY else None
+
+    async def copy(name: str) -> None:
+        network = await copy_network(bench.api, original, COPIES, name)
+        if min_available is not None:
+            await apply_owned_objects(bench.api, network, min_available)
+
+    await _side_by_side(bench, copy, [f"copy-{bench.networks + one}" for one in range(number)])
+
+
+async def _until(holds: Callable[[], object], pace: float = 0.05) -> None:
+    while not holds():  # noqa: ASYNC110
+        await asyncio.sleep(pace)
+
+
+async def _until_health_says(process: OperatorProcess, key: str, number: int) -> None:
+    async with httpx.AsyncClient(trust_env=False, timeout=PATIENCE) as http:
+        counted = 0
+        while counted < number:
             assert process.process.poll() is None, "the operator has ended"
             await asyncio.sleep(0.5)
             with suppress(httpx.TransportError):
-                watched = (await http.get(f"http://127.0.0.1:{process.health_port}/healthz")).json()["networks"]
+                counted = (await http.get(f"http://127.0.0.1:{process.health_port}/healthz")).json()[key]
 
 
-async def _until_read(proxy: ApiProxy, number: int) -> None:
-    while len({call.path for call in proxy.calls if _kind(call) == _PASS}) < number:  # noqa: ASYNC110
-        await asyncio.sleep(1)
-
-
-async def _until_idle(proxy: ApiProxy) -> None:
-    """Until it makes no request for longer than lies between two passes."""
+async def _until_idle(requests: Requests) -> None:
+    """Until it makes no request and no connection to a node for longer than lies between two passes."""
     before = -1
-    while before < (before := len(proxy.calls)):  # noqa: ASYNC110
+    while before < (before := requests.kinds.total() + _sessions.total()):  # noqa: ASYNC110
         await asyncio.sleep(STEADY + 1)
 
 
-async def _start(process: OperatorProcess, proxy: ApiProxy, number: int, title: str, settling: float) -> None:
-    """Print how long it takes until the operator watches every network, has read it, and has nothing more to do."""
-    proxy.calls.clear()
-    began = time.monotonic()
-    for state, reached, patience in (
-        ("all watched", partial(_until_watched, process, number), PATIENCE),
-        ("all read", partial(_until_read, proxy, number), PATIENCE),
-        ("idle", partial(_until_idle, proxy), settling),
-    ):
+async def _start(bench: Bench, process: OperatorProcess) -> None:
+    """Print how long it takes until the operator watches every network, has observed it, and has nothing more to do."""
+    requests, number, began, shaken = bench.count_anew(), bench.networks, time.monotonic(), _sessions.total()
+    states: dict[str, Callable[[], Awaitable[None]]] = {
+        "all watched": partial(_until_health_says, process, "networks", number)
+    }
+    if bench.build is REPOSITORY:
+        states["all observed"] = partial(_until_health_says, process, "observed", number)
+        states["idle"] = partial(_until_idle, requests)
+    else:  # it reads each network in each pass, and is never idle
+        states["all observed"] = partial(_until, lambda: len(requests.read_at) >= number)
+        states["warmed up"] = partial(asyncio.sleep, 2 * STEADY)
+    deadline = began + (PATIENCE if bench.build is REPOSITORY else PATIENCE_WITH_OTHERS)
+    for state, reached in states.items():
         said = f"NOT {state}"
         with suppress(TimeoutError):
-            await asyncio.wait_for(reached(), patience)
+            await asyncio.wait_for(reached(), deadline - time.monotonic())
             said = state
-        _say(f"{title}: {said} after {time.monotonic() - began:.0f} s, {_processor_seconds(process):.1f} s of a core")
-    passes = sum(_kind(call) == _PASS for call in proxy.calls)
-    statuses = sum(call.writes and call.path.endswith("/status") for call in proxy.calls)
-    refused = sum(call.status == 429 for call in proxy.calls)
-    _say(f"{title}: {passes} looks, {len(proxy.calls)} requests, {refused} told to wait, {statuses} statuses written")
+        _say(f"start: {said} after {time.monotonic() - began:.0f} s, {_processor_seconds(process):.1f} s of a core")
+    _say(
+        f"start: {requests.kinds.total()} requests, {requests.told_to_wait} told to wait, "
+        f"{len(requests.read_at)} networks read fresh, {requests.statuses} statuses written, "
+        f"{_sessions.total() - shaken} TLS handshakes with nodes"
+    )
+    _say(f"start: most asked for: {requests.kinds.most_common(5)}")
 
 
-async def _lose(api: Api, kubelet: Kubelet, proxy: ApiProxy, networks: Sequence[str]) -> None:
+async def _lose(bench: Bench, networks: Sequence[str]) -> None:
     """End all nodes of these networks at once, and print when the last of their candidates is created, and how long
     the pass of another network waits meanwhile."""
     pods = [
         name
-        for name, run in kubelet.runs.items()
+        for name, run in bench.kubelet.runs.items()
         if run.running and run.raw["metadata"]["labels"][labels.NETWORK] in networks
     ]
-    proxy.calls.clear()
-    began = time.monotonic()
-    kubelet.kill(*pods)
-    await proxy.until(_creates_candidate, within=PATIENCE)
-    waited = asyncio.create_task(_seconds_until_pass(api, proxy))
+    requests, began, title = bench.count_anew(), time.monotonic(), f"{len(networks)} lost at once"
+    other = f"{_NETWORKS}/{ORIGINAL}"
+    bench.kubelet.kill(*pods)
     async with asyncio.timeout(PATIENCE):
-        while sum(map(_creates_candidate, proxy.calls)) < len(pods):  # noqa: ASYNC110
-            await asyncio.sleep(0.02)
-    _say(f"{len(networks)} lost at once: all candidates are created after {time.monotonic() - began:.2f} s")
-    _say(f"{len(networks)} lost at once: a pass of another network begins after {await waited:.2f} s")
+        await _until(lambda: requests.candidates_at)
+        _say(f"{title}: the first candidate is created after {requests.candidates_at[0] - began:.2f} s")
+        await bench.api.patch(other, {"metadata": {"annotations": {"touched": str(time.time())}}})
+        touched = time.monotonic()
+        requests.read_at.clear()
+        await _until(lambda: other in requests.read_at)
+        _say(f"{title}: a pass of another network has begun after {requests.read_at[other] - touched:.2f} s")
+        await _until(lambda: len(requests.candidates_at) >= len(pods))
+    _say(f"{title}: all candidates are created after {requests.candidates_at[len(pods) - 1] - began:.2f} s")
     await asyncio.sleep(JUST_STARTED.total_seconds())  # for so long candidates are asked eagerly
 
 
-async def _seconds_until_pass(api: Api, proxy: ApiProxy) -> float:
-    path = f"{_NETWORKS}/{ORIGINAL}"
-    await api.patch(path, {"metadata": {"annotations": {"touched": str(time.time())}}})
-    began = time.monotonic()
-    while not any(call.path == path for call in proxy.calls):  # noqa: ASYNC110
-        await asyncio.sleep(0.02)
-    return time.monotonic() - began
-
-
-def _creates_candidate(call: Call) -> bool:
-    return call.status == 201 and call.path.endswith("/pods") and b'"Recover"' in call.body
-
-
-async def _at_rest(process: OperatorProcess, proxy: ApiProxy, number: int) -> None:
-    """Let a minute pass in which nothing happens, and print what it has cost."""
-    proxy.calls.clear()
+async def _at_rest(bench: Bench, process: OperatorProcess, seconds: float) -> None:
+    """Let time pass in which nothing happens, and print what it has cost."""
+    requests, began = bench.count_anew(), time.monotonic()
     used, shaken = _processor_seconds(process), _sessions.total()
-    await asyncio.sleep(SECONDS)
-    _say(f"TLS handshakes with nodes: {(_sessions.total() - shaken) / SECONDS:.1f} a second")
-    _print(proxy.calls, _processor_seconds(process) - used, _megabytes(process, "VmRSS"), number)
-    statuses = sum(call.writes and call.path.endswith("/status") for call in proxy.calls)
-    _say(f"statuses written: {statuses * 60 / SECONDS:.0f} a minute")
-    _say(f"most memory so far: {_megabytes(process, 'VmHWM'):.0f} MB")
+    await asyncio.sleep(seconds)
+    passed = time.monotonic() - began
+    _say(f"rest: processor: {100 * (_processor_seconds(process) - used) / passed:.2f} % of a core, for {passed:.0f} s")
+    _say(f"rest: memory: {_megabytes(process, 'VmRSS'):.0f} MB; most so far: {_megabytes(process, 'VmHWM'):.0f} MB")
+    _say(f"rest: TLS handshakes with nodes: {(_sessions.total() - shaken) / passed:.2f} a second")
+    _say(f"rest: statuses written: {requests.statuses * 60 / passed:.0f} a minute")
+    _say(f"rest: passes on fresh reads: {requests.kinds[_FRESH_PASS] / passed:.2f} a second")
+    _say(f"rest: requests beside watches: {requests.kinds.total() / passed:.2f} a second")
+    for kind, count in requests.kinds.most_common():
+        _say(f"{count / bench.networks * 60 / passed:12.3f} a minute and network: {kind}")
 
 
 async def _scrape(process: OperatorProcess) -> None:
     used = _processor_seconds(process)
     async with httpx.AsyncClient(trust_env=False, timeout=PATIENCE) as http:
-        answer = await http.get(f"http://127.0.0.1:{process.health_port}/metrics")
-    if answer.is_success:
-        lines, seconds = len(answer.text.splitlines()), _processor_seconds(process) - used
-        _say(f"one scrape: {lines} lines, {seconds:.2f} s of a core; memory: {_megabytes(process, 'VmRSS'):.0f} MB")
+        lines = (await http.get(f"http://127.0.0.1:{process.health_port}/metrics")).raise_for_status().text.splitlines()
+    seconds = _processor_seconds(process) - used
+    _say(f"one scrape: {len(lines)} lines, {seconds:.2f} s of a core; memory: {_megabytes(process, 'VmRSS'):.0f} MB")
+    _say(f"since the start: {', '.join(line for line in lines if line.startswith('ccf_operator_reconcile_total'))}")
 
 
 _sessions: Counter[str] = Counter()
@@ -250,16 +351,6 @@ async def _reached(api: Api, name: str, phase: str) -> Raw:
         await asyncio.sleep(0.5)
 
 
-def _print(calls: list[Call], processor: float, memory: float, number: int) -> None:
-    kinds = Counter(_kind(call) for call in calls if not call.watches)
-    looks = kinds[_PASS]
-    _say(f"processor: {100 * processor / SECONDS:.1f} % of a core; memory: {memory:.0f} MB")
-    _say(f"looks: {looks / SECONDS:.1f} a second; {sum(kinds.values()) / max(looks, 1):.1f} requests each")
-    _say(f"requests: {sum(kinds.values()) / SECONDS:.1f} a second; of one network {sum(kinds.values()) / number:.0f}")
-    for kind, count in kinds.most_common():
-        _say(f"{count / number * 60 / SECONDS:8.2f} a minute and network: {kind}")
-
-
 def _kind(call: Call) -> str:
     parts = call.path.strip("/").split("/")
     rest = (parts[parts.index("namespaces") + 2 :] if "namespaces" in parts else parts[2:]) or parts
@@ -277,8 +368,14 @@ def _megabytes(process: OperatorProcess, field: str) -> float:
 
 
 if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description="What many networks cost.")
+    parser.add_argument("numbers", help="of networks, with commas between them")
+    parser.add_argument("nodes", type=int, help="of each network")
+    parser.add_argument("others", nargs="*", type=Path, help="checkouts of other builds")
+    parser.add_argument("--seconds", type=float, default=60.0, help="of each rest")
+    given = parser.parse_args()
     http1.serve = _counted
     gc.set_threshold(10_000, 10, 1_000_000)  # a full collection would silence all nodes for seconds
-    networks, nodes = map(int, sys.argv[1:3])
     with redirect_stdout(io.StringIO()):  # where `stage` logs
-        main(networks, nodes, others=[Path(other).resolve() for other in sys.argv[3:]])
+        sizes = [int(number) for number in given.numbers.split(",")]
+        main(sizes, given.nodes, [other.resolve() for other in given.others], given.seconds)

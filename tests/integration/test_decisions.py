@@ -70,7 +70,7 @@ async def test_an_answer_goes_to_the_very_object_and_changes_nothing_else(
     assert await gateway.answer_decision(namespace, "one", "another", answer) is Outcome.REPLACED
     for _ in range(2):
         assert await gateway.answer_decision(namespace, "one", made["metadata"]["uid"], answer) is Outcome.DONE
-    (found,) = await gateway.list_decisions(namespace)
+    (found,) = await gateway.list_decisions(namespace, "bank")
     assert found["status"] == answer
     assert found["spec"] == made["spec"]
 
@@ -113,7 +113,7 @@ async def test_the_operator_answers_a_decision_that_comes_too_late(
         _create(control_plane, namespace, decision())
 
         async def answered() -> Raw | None:
-            (found,) = await gateway.list_decisions(namespace)
+            (found,) = await gateway.list_decisions(namespace, "bank")
             return found.get("status")
 
         answer = await until("an answer", answered)

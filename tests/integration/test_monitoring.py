@@ -221,7 +221,7 @@ async def test_alerts_fire_and_resolve_in_a_prometheus_that_scrapes_a_recovery(p
     targets.write_text(json.dumps([{"targets": [f"127.0.0.1:{port}"]}]))
     with prometheus(programs / "prometheus", tmp_path, targets) as address, metrics.leading():
         async with (
-            health.serving(port, lambda: 1, lambda: (), metrics.registry),
+            health.serving(port, lambda: 1, metrics.networks_measured, lambda: (), metrics.registry),
             httpx.AsyncClient(base_url=address) as client,
         ):
 

@@ -35,6 +35,7 @@ from ccf_operator.domain.observation import OperatorView
 from ccf_operator.domain.pipeline import decide
 from ccf_operator.kube.definitions import Definitions
 from ccf_operator.kube.gateway import Gateway, Raw
+from ccf_operator.kube.watch_cache import CachedReads, WatchCache
 from ccf_operator.model import labels
 from ccf_operator.model.cancellation import cancel_and_wait
 from ccf_operator.render.network_policy import OperatorPods
@@ -53,6 +54,7 @@ class Operator:
     clock: Clock = now
     metrics: Metrics = field(default_factory=Metrics)
     gaps: WatchGaps = field(default_factory=WatchGaps)
+    cache: WatchCache = field(default_factory=WatchCache)
     standby: Standby = field(default_factory=Standby)
     _started: asyncio.Event = field(default_factory=asyncio.Event)
     _closing: bool = False
@@ -214,6 +216,7 @@ class Operator:
             monitor=NodeMonitor(wake.set, clock=self.clock, notify_routine=wake.set_routine),
             pass_queue=self._pass_queue,
             gaps=self.gaps,
+            cached=CachedReads(self.cache, self._gateway),
             awaited=self._awaited,
             withheld=lambda: self.definitions.problem_of(labels.KIND),
             refresh_definitions=self.definitions.refresh,
@@ -240,7 +243,7 @@ async def serve(settings: Settings, stop: asyncio.Event | None = None, clock: Cl
             operator = Operator(settings, definitions, leadership, clock=clock, metrics=metrics)
             allowed = await asyncio.gather(*map(gateway.may_list, CLUSTER_KINDS))
             listable = frozenset(kind for kind, may in zip(CLUSTER_KINDS, allowed, strict=True) if may)
-            handlers = registry(operator, operator.standby, settings.shard, listable)
+            handlers = registry(operator, operator.standby, operator.cache, settings.shard, listable)
 
             @kopf.on.startup(registry=handlers, id="signals")
             async def handle_signals(**_: Any) -> None:
@@ -264,6 +267,10 @@ async def serve(settings: Settings, stop: asyncio.Event | None = None, clock: Cl
                 await cancel_and_wait(leading)
 
         async with health.serving(
-            settings.health_port, lambda: operator.watched(), lambda: lives.problems, metrics.registry
+            settings.health_port,
+            lambda: operator.watched(),
+            metrics.networks_measured,
+            lambda: lives.problems,
+            metrics.registry,
         ):
             await lives.run(live)

@@ -69,6 +69,7 @@ from ccf_operator.kube.errors import Conflict, KubeError, MadeOtherwise, NameTak
 from ccf_operator.kube.gateway import Confirm, Gateway, Raw
 from ccf_operator.kube.ownership import config_digest
 from ccf_operator.kube.parsing import identity_view, persistent_volume_view
+from ccf_operator.kube.watch_cache import CachedReads
 from ccf_operator.model import labels, logs, names, tracing
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.backup_pods import restored_claim, restorer_pod
@@ -159,6 +160,27 @@ class Executor:
         if self.objects.taken - taken:
             await self.objects.find_all_taken(observation, status)
         return failures
+
+    async def is_shown_done(self, effect: Effect, observation: Observation, cached: CachedReads) -> bool:
+        """Whether the watches show that an effect would change nothing, for the status that was observed.
+
+        Nothing is written. Raises KubeError.
+        """
+        network = NetworkRef(observation.name, observation.namespace, observation.uid)
+        applied, removed = self.objects.is_shown_applied, self.objects.is_shown_removed
+        match effect:
+            case ApplyServices():
+                return all([await applied(manifest, cached) for manifest in services(network)])
+            case ApplyNetworkPolicy(peers_use_operator_interface):
+                manifest = self._network_policy(observation, network, peers_use_operator_interface)
+                return await (removed if self.platform.operator_pods is None else applied)(manifest, cached)
+            case ApplyTrustedBudget(min_available):
+                return await applied(trusted_budget(network, min_available), cached)
+            case RemoveRecoveryBudget():
+                return await removed(recovery_budget(network), cached)
+            case ApplyIdentity():
+                return await applied(identity_config_map(network, observation.status.service), cached)
+        return False
 
     @property
     def published(self) -> frozenset[PublishEvent]:
@@ -444,16 +466,20 @@ class Executor:
         known_lives: frozenset[str],
         peers_use_operator_interface: bool,
     ) -> str:
-        operator, clients = self.platform.operator_pods, observation.spec.network_policy.clients
-        manifest = network_policy(
-            network,
-            operator or OperatorPods("", {}),
-            clients,
-            peers_use_operator_interface=peers_use_operator_interface,
-        )
-        if operator is not None:
+        manifest = self._network_policy(observation, network, peers_use_operator_interface)
+        if self.platform.operator_pods is not None:
             return await self.objects.apply(manifest, network, known_lives)
         return await self.objects.remove(manifest, network, known_lives, self.gateway.delete_network_policy)
+
+    def _network_policy(
+        self, observation: Observation, network: NetworkRef, peers_use_operator_interface: bool
+    ) -> dict[str, Any]:
+        return network_policy(
+            network,
+            self.platform.operator_pods or OperatorPods("", {}),
+            observation.spec.network_policy.clients,
+            peers_use_operator_interface=peers_use_operator_interface,
+        )
 
     async def _remove_row(self, observation: Observation, status: NetworkStatus, through: str, node_id: str) -> str:
         record, pod = status.node(through), observation.pods.get(through)

@@ -15,16 +15,21 @@ LIVE, READY, METRICS = "/healthz", "/readyz", "/metrics"
 
 @asynccontextmanager
 async def serving(
-    port: int, watched: Callable[[], int], problems: Callable[[], tuple[str, ...]], metrics: CollectorRegistry
+    port: int,
+    watched: Callable[[], int],
+    observed: Callable[[], int],
+    problems: Callable[[], tuple[str, ...]],
+    metrics: CollectorRegistry,
 ) -> AsyncIterator[None]:
     """Serve all pages on `port` of every address.
 
-    `/healthz` answers as long as the event loop turns. `/readyz` is 200 where there are no `problems`, else 503; either
-    way its body, JSON, names them: `{"ready": false, "problems": ["..."]}`.
+    `/healthz` answers as long as the event loop turns, with how many networks are `watched`, and how many of them a
+    pass has `observed`. `/readyz` is 200 where there are no `problems`, else 503; either way its
+    body, JSON, names them: `{"ready": false, "problems": ["..."]}`.
     """
 
     async def live(_: web.Request) -> web.Response:
-        return web.json_response({"networks": watched(), "now": datetime.now(UTC).isoformat()})
+        return web.json_response({"networks": watched(), "observed": observed(), "now": datetime.now(UTC).isoformat()})
 
     async def ready(_: web.Request) -> web.Response:
         found = problems()

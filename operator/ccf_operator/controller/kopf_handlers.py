@@ -1,4 +1,4 @@
-"""What kopf is asked to watch, and what it then does: start loops and wake them.
+"""What kopf is asked to watch, and what it then does: fill the watch cache, start loops and wake them.
 
 Only event handlers are registered, so kopf puts nothing on any object: no finalizer, no annotation. The one finalizer
 of a network is put on and taken off by its loop, for kopf takes its own off an object whose deletion it did not see
@@ -20,6 +20,7 @@ from ccf_operator.kube.connection import in_cluster
 from ccf_operator.kube.gateway import Raw
 from ccf_operator.kube.ownership import network_name
 from ccf_operator.kube.parsing import machine_view
+from ccf_operator.kube.watch_cache import WatchCache, network_of
 from ccf_operator.model import labels
 
 _SERVICE_ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")
@@ -33,6 +34,8 @@ _OWNED = (
     ("networking.k8s.io", "v1", "networkpolicies", "NetworkPolicy"),
 )
 """What is applied for networks, and again once somebody else has changed it."""
+_LABELLED = frozenset({*_WAKING, *(owned[:3] for owned in _OWNED)})
+"""What is watched only where it bears the operator's label."""
 CLUSTER_KINDS = {"Node": "nodes", "PersistentVolume": "persistentvolumes"}
 """What networks use that is in no namespace, so that an operator may have no right to it: kind and resource."""
 _GONE = "DELETED"
@@ -91,7 +94,7 @@ class Backoffs:
 
 
 def registry(
-    application: Application, standby: Standby, shard: Shard, cluster_kinds: Set[str] = frozenset()
+    application: Application, standby: Standby, cache: WatchCache, shard: Shard, cluster_kinds: Set[str] = frozenset()
 ) -> kopf.OperatorRegistry:
     """The handlers of an operator that looks after the networks of one shard; `cluster_kinds` are those of
     `CLUSTER_KINDS` that it may watch."""
@@ -123,6 +126,19 @@ def registry(
     @kopf.on.cleanup(registry=handlers, id="close")
     async def close(**_: Any) -> None:
         await application.close()
+
+    async def keep(event: kopf.RawEvent, **_: Any) -> None:
+        raw: Any = event["object"]
+        if raw["kind"] in CLUSTER_KINDS or in_shard(raw, network_of(raw)):
+            cache.show(event)
+
+    # First, so that whoever is woken by an event finds it there; and while the operator stands by, too.
+    for group, version, plural in (
+        *((labels.GROUP, "v1alpha1", plural) for plural in (labels.PLURAL, labels.DECISION_PLURAL)),
+        *(("", "v1", CLUSTER_KINDS[kind]) for kind in cluster_kinds),
+        *_LABELLED,
+    ):
+        kopf.on.event(group, version, plural, registry=handlers, id=f"cached {plural}")(keep)
 
     @kopf.on.event(labels.GROUP, "v1alpha1", labels.PLURAL, registry=handlers, id="network", when=network_in_shard)
     @once_leading
@@ -200,7 +216,9 @@ def configure(settings: kopf.OperatorSettings) -> None:
     # kopf holds a page of a list, and each object until its worker has been idle for so long: by default whole lists.
     settings.watching.chunk_size = 100
     settings.queueing.idle_timeout = 0.05
-    for group, version, plural in {*_WAKING, *(owned[:3] for owned in _OWNED)}:
+    # kopf 1.45 takes up a streamed list that broke off as if it were complete: the other networks would never be seen.
+    settings.watching.initial_streaming = False
+    for group, version, plural in _LABELLED:
         settings.watching.label_selectors[group, version, plural] = _OURS
 
 

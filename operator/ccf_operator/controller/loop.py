@@ -39,6 +39,7 @@ from ccf_operator.domain.steady_state import LONGEST_REST, LastPass, SteadyNetwo
 from ccf_operator.kube import request_queue
 from ccf_operator.kube.errors import Conflict, KubeError, NotFound, NotServed, retry_after
 from ccf_operator.kube.gateway import Gateway, Outcome, Raw
+from ccf_operator.kube.watch_cache import CachedReads
 from ccf_operator.model import labels, logs, tracing
 from ccf_operator.model.interruptible_sleep import interruptible_sleep
 
@@ -53,6 +54,9 @@ LONGEST_WAIT = 30.0
 """Seconds between two passes that only show that what is written is not kept; the first wait is short."""
 FAILURES_BEFORE_EVENT = 3
 """Passes that fail one after the other before an event says so: what passes by itself is not worth one."""
+LISTS_OVER_AFTER, LONGEST_LISTS = 0.5, 30.0
+"""Seconds without a listed object after which the watches' lists pass for complete, and for how long that is awaited.
+A pass that comes too early costs requests, or is followed by another."""
 _SWAPS = 20
 """Tries to write a status while others write what does not matter to it."""
 
@@ -105,6 +109,10 @@ class NetworkLoop:
     awaited: AwaitedConfigMaps | None = None
     """Where the ConfigMaps are named that the network waits for."""
     metrics: Metrics = field(default_factory=Metrics)
+    cached: CachedReads | None = None
+    """What the watches have shown; without it every pass reads from the API server."""
+    _may_be_at_rest: bool = True
+    """Whether the last pass, if there was one, has found nothing to do, and the nodes have said nothing new since."""
     _told: set[str] = field(default_factory=set)
     _kept: StatusPersistence = field(default_factory=StatusPersistence)
     _last: tuple[dict[str, Any], tuple[Effect, ...]] | None = None
@@ -183,10 +191,71 @@ class NetworkLoop:
 
     async def _reconcile_in_turn(self) -> PassResult:
         async with self.pass_queue.turn(self.urgency):
+            cached = self.cached if self._may_be_at_rest and self.is_well and not self.wake.urgent else None
+            self._may_be_at_rest = False
             self.is_well = False  # a pass that fails must not lose the hurry that it was woken in
             self.metrics.woken(self.wake.take())
+            if cached is not None:
+                await self._until_listed()
             with self.metrics.reconcile_pass(), tracing.span("reconcile", self._about()):
-                return await self.reconcile()
+                result = await self._confirm_rest(cached) if cached is not None and not self.wake.urgent else None
+                return result or await self.reconcile()
+
+    async def _until_listed(self) -> None:
+        """Until the watches are through with their lists, or something happens."""
+        deadline = time.monotonic() + LONGEST_LISTS
+        while not self.wake.is_set() and (now := time.monotonic()) < deadline:
+            if not self.gaps.since(now - LISTS_OVER_AFTER):
+                return
+            await interruptible_sleep(self.wake, LISTS_OVER_AFTER / 4)
+
+    async def _confirm_rest(self, cached: CachedReads) -> PassResult | None:
+        """A pass on the watch cache, which writes nothing. None unless it finds a steady network with nothing to do.
+
+        So no status and no effect rests on the cache. Raises KubeError and StatusNotPersisted.
+        """
+        began = time.monotonic()
+        raw = await cached.shown(labels.KIND, self.namespace, self.name) if self.withheld() is None else None
+        if raw is None or raw["metadata"]["uid"] != self.uid:
+            return None
+        version = str(raw["metadata"]["resourceVersion"])
+        is_held = labels.NETWORK_FINALIZER in (raw["metadata"].get("finalizers") or ())
+        if not is_held or self._read_version not in ("", version):
+            return None
+        try:
+            with self.observer.reading_from(cached):
+                observation = await self._observe(raw)
+        except Unreadable:
+            return None
+        with tracing.span("decide"):
+            plan = self.decide(observation)
+        steady = steady_network(ReadOnlyContext(observation, plan.status))
+        if steady is None or to_wire(plan.status) != to_wire(observation.status):
+            return None
+        for effect in plan.effects:
+            if not await self.executor.is_shown_done(effect, observation, cached):
+                return None
+        if self._shown_version != version:
+            return None
+        self._kept.read(version, raw.get("status") or {})
+        self._measure(observation, plan.status)
+        self._read_version, self._wake_after, self.is_well = version, plan.wake_after, True
+        self._wait_for(observation)
+        if self._may_have_missed(began):
+            self._may_be_at_rest = True
+            return PassResult.AGAIN
+        self._steady = steady, LastPass(observation, plan.effects)
+        return PassResult.SETTLED
+
+    async def _observe(self, raw: Raw) -> Observation:
+        with tracing.span("observe"):
+            return await self.observer.observe(
+                raw,
+                await self.executor.objects.names_taken(),
+                self.executor.published,
+                self.executor.refusals,
+                self.monitor.committed if self.monitor is not None else None,
+            )
 
     async def _rest(self, network: SteadyNetwork, last: LastPass) -> None:
         """Until something has changed. Only a pass finds out what, and does anything about it."""
@@ -199,10 +268,10 @@ class NetworkLoop:
                     await interruptible_sleep(self.wake, random.uniform(0.8, 1.0) * LONGEST_REST.total_seconds())
                     if self.wake.is_set() or _is_pass_due(last, self.monitor.clock()):
                         break
-        self._steady = None
+        self._steady, self._may_be_at_rest = None, not self.monitor.is_mark_old(network.mark)
 
     async def reconcile(self) -> PassResult:
-        """One pass, and everything it led to. Raises KubeError, Unreadable, Withheld and StatusNotPersisted."""
+        """One pass on fresh reads, and all it led to. Raises KubeError, Unreadable, Withheld and StatusNotPersisted."""
         began = time.monotonic()
         if (why := self.withheld()) is not None:
             self._kept.withheld()
@@ -220,14 +289,7 @@ class NetworkLoop:
         raw = await self._restored(raw)
         self._kept.read(str(raw["metadata"]["resourceVersion"]), raw.get("status") or {})
         try:
-            with tracing.span("observe"):
-                observation = await self.observer.observe(
-                    raw,
-                    await self.executor.objects.names_taken(),
-                    self.executor.published,
-                    self.executor.refusals,
-                    self.monitor.committed if self.monitor is not None else None,
-                )
+            observation = await self._observe(raw)
         except Unreadable as error:
             await self._publish(raw, f"{error.part.capitalize()}Unreadable", str(error))
             raise

@@ -197,6 +197,10 @@ class Metrics:
         """A pass has left a network like this. `first_key` is of the service that began its ledger."""
         self._networks.samples[uid] = _Measured((namespace, name), list(samples), first_key)
 
+    def networks_measured(self) -> int:
+        """Of how many networks a pass has told."""
+        return len(self._networks.samples)
+
     def network_gone(self, uid: str) -> None:
         """A network is not looked after any more."""
         self._networks.samples.pop(uid, None)

@@ -1,7 +1,7 @@
 """Noticing that a network does not rest any more.
 
 While nothing is going on, nothing is decided either: the nodes are asked very little, over connections that stay open,
-and whatever is not as the last pass has seen it leads to the next pass. That reads everything anew, so nothing that is
+and whatever is not as the last pass has seen it leads to the next pass. That asks the nodes anew, so nothing that is
 done ever rests on what is found here.
 """
 
@@ -79,7 +79,7 @@ class NodeMonitor:
             nodes = [_Watched(node, PersistentConnection(node.host, self.port, node.node_id)) for node in network.nodes]
             for node in nodes:
                 ends.callback(node.connection.close)
-            while not missed() and not self._is_mark_old(network.mark):
+            while not missed() and not self.is_mark_old(network.mark):
                 await asyncio.sleep(self._pause())
                 if not all(await asyncio.gather(*(self._is_as_before(node, network) for node in nodes))):
                     return False
@@ -92,7 +92,8 @@ class NodeMonitor:
         due = began + random.uniform(shortest + step, longest)
         return due - (due % step if step else 0) - began
 
-    def _is_mark_old(self, mark: HighWaterMark) -> bool:
+    def is_mark_old(self, mark: HighWaterMark) -> bool:
+        """Whether the status is due to be told what has been committed since this mark."""
         committed = self.committed
         if committed is None or committed.service != mark.service or committed.tx_id <= mark.tx_id:
             return False

@@ -1,10 +1,11 @@
-"""The observation of one network: fresh lists from the API server, and what the nodes themselves say."""
+"""The observation of one network: its objects, fresh or as the watches have shown them, and what its nodes say."""
 
 from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
@@ -64,6 +65,7 @@ from ccf_operator.kube.parsing import (
     volume_snapshot_view,
 )
 from ccf_operator.kube.share_reports import share_report
+from ccf_operator.kube.watch_cache import CachedReads, version_of
 from ccf_operator.model import labels, names
 from ccf_operator.model.names import NetworkRef
 
@@ -102,6 +104,7 @@ class Observer:
         """`notify` is called when something has been heard that is worth another pass; `reachability` is shared by the
         observers of all networks."""
         self._gateway = gateway
+        self._reads: Gateway | CachedReads = gateway
         self._member = member
         self._cluster_domain, self._stage_image = cluster_domain, stage_image
         self._asking = NodePoller(ask, notify)
@@ -127,6 +130,15 @@ class Observer:
         if name in self._volumes_used:
             self._volumes_changed.add(name)
         return name in self._volumes_used
+
+    @contextmanager
+    def reading_from(self, cached: CachedReads) -> Iterator[None]:
+        """Observe from the watch cache meanwhile. Nothing that is read there is part of a later observation."""
+        self._reads, self._volumes = cached, {}
+        try:
+            yield
+        finally:
+            self._reads, self._volumes = self._gateway, {}
 
     async def observe(
         self,
@@ -254,34 +266,33 @@ class Observer:
         return tuple(report for report in reports if report is not None)
 
     async def _pods(self, network: NetworkRef, status: NetworkStatus) -> dict[str, PodView]:
-        listed = await self._gateway.list_pods(network.namespace, network.name)
+        listed = await self._reads.list_pods(network.namespace, network.name)
         known = {record.name for record in status.nodes if not record.released}
         views = [pod_view(raw) for raw in await _with_unlabelled(listed, known, network, self._gateway.get_pod)]
         return {view.name: view for view in views}
 
     async def _claims(self, network: NetworkRef, status: NetworkStatus) -> list[Raw]:
-        listed = await self._gateway.list_claims(network.namespace, network.name)
+        listed = await self._reads.list_claims(network.namespace, network.name)
         known = {volume.name for volume in status.volumes}
         return await _with_unlabelled(listed, known, network, self._gateway.get_claim)
 
     async def _config_maps(self, network: NetworkRef) -> tuple[list[Raw], IdentityView | None]:
         """Those of the nodes, and what the one says that clients mount."""
-        listed = await self._gateway.list_config_maps(network.namespace, network.name)
+        listed = await self._reads.list_config_maps(network.namespace, network.name)
         own = [raw for raw in listed if owner_uid(raw) == network.uid]
         nodes = [raw for raw in own if labels.NODE in (raw["metadata"].get("labels") or {})]
         told = names.identity_config_map(network.name)
-        listed_as = next((_version(raw) for raw in own if raw["metadata"]["name"] == told), None)
+        listed_as = next((version_of(raw) for raw in own if raw["metadata"]["name"] == told), None)
         if listed_as is None:
             return nodes, None
         if self._identity is None or self._identity[0] != listed_as:
-            found = await self._gateway.get_config_map(network.namespace, told)
-            self._identity = (_version(found), identity_view(found)) if found is not None else None
+            found = await self._reads.get_config_map(network.namespace, told)
+            self._identity = (version_of(found), identity_view(found)) if found is not None else None
         return nodes, self._identity[1] if self._identity is not None else None
 
     async def _decisions(self, network: NetworkRef) -> tuple[DecisionView, ...]:
-        views = map(decision_view, await self._gateway.list_decisions(network.namespace))
-        ours = [view for view in views if view is not None and view.spec.network == network.name]
-        return tuple(sorted(ours, key=lambda view: (view.created_at, view.name)))
+        views = map(decision_view, await self._reads.list_decisions(network.namespace, network.name))
+        return tuple(sorted(filter(None, views), key=lambda view: (view.created_at, view.name)))
 
     async def _operator_member(
         self, network: NetworkRef, spec: CCFNetworkSpec, *, deleting: bool
@@ -299,7 +310,7 @@ class Observer:
         if deleting or (status.service.opened_at is not None and not names_wanted):
             return SpecReferences()  # the service has been made of them; what they say now is of no effect
         needed = sorted(needed_config_maps(spec))
-        found = await asyncio.gather(*(self._gateway.get_config_map(network.namespace, name) for name in needed))
+        found = await asyncio.gather(*(self._reads.get_config_map(network.namespace, name) for name in needed))
         return resolve(
             spec,
             {
@@ -341,7 +352,7 @@ class Observer:
         self._volumes.pop(name, None)
         self._volumes_changed.discard(name)
         try:
-            raw = await self._gateway.get_pv(name)
+            raw = await self._reads.get_pv(name)
         except Forbidden:
             return
         self._volumes[name] = (time.monotonic(), persistent_volume_view(raw) if raw is not None else None)
@@ -361,7 +372,7 @@ class Observer:
         wanted |= {volume.machine for volume in status.volumes if volume.machine is not None}
         self._machines_used = frozenset(wanted)
         try:
-            found = await self._gateway.get_machines(wanted)
+            found = await self._reads.get_machines(wanted)
         except Forbidden:
             return None
         return {name: machine_view(raw) for name, raw in found.items()}
@@ -426,11 +437,6 @@ def _where_it_ran(record: NodeRecord, pod: PodView) -> str | None:
 
 def _claims(listed: list[Raw], volumes: Mapping[str, PersistentVolumeView | None]) -> dict[str, ClaimView]:
     return {str(raw["metadata"]["name"]): claim_view(raw, volumes.get(_bound(raw) or "")) for raw in listed}
-
-
-def _version(raw: Raw) -> tuple[str, str]:
-    """What tells an object as it is from itself as it was, and from another of its name."""
-    return raw["metadata"]["uid"], raw["metadata"]["resourceVersion"]
 
 
 def _bound(claim: Raw) -> str | None:

@@ -13,9 +13,11 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.controller.watch_gaps import WatchGaps
 from ccf_operator.domain.cluster.owner_references import known_network_uids
 from ccf_operator.domain.observation import Observation
+from ccf_operator.kube.applied import is_as_applied, with_digest
 from ccf_operator.kube.errors import KubeError, NameTaken
 from ccf_operator.kube.gateway import Confirm, Gateway, Raw
 from ccf_operator.kube.ownership import may_be_taken_over, owner_uid
+from ccf_operator.kube.watch_cache import CachedReads
 from ccf_operator.model import labels
 from ccf_operator.model.digests import digest
 from ccf_operator.model.names import NetworkRef
@@ -73,6 +75,26 @@ class OwnedObjects:
         if found == known.found:
             return False
         del self._applied[key]
+        return True
+
+    async def is_shown_applied(self, manifest: Mapping[str, Any], cached: CachedReads) -> bool:
+        """Whether the watch has shown an object as applying would leave it; then it counts as applied.
+
+        Raises KubeError.
+        """
+        key = (str(manifest["kind"]), str(manifest["metadata"]["name"]))
+        found = await cached.shown(key[0], manifest["metadata"]["namespace"], key[1])
+        if found is None or not is_as_applied(found, with_digest(manifest)):
+            return False
+        self._applied[key] = _Applied(time.monotonic(), manifest, _content(found, manifest))
+        return True
+
+    async def is_shown_removed(self, manifest: Mapping[str, Any], cached: CachedReads) -> bool:
+        """Whether the watch shows no such object; then it counts as removed. Raises KubeError."""
+        key = (str(manifest["kind"]), str(manifest["metadata"]["name"]))
+        if await cached.shown(key[0], manifest["metadata"]["namespace"], key[1]) is not None:
+            return False
+        self._applied[key] = _Applied(time.monotonic(), {}, None)
         return True
 
     async def find_all_taken(self, observation: Observation, status: NetworkStatus) -> None:

@@ -1,7 +1,7 @@
 """When nothing that is awaited comes without a sign, so that the next pass may be long in coming.
 
 The signs are events of the API server's watches, and that a node says anything else than in this pass
-(`controller.node_monitor`). Neither is ever acted on: a pass follows that reads all anew, and decides.
+(`controller.node_monitor`). Neither is ever acted on: a pass follows that reads all anew before it acts.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from ccf_operator.domain.requeue import STEADY, requeue_after
 LONGEST_REST = timedelta(minutes=5)
 """After how long the clock is looked at: what is due by it alone is late by no more than that."""
 RESYNC = timedelta(hours=1)
-"""After how long all is read anew, though nothing has shown a change: none shows of the member's Secret."""
+"""After how long a pass is made, though nothing has shown a change: none shows of the member's Secret."""
 
 _MAINTAINING = (ApplyServices, ApplyNetworkPolicy, ApplyTrustedBudget, RemoveRecoveryBudget, ApplyIdentity)
 

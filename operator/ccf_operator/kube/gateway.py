@@ -170,12 +170,13 @@ class Gateway(ApiRequests):
 
     # Decisions about recoveries
 
-    async def list_decisions(self, namespace: str) -> list[Raw]:
-        """The CCFRecoveryDecisions of a namespace; none where their definition is not installed."""
+    async def list_decisions(self, namespace: str, network: str) -> list[Raw]:
+        """The CCFRecoveryDecisions about a network; none where their definition is not installed."""
         try:
-            return await self._list(labels.API_VERSION, labels.DECISION_KIND, namespace)
+            listed = await self._list(labels.API_VERSION, labels.DECISION_KIND, namespace)
         except (NotFound, NotServed):
             return []
+        return [raw for raw in listed if (raw.get("spec") or {}).get("network") == network]
 
     async def list_events(self, namespace: str, network: str) -> list[Raw]:
         """The events (`events.k8s.io/v1`) that bear the label of a network: none of the operator's own."""
@@ -296,8 +297,8 @@ class Gateway(ApiRequests):
         """The Secret, or None. Raises Forbidden unless the operator was given the right to read just this one."""
         return await self._get("v1", "Secret", namespace, name)
 
-    async def find(self, api_version: str, kind: str, namespace: str, name: str) -> Raw | None:
-        """Any object of the kinds the operator makes, or None."""
+    async def find(self, api_version: str, kind: str, namespace: str | None, name: str) -> Raw | None:
+        """Any object of the kinds the operator makes or watches, or None."""
         return await self._get(api_version, kind, namespace, name)
 
     async def get_pv(self, name: str) -> Raw | None:

@@ -7,7 +7,13 @@ from __future__ import annotations
 
 import json
 
+from ccf_operator.controller.network_object import network_ref, status_of
+from ccf_operator.kube.api_requests import resource_path
+from ccf_operator.kube.applied import with_digest
 from ccf_operator.model import labels, names
+from ccf_operator.render.disruption_budgets import trusted_budget
+from ccf_operator.render.service_identity import identity_config_map
+from ccf_operator.render.services import services
 from integration.world.api import Api, Raw
 
 _KEPT = ("name", "labels", "annotations", "ownerReferences", "finalizers")
@@ -34,8 +40,11 @@ async def read_network(api: Api, namespace: str, name: str) -> list[Raw]:
     return found
 
 
-async def copy_network(api: Api, original: list[Raw], namespace: str, name: str) -> None:
-    """Create what `read_network` has found under another name, where no kubelet runs, and while no operator does."""
+async def copy_network(api: Api, original: list[Raw], namespace: str, name: str) -> Raw:
+    """Create what `read_network` has found under another name, where no kubelet runs, and while no operator does.
+
+    Returns the network object.
+    """
     old = original[0]["metadata"]
     volumes = [one["metadata"]["name"] for one in original if one["kind"] == "PersistentVolume"]
     renamed = {f'"{volume}"': f'"{name}-{number}"' for number, volume in enumerate(volumes)}
@@ -60,5 +69,19 @@ async def copy_network(api: Api, original: list[Raw], namespace: str, name: str)
                     renamed[name_of(name, old["uid"], number)] = name_of(name, made["uid"], number)
         if status is not None:
             statuses[f"{path}/{made['name']}/status"] = status
-    for path, status in statuses.items():
-        await api.patch(path, {"status": rename(status)})
+    written = [await api.patch(path, {"status": rename(status)}) for path, status in statuses.items()]
+    return written[0]
+
+
+async def apply_owned_objects(api: Api, network: Raw, min_available: int) -> None:
+    """Give a copy its Services, its budget and its ConfigMap for clients, as this build's operator would."""
+    owner = network_ref(network)
+    identity = identity_config_map(owner, status_of(network).service)
+    for manifest in (*services(owner), trusted_budget(owner, min_available), identity):
+        await api.ask(
+            "PATCH",
+            resource_path(manifest["apiVersion"], manifest["kind"], owner.namespace, manifest["metadata"]["name"]),
+            with_digest(manifest),
+            query={"fieldManager": labels.FIELD_MANAGER},
+            content_type="application/apply-patch+yaml",
+        )

@@ -12,6 +12,8 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from pathlib import Path
 
+import httpx
+
 from ccf_operator.controller.application import serve
 from ccf_operator.controller.observer import now
 from ccf_operator.controller.settings import Settings
@@ -49,6 +51,7 @@ class RunningOperator:
     _ended: concurrent.futures.Future[None]
     firewall: Firewall
     clock: ShiftedClock
+    health_port: int
 
     @classmethod
     async def start(
@@ -83,7 +86,8 @@ class RunningOperator:
             stop = asyncio.Event()
             firewall.stand_before(asyncio.get_running_loop())
             serving = asyncio.create_task(serve(settings, stop, clock), name=name)
-            begun.set_result(cls(name, proxy, asyncio.get_running_loop(), serving, stop, ended, firewall, clock))
+            loop = asyncio.get_running_loop()
+            begun.set_result(cls(name, proxy, loop, serving, stop, ended, firewall, clock, settings.health_port))
             await asyncio.wait({serving})
 
         def thread() -> None:
@@ -121,6 +125,11 @@ class RunningOperator:
         asked = -1
         while asked != (asked := sum(not call.watches for call in self.proxy.calls)):  # noqa: ASYNC110
             await asyncio.sleep(1)
+
+    async def has_observed(self) -> bool:
+        """Whether a pass has observed a network, and decided on it."""
+        async with httpx.AsyncClient(trust_env=False) as http:
+            return bool((await http.get(f"http://127.0.0.1:{self.health_port}/healthz")).json()["observed"])
 
     @property
     def writes(self) -> list[str]:

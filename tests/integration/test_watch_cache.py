@@ -1,0 +1,53 @@
+"""What the watches have shown is enough to let a network be, and for nothing else."""
+
+from __future__ import annotations
+
+import json
+
+from integration.objects import until
+from integration.steady_state import about_network, rested
+from integration.world.api import Raw
+from integration.world.proxy import Call
+from integration.world.world import World
+
+
+def reads_of_one_network(calls: list[Call]) -> list[str]:
+    """Those that are not the lists that watches begin with, which ask for a hundred at a time."""
+    return [str(call) for call in calls if about_network(call) and call.query.get("limit") != "100"]
+
+
+async def test_an_operator_that_starts_asks_nothing_about_a_network_at_rest_and_sees_drift(world: World) -> None:
+    first = await world.operator()
+    await world.open(nodes=1)
+    await rested(first)
+    await first.kill()
+
+    second = await world.operator()
+    await until("that it has observed the network", second.has_observed)
+
+    assert reads_of_one_network(second.proxy.calls) == []
+    service = f"/api/v1/namespaces/{world.namespace}/services/bank"
+    await world.api.ask("DELETE", service)
+    await second.proxy.until(lambda call: (call.method, call.path) == ("PATCH", service))
+
+
+async def test_a_cache_that_is_wrong_leads_to_fresh_reads_and_to_nothing_else(world: World) -> None:
+    """The list that the watch of pods begins with says that the only node has ended."""
+
+    async def tell_of_an_end(call: Call) -> None:
+        if call.path.endswith("/pods") and call.query.get("limit") == "100":
+            listed: Raw = json.loads(call.answer)
+            [container] = listed["items"][0]["status"]["containerStatuses"]
+            container["state"] = {"terminated": {"exitCode": 1, "reason": "Error"}}
+            call.answer = json.dumps(listed).encode()
+
+    first = await world.operator()
+    await world.open(nodes=1)
+    await rested(first)
+    await first.kill()
+
+    second = await world.operator(after=tell_of_an_end)
+    await until("that it has observed the network", second.has_observed)
+
+    assert f"GET /api/v1/namespaces/{world.namespace}/pods" in reads_of_one_network(second.proxy.calls)
+    assert [str(call) for call in second.proxy.calls if call.writes and about_network(call)] == []

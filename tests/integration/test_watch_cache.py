@@ -24,6 +24,7 @@ async def test_an_operator_that_starts_asks_nothing_about_a_network_at_rest_and_
 
     second = await world.operator()
     await until("that it has observed the network", second.has_observed)
+    await second.at_rest()
 
     assert reads_of_one_network(second.proxy.calls) == []
     service = f"/api/v1/namespaces/{world.namespace}/services/bank"
@@ -48,6 +49,7 @@ async def test_a_cache_that_is_wrong_leads_to_fresh_reads_and_to_nothing_else(wo
 
     second = await world.operator(after=tell_of_an_end)
     await until("that it has observed the network", second.has_observed)
+    await second.at_rest()
 
     assert f"GET /api/v1/namespaces/{world.namespace}/pods" in reads_of_one_network(second.proxy.calls)
     assert [str(call) for call in second.proxy.calls if call.writes and about_network(call)] == []

@@ -392,6 +392,8 @@ class Observer:
             host = pod.ip if pod.ccf.running else _where_it_ran(record, pod)
             if host is not None:
                 asked[record.name] = Target(host, record.node_id, pod.deleting)
+        if self._reads is not self._gateway and any(not it.ended and it.name not in asked for it in status.nodes):
+            return {}  # a pass on fresh reads follows, and would not wait for a node that this one had left out
         return await self._asking.answers(asked)
 
 

@@ -190,24 +190,28 @@ class NetworkLoop:
                 await interruptible_sleep(self.wake, PAUSE if step is PassResult.AGAIN else self._wake_after)
 
     async def _reconcile_in_turn(self) -> PassResult:
+        if self._is_nothing_going_on():
+            await self._until_listed()  # not in its turn: all that had one would begin in the same instant
         async with self.pass_queue.turn(self.urgency):
-            cached = self.cached if self._may_be_at_rest and self.is_well and not self.wake.urgent else None
+            cached = self.cached if self._is_nothing_going_on() else None
             self._may_be_at_rest = False
             self.is_well = False  # a pass that fails must not lose the hurry that it was woken in
             self.metrics.woken(self.wake.take())
-            if cached is not None:
-                await self._until_listed()
             with self.metrics.reconcile_pass(), tracing.span("reconcile", self._about()):
-                result = await self._confirm_rest(cached) if cached is not None and not self.wake.urgent else None
+                result = await self._confirm_rest(cached) if cached is not None else None
                 return result or await self.reconcile()
+
+    def _is_nothing_going_on(self) -> bool:
+        return self._may_be_at_rest and self.is_well and not self.wake.urgent
 
     async def _until_listed(self) -> None:
         """Until the watches are through with their lists, or something happens."""
-        deadline = time.monotonic() + LONGEST_LISTS
-        while not self.wake.is_set() and (now := time.monotonic()) < deadline:
-            if not self.gaps.since(now - LISTS_OVER_AFTER):
+        self.metrics.woken(self.wake.take())
+        began = time.monotonic()
+        while not self.wake.is_set() and self.gaps.since((now := time.monotonic()) - LISTS_OVER_AFTER):
+            if now - began > LONGEST_LISTS:
                 return
-            await interruptible_sleep(self.wake, LISTS_OVER_AFTER / 4)
+            await interruptible_sleep(self.wake, max(LISTS_OVER_AFTER, now - began) / 3)  # a thousand may be waiting
 
     async def _confirm_rest(self, cached: CachedReads) -> PassResult | None:
         """A pass on the watch cache, which writes nothing. None unless it finds a steady network with nothing to do.

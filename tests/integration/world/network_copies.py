@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 
 from ccf_operator.controller.network_object import network_ref, status_of
+from ccf_operator.domain.recovery.tokens import recovery_token
 from ccf_operator.kube.api_requests import resource_path
 from ccf_operator.kube.applied import with_digest
 from ccf_operator.model import labels, names
@@ -64,6 +65,9 @@ async def copy_network(api: Api, original: list[Raw], namespace: str, name: str)
         made = (await api.ask("POST", path, rename(wanted)))["metadata"]
         renamed[metadata["uid"]] = made["uid"]
         if one["kind"] == labels.KIND:
+            if token := (status or {}).get("recoveryToken"):
+                next_attempt, key = one["status"]["counters"]["nextAttempt"], one["status"]["service"]["publicKey"]
+                renamed[token] = recovery_token(made["uid"], next_attempt, key)
             for number in range(len(volumes)):
                 for name_of in (names.node_name, names.volume_name):
                     renamed[name_of(name, old["uid"], number)] = name_of(name, made["uid"], number)

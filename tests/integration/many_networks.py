@@ -32,6 +32,7 @@ from typing import Any
 
 import httpx
 
+from ccf_operator.domain.quorum.service import MARK_INTERVAL
 from ccf_operator.domain.requeue import JUST_STARTED, STEADY
 from ccf_operator.kube.api_requests import resource_path
 from ccf_operator.model import labels, names
@@ -200,9 +201,18 @@ async def _open_all(bench: Bench, wanted: Sequence[str]) -> list[str]:
     with bench.started(NAMESPACE):
         open_one = partial(_open, bench.api, bench.kubelet, bench.consortium, nodes=bench.nodes)
         opened = await _side_by_side(bench, open_one, wanted)
-        await asyncio.sleep(STEADY)  # what is left to do would be left in each copy
+        # What is left to do would be left in each copy, and for the start that is measured: the mark lags behind.
+        await asyncio.sleep(MARK_INTERVAL.total_seconds())
+        for name in opened:
+            await _touch(bench.api, name)
+        await asyncio.sleep(STEADY + len(opened) / 5)
     _say(f"{len(opened)} opened")
     return opened
+
+
+async def _touch(api: Api, name: str) -> None:
+    """Bring about a pass of a network."""
+    await api.patch(f"{_NETWORKS}/{name}", {"metadata": {"annotations": {"touched": str(time.time())}}})
 
 
 async def _copy(bench: Bench, number: int) -> None:
@@ -282,7 +292,7 @@ async def _lose(bench: Bench, networks: Sequence[str]) -> None:
     async with asyncio.timeout(PATIENCE):
         await _until(lambda: requests.candidates_at)
         _say(f"{title}: the first candidate is created after {requests.candidates_at[0] - began:.2f} s")
-        await bench.api.patch(other, {"metadata": {"annotations": {"touched": str(time.time())}}})
+        await _touch(bench.api, ORIGINAL)
         touched = time.monotonic()
         requests.read_at.clear()
         await _until(lambda: other in requests.read_at)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 
+from ccf_operator.domain.quorum.service import MARK_INTERVAL
 from integration.objects import until
 from integration.steady_state import about_network, rested
 from integration.world.api import Raw
@@ -16,11 +17,21 @@ def reads_of_one_network(calls: list[Call]) -> list[str]:
     return [str(call) for call in calls if about_network(call) and call.query.get("limit") != "100"]
 
 
-async def test_an_operator_that_starts_asks_nothing_about_a_network_at_rest_and_sees_drift(world: World) -> None:
+async def left_at_rest(world: World) -> None:
+    """Open a network, and end its operator once the status lacks nothing, not even the last signature."""
     first = await world.operator()
     await world.open(nodes=1)
     await rested(first)
+    view, seqno = world.node(world.watch.nodes()[0]["name"]).committed()
+    first.clock.advance(MARK_INTERVAL.total_seconds())
+    await world.look_again()
+    await world.watch.until("the last commit", lambda s: s.status["highWaterMark"]["txID"] == f"{view}.{seqno}")
+    await first.at_rest()
     await first.kill()
+
+
+async def test_an_operator_that_starts_asks_nothing_about_a_network_at_rest_and_sees_drift(world: World) -> None:
+    await left_at_rest(world)
 
     second = await world.operator()
     await until("that it has observed the network", second.has_observed)
@@ -42,10 +53,7 @@ async def test_a_cache_that_is_wrong_leads_to_fresh_reads_and_to_nothing_else(wo
             container["state"] = {"terminated": {"exitCode": 1, "reason": "Error"}}
             call.answer = json.dumps(listed).encode()
 
-    first = await world.operator()
-    await world.open(nodes=1)
-    await rested(first)
-    await first.kill()
+    await left_at_rest(world)
 
     second = await world.operator(after=tell_of_an_end)
     await until("that it has observed the network", second.has_observed)

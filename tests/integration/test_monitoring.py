@@ -288,7 +288,10 @@ async def test_a_recovery_that_prometheus_scrapes_is_alerted_and_shown(programs:
     history, metrics, port, targets = scenarios.opened(), Metrics(), free_port(), tmp_path / "targets.json"
     targets.write_text(json.dumps([{"targets": [f"127.0.0.1:{port}"]}]))
     notified: dict[str, str] = {}
-    async with webhook(notified) as receiver, health.serving(port, lambda: 1, lambda: (), metrics.registry):
+    async with (
+        webhook(notified) as receiver,
+        health.serving(port, lambda: 1, metrics.networks_measured, lambda: (), metrics.registry),
+    ):
         with (
             metrics.leading(),
             alertmanager(programs / "prometheus-alertmanager", tmp_path, receiver) as sending,

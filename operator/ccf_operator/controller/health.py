@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from datetime import UTC, datetime
@@ -37,7 +38,9 @@ async def serving(
 
     async def measured(request: web.Request) -> web.Response:
         encode, content_type = choose_encoder(request.headers.get("Accept", ""))
-        return web.Response(body=encode(metrics), headers={"Content-Type": content_type})
+        # For a thousand networks it takes more than a second, in which nodes that answer would pass for silent.
+        body = await asyncio.to_thread(encode, metrics)
+        return web.Response(body=body, headers={"Content-Type": content_type})
 
     application = web.Application()
     application.router.add_get(LIVE, live)

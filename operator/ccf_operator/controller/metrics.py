@@ -44,12 +44,19 @@ class _Networks(Collector):
 
     def collect(self) -> Iterator[Metric]:
         """All samples of one metric after the other, as the text format wants them."""
-        families = {family.name: family for family in self.describe()}
-        for (namespace, network), samples, _ in self.samples.values():
-            for one in samples:
-                labels = {"namespace": namespace, "network": network, **one.labels}
-                families[one.metric].add_sample(one.metric, labels, float(one.value))
-        return iter(families.values())
+        measured = self.snapshot()
+        for name, text in METRICS.items():  # one at a time is in memory
+            family = GaugeMetricFamily(name, text)
+            for (namespace, network), samples, _ in measured:
+                for one in samples:
+                    if one.metric == name:
+                        labels = {"namespace": namespace, "network": network, **one.labels}
+                        family.add_sample(name, labels, float(one.value))
+            yield family
+
+    def snapshot(self) -> list[_Measured]:
+        """What there is now. It is collected in a thread, while passes go on."""
+        return list(self.samples.values())
 
 
 class _Backups(Collector):
@@ -73,15 +80,16 @@ class _Backups(Collector):
         lag = GaugeMetricFamily(
             "ccf_backup_lag_transactions", f"Transactions that were committed after the last {about}", labels=names
         )
+        measured = self._networks.snapshot()
         committed = {
             network: one.value
-            for network, samples, _ in self._networks.samples.values()
+            for network, samples, _ in measured
             for one in samples
             if one.metric == "ccf_network_committed_seqno"
         }
         newest: dict[tuple[str, str], VerifiedBackup] = {}
-        first_keys = {one.network: one.first_key for one in self._networks.samples.values()}
-        for network, backup in self.verified.values():
+        first_keys = {one.network: one.first_key for one in measured}
+        for network, backup in list(self.verified.values()):
             if backup.first_service_key and first_keys.get(network) not in (None, backup.first_service_key):
                 continue  # of another network that had the name before
             if network not in newest or newest[network].completed_at < backup.completed_at:

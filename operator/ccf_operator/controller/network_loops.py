@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextvars
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
@@ -72,9 +73,11 @@ class NetworkLoops:
         loop.unhurried = not (status.get("service") or {}).get("openedAt")
         loop.is_well = status.get("phase") == Phase.RUNNING and key not in self._unwell
         self._unwell.discard(key)
-        task = asyncio.create_task(loop.run(), name=f"network {key[0]}/{key[1]}")
+        # In a context of its own: that of the handler holds the whole event, which would stay for as long as the loop.
+        context = contextvars.Context()
+        task = asyncio.create_task(loop.run(), name=f"network {key[0]}/{key[1]}", context=context)
         running[uid] = _RunningLoop(loop, task, seen)
-        task.add_done_callback(lambda done: self._ended(key, uid, done))
+        task.add_done_callback(lambda done: self._ended(key, uid, done), context=context)
 
     def on_pod(self, raw: Raw) -> None:
         """A pod exists. If it is not ready, its network goes first, though its status is of before that."""

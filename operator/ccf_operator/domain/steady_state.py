@@ -7,6 +7,7 @@ The signs are events of the API server's watches, and that a node says anything 
 from __future__ import annotations
 
 import pickle
+import zlib
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
@@ -87,11 +88,12 @@ class LastPass:
     """The pass that has found a network steady: it left the status that it had observed, and asked for `effects`."""
 
     def __init__(self, observation: Observation, effects: tuple[Effect, ...]) -> None:
-        self._pickled = pickle.dumps((observation, effects))  # a sixth of the memory, and nothing to collect garbage in
+        # A fraction of the memory, and nothing to collect garbage in.
+        self._packed = zlib.compress(pickle.dumps((observation, effects)), 1)
 
     def stays_steady(self, now: datetime) -> bool:
         """Whether the time since has made nothing due, so that no pass is needed."""
-        observation, effects = pickle.loads(self._pickled)
+        observation, effects = pickle.loads(zlib.decompress(self._packed))
         if now - observation.now >= RESYNC:
             return False
         later = replace(observation, now=now)

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import contextvars
+import weakref
 from typing import Any
 
 import pytest
@@ -51,6 +53,17 @@ async def test_one_loop_for_each_object_however_often_it_is_seen() -> None:
 
     assert [loop.name for loop in built.loops] == ["bank", "vault"]
     assert len(watchers) == 2
+    await watchers.close()
+
+
+async def test_a_loop_does_not_keep_what_the_handler_that_started_it_had() -> None:
+    watchers, handler, event = NetworkLoops(Built()), contextvars.Context(), asyncio.Event()
+    handler.run(contextvars.ContextVar[object]("cause").set, event)
+    handler.run(watchers.on_network, network())
+    kept = weakref.ref(event)
+    del handler, event
+
+    assert kept() is None
     await watchers.close()
 
 

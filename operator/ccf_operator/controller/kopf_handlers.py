@@ -131,6 +131,8 @@ def registry(
         raw: Any = event["object"]
         if raw["kind"] in CLUSTER_KINDS or in_shard(raw, network_of(raw)):
             cache.show(event)
+            if event["type"] is None and raw["kind"] == labels.KIND:  # when it is listed, not at a take-over
+                application.listed()
 
     # First, so that whoever is woken by an event finds it there; and while the operator stands by, too.
     for group, version, plural in (
@@ -144,8 +146,6 @@ def registry(
     @once_leading
     def network(event: Mapping[str, Any]) -> None:
         raw: Any = event["object"]
-        if event["type"] is None:
-            application.listed()
         if event["type"] == _GONE:
             application.network_gone(raw["metadata"]["namespace"], raw["metadata"]["name"])
         else:

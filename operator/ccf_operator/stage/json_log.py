@@ -8,6 +8,5 @@ from datetime import UTC, datetime
 
 def say(event: str, **fields: object) -> None:
     """Print an event with its fields and the time."""
-    print(
-        json.dumps({"time": datetime.now(UTC).isoformat(timespec="milliseconds"), "event": event, **fields}), flush=True
-    )
+    line = json.dumps({"time": datetime.now(UTC).isoformat(timespec="milliseconds"), "event": event, **fields})
+    print(f"{line}\n", end="", flush=True)  # in one piece, for several threads say things

@@ -53,18 +53,16 @@ def copy_file(source: Path, target: Path) -> None:
         copy_stream(reading, None, target)
 
 
-def copy_stream(
-    source: Readable, size: int | None, target: Path, progress: Callable[[int], None] = lambda _written: None
-) -> int:
-    """Copy so many bytes (None: all) to a file that must not exist, telling how many have been written.
+def copy_stream(source: Readable, size: int | None, target: Path) -> int:
+    """Copy so many bytes (None: all) to a file that must not exist.
 
     Returns how many there were; the caller syncs the file's directory. Raises FileExistsError, OSError.
     """
-    return write_pieces(_read_pieces(source, size), target, progress)
+    return write_pieces(_read_pieces(source, size), target)
 
 
 def copy_stream_unsynced(source: Readable, size: int, target: Path, progress: Callable[[int], None]) -> int:
-    """As `copy_stream`, without waiting for the disk: the caller syncs the file, too."""
+    """As `copy_stream`, telling how many bytes have been written; the caller syncs the file, too."""
     descriptor = _create(target)
     try:
         return _write_pieces(descriptor, _read_pieces(source, size), progress)
@@ -79,16 +77,14 @@ def _read_pieces(source: Readable, size: int | None) -> Iterator[bytes]:
         yield piece
 
 
-def write_pieces(
-    pieces: Iterable[Buffer], target: Path, progress: Callable[[int], None] = lambda _written: None
-) -> int:
-    """Write bytes as they come to a file that must not exist, telling how many have been written.
+def write_pieces(pieces: Iterable[Buffer], target: Path) -> int:
+    """Write bytes as they come to a file that must not exist.
 
     Returns how many there were; the caller syncs the file's directory. Raises FileExistsError, OSError.
     """
     descriptor = _create(target)
     try:
-        written = _write_pieces(descriptor, pieces, progress)
+        written = _write_pieces(descriptor, pieces, lambda _written: None)
         os.fsync(descriptor)
     finally:
         os.close(descriptor)

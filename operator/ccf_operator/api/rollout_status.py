@@ -148,3 +148,8 @@ class RolloutStatus(StatusModel):
         default_factory=list, description="CCF ids of new nodes whose turn has not come: members do not trust them yet."
     )
     failure: RolloutFailure | None = Field(default=None, description="Why it has stopped by itself.")
+
+    @property
+    def is_progressing(self) -> bool:
+        """Whether it is neither complete, nor paused, nor stopped."""
+        return self.phase is not RolloutPhase.COMPLETE and not self.paused

@@ -6,7 +6,6 @@ from datetime import timedelta
 
 from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.node_status import NodeRecord
-from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.status import Phase
 from ccf_operator.domain.context import ReadOnlyContext
 
@@ -46,8 +45,7 @@ def requeue_after(context: ReadOnlyContext) -> float:
 def _is_rolling_out(context: ReadOnlyContext) -> bool:
     """Whether nodes are being replaced, and nobody is waited for."""
     rollout = context.status.rollout
-    over = rollout is None or rollout.paused or rollout.phase is RolloutPhase.COMPLETE
-    return not over and context.status.required_action is None
+    return rollout is not None and rollout.is_progressing and context.status.required_action is None
 
 
 def _is_blocked_on_input(context: ReadOnlyContext) -> bool:

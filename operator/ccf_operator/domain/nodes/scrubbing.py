@@ -10,7 +10,6 @@ from collections.abc import Iterator
 from datetime import datetime, timedelta
 
 from ccf_operator.api.node_status import NodeRecord
-from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.spec import AccessMode, CCFNetworkSpec, Retention
 from ccf_operator.api.status import Phase
 from ccf_operator.api.volume_status import LedgerCheck
@@ -131,8 +130,7 @@ def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
 def _gives_way_to_rollout(context: ReadOnlyContext, joined_at: datetime) -> bool:
     """Whether the volume of a node that has just joined is left unread: the next joiner needs disks and processors."""
     rollout = context.status.rollout
-    is_moving = rollout is not None and rollout.phase is not RolloutPhase.COMPLETE and not rollout.paused
-    return is_moving and context.now - joined_at < LEAST_INTERVAL
+    return rollout is not None and rollout.is_progressing and context.now - joined_at < LEAST_INTERVAL
 
 
 def _needs_measuring(context: ReadOnlyContext, record: NodeRecord, check: LedgerCheck, since: int) -> bool:

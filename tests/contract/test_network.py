@@ -4,8 +4,13 @@ from __future__ import annotations
 
 import time
 
+import pytest
+from cryptography import x509
+from cryptography.hazmat.primitives.asymmetric import ec
+
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.gov_api import Action
+from ccf_operator.ccf.ledger.survey import survey
 from contract.sandbox import RunningNode, Sandbox, until
 
 CHUNK: Action = gov_api.trigger_ledger_chunk()
@@ -65,6 +70,17 @@ async def test_what_commits_on_the_primary_commits_on_all(sandbox: Sandbox) -> N
             return bool(answer["status"] == "Committed")
 
         await until(there)
+
+
+@pytest.mark.parametrize("curve", ["Secp256R1", "Secp384R1"])
+async def test_the_service_signs_on_the_curve_of_its_first_node(sandbox: Sandbox, curve: str) -> None:
+    first = await sandbox.start("n0", node_certificate={"curve_id": curve})
+    await sandbox.activate(first)
+    key = x509.load_pem_x509_certificate((await first.service_certificate()).encode()).public_key()
+    await first.node.stop()
+    assert isinstance(key, ec.EllipticCurvePublicKey)
+    assert key.curve.name == curve.lower()
+    assert survey([first.ledger]).sound
 
 
 async def test_committed_chunks_are_the_same_on_all_nodes(sandbox: Sandbox) -> None:

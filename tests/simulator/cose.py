@@ -16,7 +16,7 @@ from simulator import cbor
 ALG, KID = 1, 4
 MSG_TYPE, CREATED_AT, PROPOSAL_ID = "ccf.gov.msg.type", "ccf.gov.msg.created_at", "ccf.gov.msg.proposal_id"
 _SIGN1_TAG = 18
-_HASHES: Mapping[int, hashes.HashAlgorithm] = {-7: hashes.SHA256(), -35: hashes.SHA384(), -36: hashes.SHA512()}
+HASHES: Mapping[int, hashes.HashAlgorithm] = {-7: hashes.SHA256(), -35: hashes.SHA384(), -36: hashes.SHA512()}
 
 
 class Malformed(ValueError):
@@ -61,7 +61,7 @@ def decode(raw: bytes) -> Message:
     algorithm, kid = header.get(ALG), header.get(KID)
     if not isinstance(algorithm, int):
         raise Malformed("Missing algorithm in protected header")
-    if algorithm not in _HASHES:
+    if algorithm not in HASHES:
         raise Malformed("Unsupported algorithm in protected header")
     if not isinstance(kid, bytes):
         raise Malformed("Missing kid in protected header")
@@ -92,7 +92,7 @@ def verified(message: Message, certificate: str) -> bool:
     key = x509.load_pem_x509_certificate(certificate.encode()).public_key()
     if not isinstance(key, ec.EllipticCurvePublicKey):
         return False
-    return is_signed(message.protected, message.payload, message.signature, key, _HASHES[message.algorithm])
+    return is_signed(message.protected, message.payload, message.signature, key, HASHES[message.algorithm])
 
 
 def is_signed(

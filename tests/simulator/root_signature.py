@@ -8,7 +8,6 @@ from dataclasses import dataclass
 from hashlib import sha256
 from typing import Any
 
-from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.asymmetric.utils import decode_dss_signature
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
@@ -16,7 +15,8 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 from simulator import cbor, cose
 
 _SIGN1 = 18
-_ES384 = -35
+_ALGORITHMS = {"secp256r1": -7, "secp384r1": -35}
+"""ES256 and ES384: CCF takes the one that goes with the curve of the service's key (`cose_sign.cpp`)."""
 _ALGORITHM, _KID, _CWT_CLAIMS, _TREE = 1, 4, 15, 395
 _ISSUER, _SUBJECT, _ISSUED_AT = 1, 2, 6
 _CCF_LEDGER = 2
@@ -45,7 +45,7 @@ class Signed:
         return bool(self.header.get(_KID) == _kid(key))
 
     def holds(self, root: bytes, key: ec.EllipticCurvePublicKey) -> bool:
-        return cose.is_signed(self.protected, root, self.signature, key, hashes.SHA384())
+        return cose.is_signed(self.protected, root, self.signature, key, cose.HASHES[_ALGORITHMS[key.curve.name]])
 
     def receipt(self, leaf: tuple[bytes, str, bytes], path: Iterable[tuple[bool, bytes]]) -> bytes:
         """This signature with the proof of an entry: its write set, commit evidence and claims, and what is beside its
@@ -66,9 +66,10 @@ class Signed:
 
 def sign(key: ec.EllipticCurvePrivateKey, root: bytes, txid: str, issuer: str, subject: str) -> bytes:
     """A detached COSE_Sign1 of a root, in the entry `txid`."""
+    algorithm, half = _ALGORITHMS[key.curve.name], key.curve.key_size // 8
     protected = cbor.encode(
         {
-            _ALGORITHM: _ES384,
+            _ALGORITHM: algorithm,
             _KID: _kid(key.public_key()),
             _TREE: _CCF_LEDGER,
             _CWT_CLAIMS: {_ISSUED_AT: int(time.time()), _ISSUER: issuer, _SUBJECT: subject},
@@ -76,8 +77,8 @@ def sign(key: ec.EllipticCurvePrivateKey, root: bytes, txid: str, issuer: str, s
         }
     )
     signed = cbor.encode(["Signature1", protected, b"", root])
-    r, s = decode_dss_signature(key.sign(signed, ec.ECDSA(hashes.SHA384())))
-    return _message([protected, {}, None, r.to_bytes(48, "big") + s.to_bytes(48, "big")])
+    r, s = decode_dss_signature(key.sign(signed, ec.ECDSA(cose.HASHES[algorithm])))
+    return _message([protected, {}, None, r.to_bytes(half, "big") + s.to_bytes(half, "big")])
 
 
 def read(message: bytes) -> Signed:

@@ -15,8 +15,9 @@ class ServiceIdentity:
     certificate: str  # PEM; replaced when a renewal commits
 
     @classmethod
-    def create(cls, subject: str, days: int) -> ServiceIdentity:
-        key = KeyPair.generate()
+    def create(cls, subject: str, days: int, curve: str) -> ServiceIdentity:
+        """A new service. Its key is of the curve of its first node's (`node_state.h`)."""
+        key = KeyPair.generate(curve)
         return cls(key, identity.service_certificate(key, subject, starting_now(days)))
 
     def is_of(self, certificate_pem: str) -> bool:

@@ -203,7 +203,7 @@ def read_json_file(path: Path) -> Any:
 
 
 def _new_service(node: SimulatedNode, subject: str, days: int) -> ServiceIdentity:
-    service = ServiceIdentity.create(subject, days)
+    service = ServiceIdentity.create(subject, days, node.config.node_certificate.curve)
     try:
         node.config.service_certificate_file.write_text(service.certificate)
     except OSError as error:

@@ -20,8 +20,8 @@ NewNetwork = Callable[..., Network]
 HANG = "trap 'exit 0' TERM; sleep 86400 & wait"
 """It never answers. Told to end it does, which saves the grace period."""
 CRASH = "echo terminate called >&2; exit 134"
-SLOW = 'export CCF_SIM_REPLAY_MS=100; exec "$@"'
-"""Only the simulator knows this variable."""
+SLOW = 'export CCF_SIM_REPLAY_MS=30; exec "$@"'
+"""Only the simulator knows this variable. Progress shows after each batch of 100 entries: every 3 s."""
 DEADLINE = 10.0
 """Seconds without progress after which a candidate is not waited for any more."""
 PATIENCE = {"candidateDeadline": f"{DEADLINE:g}s"}
@@ -52,7 +52,7 @@ def test_a_slow_candidate_that_makes_progress_is_waited_for(network: NewNetwork,
     """Where a person is to decide, all results are wanted."""
     bank = network(spec={**_with_a_bent_candidate(setting, SLOW), "recovery": {**PATIENCE, "mode": "Manual"}}).busy()
     for _ in range(8):
-        bank.write(10)  # with a signature after them: progress is told by these
+        bank.write(50)  # with a signature after them: progress is told by these
     volume = _lose_all(bank)
     blocked = bank.wait_for("a person is asked", lambda s: s["phase"] == "Blocked")
     slow = next(c for c in blocked["attempt"]["candidates"] if c["volume"] == volume)

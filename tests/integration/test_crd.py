@@ -347,6 +347,8 @@ async def test_a_status_with_every_field_comes_back_as_written(
     assert network is not None
     assert network["status"] == written
     assert NetworkStatus.model_validate(network["status"]) == status
+    owned = [one["fieldsV1"] for one in network["metadata"]["managedFields"] if one.get("subresource") == "status"]
+    assert owned == [{"f:status": {}}], "it is owned as a whole, and not field by field"
 
 
 async def test_a_fresh_status_with_its_nulls_is_taken_too(

@@ -4134,6 +4134,7 @@ spec:
               doubted:
                 description: 'Earlier place of `status.priorNetworks`: it is read, and never written.'
                 x-kubernetes-preserve-unknown-fields: true
+            x-kubernetes-map-type: atomic
             default:
               observedGeneration: -1
         x-kubernetes-validations:

@@ -60,6 +60,9 @@ PRINTER_COLUMNS: tuple[Schema, ...] = (
 UNSEEN_STATUS: Schema = {"observedGeneration": -1}
 """The status of a network that the operator has not looked at: kstatus takes an object without any for finished."""
 
+_ONE_OWNER: Schema = {"x-kubernetes-map-type": "atomic"}
+"""A network's status is written as a whole. Who owns each field of it would be a third of every read and write."""
+
 DECISION_COLUMNS: tuple[Schema, ...] = (
     _column("Network", ".spec.network", "The network it is about."),
     _column("Action", ".spec.action", "What is decided."),
@@ -196,7 +199,7 @@ def definition() -> Schema:
             **_object(
                 labels.KIND,
                 structural(CCFNetworkSpec, ".spec"),
-                {**without_defaults(structural(NetworkStatus, ".status")), "default": UNSEEN_STATUS},
+                {**without_defaults(structural(NetworkStatus, ".status")), **_ONE_OWNER, "default": UNSEEN_STATUS},
             ),
             "x-kubernetes-validations": [rule.to_schema() for rule in RULES[""]],
         },

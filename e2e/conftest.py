@@ -95,8 +95,9 @@ def measured(request: pytest.FixtureRequest) -> Callable[[str, object], None]:
     return lambda what, value: request.node.user_properties.append((what, value))
 
 
-SWIFT = {"ledgerSignatures": {"delay": "200ms"}}
-"""What is waited for most in a scenario is the next signature: until then nothing is committed."""
+SWIFT = {"ledgerSignatures": {"delay": "200ms"}, "certificates": {"curveId": "Secp256R1"}}
+"""What is waited for most in a scenario is the next signature: until then nothing is committed. And a signature or a
+TLS handshake on CCF's default curve, P-384, takes ten times the processor time."""
 HOST = re.sub(r"[^A-Za-z0-9]", "-", socket.gethostname())[:40]
 SESSION_LABEL, SESSION = "ccf.dev/e2e-session", f"h{HOST}.{os.getpid()}"
 

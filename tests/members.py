@@ -32,7 +32,9 @@ class GeneratedMember(Member):
     def encryption_public_key_pem(self) -> str | None:
         if self.encryption_key_pem is None:
             return None
-        public = load_pem_private_key(self.encryption_key_pem.encode(), None).public_key()
+        # Checking a key takes as long as making it, and this one was made here.
+        private = load_pem_private_key(self.encryption_key_pem.encode(), None, unsafe_skip_rsa_key_validation=True)
+        public = private.public_key()
         return public.public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo).decode()
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import shutil
+import ssl
 import subprocess
 import sys
 import time
@@ -15,8 +16,10 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
+import httpx
 import pytest
 import pytest_asyncio
+import yaml
 
 from ccf_operator.kube.gateway import Gateway
 from ccf_operator.model import labels
@@ -96,11 +99,23 @@ def controllers(control_plane: ControlPlane, tmp_path: Path) -> Iterator[Program
         yield manager
 
 
+@pytest.fixture(scope="session")
+def administrator(control_plane: ControlPlane) -> Iterator[httpx.Client]:
+    """For what nearly every test begins with: a kubectl for that would take a twentieth of the level's time."""
+    trusted = ssl.create_default_context(cafile=control_plane.certificate)
+    headers = {"authorization": f"Bearer {control_plane.token}"}
+    limits = httpx.Limits(max_keepalive_connections=0)  # tests restart the API server
+    with httpx.Client(
+        base_url=control_plane.url, verify=trusted, headers=headers, limits=limits, timeout=60, trust_env=False
+    ) as client:
+        yield client
+
+
 @pytest.fixture
-def namespace(control_plane: ControlPlane) -> str:
+def namespace(administrator: httpx.Client) -> str:
     """A new namespace. It goes with the control plane: without `controllers` nothing could finish its deletion."""
     name = f"test-{uuid.uuid4().hex[:10]}"
-    _must(control_plane.kubectl("create", "namespace", name))
+    administrator.post("/api/v1/namespaces", json={"metadata": {"name": name}}).raise_for_status()
     return name
 
 
@@ -124,12 +139,24 @@ def terminal(personal_environment: dict[str, str]) -> Iterator[Terminal]:
 
 
 @pytest.fixture
-def operator_kubeconfig(control_plane: ControlPlane, helm: Helm, namespace: str) -> Iterator[Path]:
+def operator_kubeconfig(
+    control_plane: ControlPlane, administrator: httpx.Client, helm: Helm, namespace: str
+) -> Iterator[Path]:
     """That of the operator's own account, with the rights that the chart gives it in the test's namespace."""
-    rights = _rights(helm, namespace)
-    _must(control_plane.kubectl("apply", "-f", "-", stdin=rights))
+    rights = {_path(one): one for one in yaml.load_all(_rights(helm, namespace), yaml.CSafeLoader)}
+    applied = {"content-type": "application/apply-patch+yaml"}
+    for path, one in rights.items():
+        query = {"fieldManager": "helm", "force": "true"}
+        administrator.patch(path, content=json.dumps(one), params=query, headers=applied).raise_for_status()
     yield control_plane.operator_kubeconfig
-    control_plane.kubectl("delete", "--wait=false", "-f", "-", stdin=rights)
+    for path in rights:
+        administrator.delete(path)
+
+
+def _path(right: dict[str, Any]) -> str:
+    metadata = right["metadata"]
+    within = f"/namespaces/{metadata['namespace']}" if "namespace" in metadata else ""
+    return f"/apis/{right['apiVersion']}{within}/{right['kind'].lower()}s/{metadata['name']}"
 
 
 @pytest.fixture(scope="session")

@@ -29,6 +29,8 @@ from simulator.node import SimulatedNode
 
 NETWORK = "bank"
 _DONE = range(200, 300)
+_QUICK = {"recovery": {"quorumLossWindow": "1s"}, "certificates": {"curveId": "Secp256R1"}}
+"""A signature or a TLS handshake on CCF's default curve, P-384, takes ten times the processor time."""
 HEARD_WITHIN = 10.0
 """Seconds within which a backup hears of what its primary has committed, on a machine on which much else runs."""
 MILESTONES = [
@@ -149,7 +151,7 @@ class World:
             },
             consensus={"messageTimeout": "100ms", "electionTimeout": "2000ms"},
             ledgerSignatures={"delay": "100ms"},
-            **{"members": self.members(), "recovery": {"quorumLossWindow": "1s"}, **spec},
+            **{"members": self.members(), **_QUICK, **spec},
         )
         await self.api.ask("POST", self.path.rpartition("/")[0], manifest)
 

@@ -280,26 +280,37 @@ async def _start(bench: Bench, process: OperatorProcess) -> None:
 
 async def _lose(bench: Bench, networks: Sequence[str]) -> None:
     """End all nodes of these networks at once, and print when the last of their candidates is created, and how long
-    the pass of another network waits meanwhile."""
+    the passes of another network wait meanwhile.
+
+    No candidate starts: in this process it would hold up the proxy, and with it all that the operator asks and hears.
+    """
     pods = [
         name
         for name, run in bench.kubelet.runs.items()
         if run.running and run.raw["metadata"]["labels"][labels.NETWORK] in networks
     ]
     requests, began, title = bench.count_anew(), time.monotonic(), f"{len(networks)} lost at once"
-    other = f"{_NETWORKS}/{ORIGINAL}"
+    waits: list[float] = []
+    bench.kubelet.trouble.unscheduled = True
     bench.kubelet.kill(*pods)
     async with asyncio.timeout(PATIENCE):
-        await _until(lambda: requests.candidates_at)
-        _say(f"{title}: the first candidate is created after {requests.candidates_at[0] - began:.2f} s")
-        await _touch(bench.api, ORIGINAL)
-        touched = time.monotonic()
-        requests.read_at.clear()
-        await _until(lambda: other in requests.read_at)
-        _say(f"{title}: a pass of another network has begun after {requests.read_at[other] - touched:.2f} s")
-        await _until(lambda: len(requests.candidates_at) >= len(pods))
-    _say(f"{title}: all candidates are created after {requests.candidates_at[len(pods) - 1] - began:.2f} s")
-    await asyncio.sleep(JUST_STARTED.total_seconds())  # for so long candidates are asked eagerly
+        while len(requests.candidates_at) < len(pods):
+            waits.append(await _wait_of_a_pass(bench, requests))
+            await asyncio.sleep(1)  # for that pass to end
+    first, last = requests.candidates_at[0] - began, requests.candidates_at[len(pods) - 1] - began
+    _say(f"{title}: the first candidate is created after {first:.2f} s, the last after {last:.2f} s")
+    _say(f"{title}: passes of another network have begun after {', '.join(f'{one:.2f}' for one in waits)} s")
+    await asyncio.sleep(JUST_STARTED.total_seconds())  # for so long candidates are looked at eagerly
+
+
+async def _wait_of_a_pass(bench: Bench, requests: Requests) -> float:
+    """Change the network that is never lost; seconds until the operator has read it."""
+    path = f"{_NETWORKS}/{ORIGINAL}"
+    await _touch(bench.api, ORIGINAL)
+    touched = time.monotonic()
+    requests.read_at.clear()
+    await _until(lambda: path in requests.read_at)
+    return requests.read_at[path] - touched
 
 
 async def _at_rest(bench: Bench, process: OperatorProcess, seconds: float) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any, cast
 
 import kopf
@@ -58,7 +59,7 @@ class Operator:
     standby: Standby = field(default_factory=Standby)
     _started: asyncio.Event = field(default_factory=asyncio.Event)
     _closing: bool = False
-    _pass_queue: PassQueue = field(default_factory=PassQueue)
+    _pass_queue: PassQueue = field(init=False)
     _gateway: Gateway | None = None
     _watchers: NetworkLoops = field(init=False)
     _orphans: OrphanedPods | None = None
@@ -79,6 +80,7 @@ class Operator:
     async def start(self) -> None:
         """Connect to the API server."""
         self._gateway = await Gateway.connect(identity=self.settings.pod_name, answered=self.metrics.api_answered)
+        self._pass_queue = PassQueue(is_api_busy=self._gateway.is_busy)
         self._orphans = OrphanedPods(self._gateway)
         self._backups = Backups(
             self._gateway,
@@ -214,7 +216,10 @@ class Operator:
             uid=uid,
             wake=wake,
             monitor=NodeMonitor(
-                wake.set, clock=self.clock, notify_routine=wake.set_routine, polled=self.metrics.node_polled
+                partial(self._watchers.wake_unwell, namespace, name),
+                clock=self.clock,
+                notify_routine=wake.set_routine,
+                polled=self.metrics.node_polled,
             ),
             pass_queue=self._pass_queue,
             gaps=self.gaps,

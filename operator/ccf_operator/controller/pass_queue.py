@@ -21,20 +21,26 @@ class Urgency(IntEnum):
     CHANGED = 1
     """Something has happened to a network that was well."""
     UNWELL = 2
-    """The network is being made or mended, or has a pod that is not ready."""
+    """The network is being made or mended, has a pod that is not ready, or a node that is not as it was."""
 
 
 TURNS = {Urgency.ROUTINE: 2, Urgency.CHANGED: 2, Urgency.UNWELL: 4}
 """Passes that may run however busy the operator is. Each kind has its own, so none shuts another out."""
 PROBE_SECONDS, LATE_SECONDS = 0.02, 0.002
-"""One more may begin whenever a timer of the first length is late by less than the second: those that run only wait."""
+"""One more may begin whenever a timer of the first length is late by less than the second, unless the API server is
+busy: those that run only wait, for their nodes."""
 
 
 class PassQueue:
     """First come, first served among passes in the same hurry."""
 
-    def __init__(self, turns: Mapping[Urgency, int] = TURNS, late_seconds: float = LATE_SECONDS) -> None:
-        self._turns, self._late_seconds = Counter(turns), late_seconds
+    def __init__(
+        self,
+        turns: Mapping[Urgency, int] = TURNS,
+        late_seconds: float = LATE_SECONDS,
+        is_api_busy: Callable[[], bool] = lambda: False,
+    ) -> None:
+        self._turns, self._late_seconds, self._is_api_busy = Counter(turns), late_seconds, is_api_busy
         self._waiting: dict[asyncio.Event, Callable[[], Urgency]] = {}
         self._running: dict[asyncio.Event, Urgency] = {}
         """How urgent each was when it began."""
@@ -66,7 +72,8 @@ class PassQueue:
 
     def _admit_if_idle(self, due: float) -> None:
         self._probe = None
-        if self._waiting and asyncio.get_running_loop().time() - due < self._late_seconds:
+        is_idle = asyncio.get_running_loop().time() - due < self._late_seconds
+        if self._waiting and is_idle and not self._is_api_busy():
             self._admit(max(self._waiting, key=lambda one: self._waiting[one]()))
         self._fill_turns()
 

@@ -87,6 +87,10 @@ class ApiRequests:
         self._answered = answered
         self._turns = RequestQueue()
 
+    def is_busy(self) -> bool:
+        """Whether so many requests await their answers that another would make each slower."""
+        return self._turns.is_busy
+
     async def _get(self, api_version: str, kind: str, namespace: str | None, name: str) -> Raw | None:
         try:
             return await self._request("GET", resource_path(api_version, kind, namespace, name))

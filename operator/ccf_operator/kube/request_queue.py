@@ -15,6 +15,8 @@ AT_ONCE = 50
 """Requests at once; the client would open a hundred connections."""
 UNHURRIED_AT_ONCE = 8
 """Of these, requests for networks that only wait."""
+BUSY_FROM = 8
+"""Requests in a hurry and without an answer, from which on more of them are taken to make each slower."""
 
 low_priority: ContextVar[bool] = ContextVar("unhurried", default=False)
 """Whether the current task, and what it starts, looks after a network that only waits."""
@@ -26,13 +28,23 @@ class RequestQueue:
     def __init__(self, at_once: int = AT_ONCE, unhurried_at_once: int = UNHURRIED_AT_ONCE) -> None:
         self._all = asyncio.Semaphore(at_once)
         self._unhurried = asyncio.Semaphore(unhurried_at_once)
+        self._unanswered = 0
+
+    @property
+    def is_busy(self) -> bool:
+        """Whether the API server has enough to do for networks that are in a hurry."""
+        return self._unanswered >= BUSY_FROM
 
     @asynccontextmanager
     async def turn(self) -> AsyncIterator[None]:
         """Wait for a turn, for however long, and keep it."""
-        if not low_priority.get():
-            async with self._all:
+        if low_priority.get():
+            async with self._unhurried, self._all:
                 yield
             return
-        async with self._unhurried, self._all:
-            yield
+        self._unanswered += 1
+        try:
+            async with self._all:
+                yield
+        finally:
+            self._unanswered -= 1

@@ -133,6 +133,8 @@ class Kubelet:
         name, uid = raw["metadata"]["name"], raw["metadata"]["uid"]
         if raw["metadata"].get("deletionTimestamp") and not raw["spec"].get("nodeName"):
             return  # never placed: there is nothing to end
+        if self.trouble.unscheduled:
+            return
         directory = self.root / "pods" / uid
         directory.mkdir(parents=True)
         volume, machine = await self._place(raw, directory)

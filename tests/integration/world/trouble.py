@@ -14,6 +14,8 @@ from types import FrameType
 class Trouble:
     """May be changed at any time; it concerns what comes to that point from then on."""
 
+    unscheduled: bool = False
+    """Whether new pods find no machine; they are not looked at again."""
     unpullable: set[str] = field(default_factory=set)
     """Images that cannot be pulled."""
     unmountable: str | None = None

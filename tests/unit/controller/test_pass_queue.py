@@ -2,6 +2,7 @@ from __future__ import annotations
 
 import asyncio
 import math
+from collections.abc import Callable
 
 from ccf_operator.controller.pass_queue import PassQueue, Urgency
 from ccf_operator.model.cancellation import cancel_and_wait
@@ -12,10 +13,10 @@ ALWAYS_BUSY, ALWAYS_IDLE = -math.inf, math.inf
 class Passes:
     """Of networks with these names; none ends by itself."""
 
-    def __init__(self, late_seconds: float, *names: str) -> None:
+    def __init__(self, late_seconds: float, *names: str, is_api_busy: Callable[[], bool] = lambda: False) -> None:
         self.urgency = dict.fromkeys(names, Urgency.ROUTINE)
         self.begun: asyncio.Queue[str] = asyncio.Queue()
-        self._queue = PassQueue(dict.fromkeys(Urgency, 1), late_seconds)
+        self._queue = PassQueue(dict.fromkeys(Urgency, 1), late_seconds, is_api_busy)
         self.tasks = {name: asyncio.create_task(self._reconcile(name)) for name in names}
 
     async def _reconcile(self, name: str) -> None:
@@ -48,4 +49,18 @@ async def test_passes_that_only_wait_keep_no_other_waiting() -> None:
     passes = Passes(ALWAYS_IDLE, "a", "b", "c")
     async with asyncio.timeout(30):
         assert [await passes.begun.get() for _ in range(3)] == ["a", "b", "c"]
+    await cancel_and_wait(*passes.tasks.values())
+
+
+async def test_passes_that_wait_for_the_api_server_are_joined_by_no_more() -> None:
+    begun_when_asked: list[int] = []
+
+    def is_api_busy() -> bool:
+        begun_when_asked.append(passes.begun.qsize())
+        return len(begun_when_asked) < 3
+
+    passes = Passes(ALWAYS_IDLE, "a", "b", is_api_busy=is_api_busy)
+    async with asyncio.timeout(30):
+        assert [await passes.begun.get() for _ in range(2)] == ["a", "b"]
+    assert begun_when_asked == [0, 0, 0]
     await cancel_and_wait(*passes.tasks.values())

@@ -2,7 +2,9 @@ from __future__ import annotations
 
 import asyncio
 
-from ccf_operator.kube.request_queue import RequestQueue, low_priority
+import pytest
+
+from ccf_operator.kube.request_queue import BUSY_FROM, RequestQueue, low_priority
 
 
 class Requests:
@@ -59,3 +61,17 @@ async def test_a_turn_that_is_not_waited_for_any_longer_is_free() -> None:
     await asyncio.gather(first, second, return_exceptions=True)
     requests.end.set()
     await requests.one("third", waits=False)
+
+
+@pytest.mark.parametrize(
+    ("number", "waits", "busy"), [(BUSY_FROM - 1, False, False), (BUSY_FROM, False, True), (BUSY_FROM, True, False)]
+)
+async def test_only_requests_in_a_hurry_make_it_busy(number: int, waits: bool, busy: bool) -> None:
+    requests = Requests(RequestQueue(at_once=number, unhurried_at_once=number))
+    async with asyncio.TaskGroup() as tasks:
+        for name in range(number):
+            tasks.create_task(requests.one(str(name), waits=waits))
+            await requests.begun.get()
+        assert requests.turns.is_busy is busy
+        requests.end.set()
+    assert not requests.turns.is_busy

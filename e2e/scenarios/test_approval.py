@@ -73,6 +73,7 @@ def test_an_approval_of_something_else_is_refused(network: NewNetwork, operator:
     bank.stop()
 
 
+@pytest.mark.extended
 @pytest.mark.alone
 def test_an_aborted_recovery_is_taken_back_and_resumed(network: NewNetwork, operator: Operator) -> None:
     bank = network().busy()

@@ -89,9 +89,9 @@ def _put_foreign(faults: Faults, kubectl: Kubectl, volume: str) -> None:
 
 DAMAGES = [
     Damage("volume-wiped", frozenset({"Empty", "Damaged"}), _wipe),
-    Damage("foreign-ledger", frozenset({"WrongService", "Damaged"}), _put_foreign),
 ]
 MORE_DAMAGES = [
+    Damage("foreign-ledger", frozenset({"WrongService", "Damaged"}), _put_foreign),
     Damage("tail-cut", WHOLE | {"Damaged"}, _cut_the_tail),
     Damage("committed-chunk-flipped", frozenset({"Damaged"}), _flip_in_the_middle),
     Damage("tail-emptied", WHOLE | {"Damaged"}, _empty_the_tail),

@@ -95,6 +95,7 @@ def _committed_by(bank: Network) -> set[str]:
     }
 
 
+@pytest.mark.extended
 @pytest.mark.alone
 def test_the_volume_of_the_node_that_made_the_snapshots_is_lost(network: NewNetwork, operator: Operator) -> None:
     """The others have been given the newest: nobody reads or copies the ledger from its beginning."""

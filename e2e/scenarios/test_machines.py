@@ -42,6 +42,7 @@ def test_a_power_cut_of_all_machines_whose_disks_are_trusted(network: NewNetwork
     bank.check_nothing_is_missing()
 
 
+@pytest.mark.extended
 @pytest.mark.alone
 def test_one_machine_lost_stops_nobody(network: NewNetwork) -> None:
     bank = network(spec=IMPATIENT).busy()

@@ -55,6 +55,7 @@ def test_a_majority_of_deleted_pods_is_recovered(network: NewNetwork) -> None:
     _lose_and_recover(bank, lambda: bank.kubectl.delete("pod", victims, "--wait=false"))
 
 
+@pytest.mark.extended
 @pytest.mark.alone
 def test_the_ledgers_that_a_recovery_starts_from_are_not_touched(network: NewNetwork, operator: Operator) -> None:
     bank = network().busy()

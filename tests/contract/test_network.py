@@ -5,12 +5,12 @@ from __future__ import annotations
 import time
 
 import pytest
-from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.gov_api import Action
 from ccf_operator.ccf.ledger.survey import survey
+from ccf_operator.model.identity import load_certificate
 from contract.sandbox import RunningNode, Sandbox, until
 
 CHUNK: Action = gov_api.trigger_ledger_chunk()
@@ -76,7 +76,7 @@ async def test_what_commits_on_the_primary_commits_on_all(sandbox: Sandbox) -> N
 async def test_the_service_signs_on_the_curve_of_its_first_node(sandbox: Sandbox, curve: str) -> None:
     first = await sandbox.start("n0", node_certificate={"curve_id": curve})
     await sandbox.activate(first)
-    key = x509.load_pem_x509_certificate((await first.service_certificate()).encode()).public_key()
+    key = load_certificate(await first.service_certificate()).public_key()
     await first.node.stop()
     assert isinstance(key, ec.EllipticCurvePublicKey)
     assert key.curve.name == curve.lower()

@@ -84,5 +84,9 @@ async def test_stage_that_reads_beyond_every_deadline_is_waited_for_as_long_as_i
     await world.members_asked()
     world.kubelet.trouble.cpu = None
     assert {one["tries"] for one in candidates(world.watch)} == {0}
+    # With such deadlines members are asked before the joiners are there, and who comes after their vote is not trusted.
+    await world.watch.until(
+        "the joiners have joined", lambda s: sum(bool(it.get("joinedAt")) for it in s.nodes(attempt=1)) == 3
+    )
     await world.recovered()
     await world.nothing_is_missing()

@@ -20,11 +20,12 @@ import resource
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 import traceback
 from collections import Counter
-from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
-from contextlib import AbstractContextManager, contextmanager, redirect_stdout, suppress
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Sequence
+from contextlib import AbstractContextManager, asynccontextmanager, contextmanager, redirect_stdout, suppress
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
@@ -145,8 +146,8 @@ async def _measure(
     control_plane: ControlPlane, scratch: Path, build: Path, numbers: Sequence[int], nodes: int, seconds: float
 ) -> None:
     dns, proxy, consortium = ClusterDns(), ApiProxy(control_plane), Consortium([generate_member("alice")])
-    config = kubeconfig(scratch / "operator.kubeconfig", await proxy.start(), control_plane.token)
-    async with Api(control_plane) as api:
+    async with _beside_the_nodes(proxy) as url, Api(control_plane) as api:
+        config = kubeconfig(scratch / "operator.kubeconfig", url, control_plane.token)
         kubelet = Kubelet(api, NAMESPACE, scratch, dns, ("m0", "m1", "m2"))
         await kubelet.register()
         bench = Bench(build, scratch, config, api, proxy, kubelet, consortium, nodes)
@@ -160,7 +161,18 @@ async def _measure(
                 with bench.phase(f"{number} networks"):
                     await _measure_number(bench, number, min(to_lose, number - bench.networks), seconds)
             await cancel_and_wait(hosting)
-    await proxy.close()
+
+
+@asynccontextmanager
+async def _beside_the_nodes(proxy: ApiProxy) -> AsyncIterator[str]:
+    """Run the proxy in a thread of its own; its URL. In the loop of the nodes, requests would wait for these."""
+    loop = asyncio.new_event_loop()
+    threading.Thread(target=loop.run_forever, name="proxy", daemon=True).start()
+    try:
+        yield await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(proxy.start(), loop))
+    finally:
+        await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(proxy.close(), loop))
+        loop.call_soon_threadsafe(loop.stop)
 
 
 async def _measure_number(bench: Bench, number: int, to_lose: int, seconds: float) -> None:
@@ -282,7 +294,7 @@ async def _lose(bench: Bench, networks: Sequence[str]) -> None:
     """End all nodes of these networks at once, and print when the last of their candidates is created, and how long
     the passes of another network wait meanwhile.
 
-    No candidate starts: in this process it would hold up the proxy, and with it all that the operator asks and hears.
+    No candidate starts: in this process it would hold up the other nodes, and the proxy.
     """
     pods = [
         name
@@ -396,6 +408,7 @@ if __name__ == "__main__":
     parser.add_argument("--seconds", type=float, default=60.0, help="of each rest")
     given = parser.parse_args()
     http1.serve = _counted
+    sys.setswitchinterval(0.0005)  # the proxy waits for the nodes' thread at each of its reads and writes
     gc.set_threshold(10_000, 10, 1_000_000)  # a full collection would silence all nodes for seconds
     with redirect_stdout(io.StringIO()):  # where `stage` logs
         sizes = [int(number) for number in given.numbers.split(",")]

@@ -40,6 +40,7 @@ def test_a_long_ledger_is_recovered_from_a_snapshot_and_new_volumes_get_all_of_i
     bank.let_members_recover()
     _every_node_is_spared_the_beginning(bank)
     _every_node_has_it(bank)
+    assert [record["history"].get("backfill") for record in bank.records() if record["generation"] == 0] == [True]
     bank.check_nothing_is_missing()
 
 
@@ -279,9 +280,9 @@ def test_a_primary_killed_while_a_new_volume_is_filled(network: NewNetwork) -> N
     bank.kubectl.apply(bank.manifest())
 
     def is_filled() -> bool:
-        return bool(bank.kubectl.names("pods", "ccf.dev/role=sender"))
+        return bool(bank.kubectl.names("pods", "ccf.dev/role=backfill"))
 
-    eventually("the new volume is filled", is_filled, within=60)
+    eventually("the new volume is filled", is_filled, within=60, every=0.1)
     bank.kill(bank.primary())
     bank.let_members_recover(0)
     _every_node_has_it(bank)

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import shutil
 
+from ccf_operator.model import labels
+from integration.world.api import Raw
+from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
 
 EVERY_10 = {"txCount": 10}
@@ -57,4 +60,53 @@ async def test_new_volumes_join_a_service_that_was_recovered_from_a_snapshot(wor
     world.kubelet.kill(*[one["name"] for one in world.watch.nodes(serving=True)])
     await world.recovered()
     assert min(starts(world).values()) > 10
+    await has_all(world)
+
+
+async def add_node_whose_backfill_waits(world: World) -> Raw:
+    """A fourth node, on a new volume; its record once it has caught up."""
+    await world.operator()
+    await world.open(snapshots=EVERY_10, pods={"hostSpread": "Preferred"})
+    for _ in range(12):
+        await world.write()
+    await world.at_rest()
+    world.kubelet.trouble.held_roles.add(labels.Role.BACKFILL.value)
+    await world.api.patch(world.path, {"spec": {"nodes": 4}})
+    await world.watch.until("it asks to be trusted", lambda s: "node_to_trusted" in s.status.get("nextStep", ""))
+    [new] = world.watch.nodes(joinedAt=None)
+    await world.consortium.trust(world.node(world.majority()[0]), world.certificate(), new["nodeId"])
+    await world.watch.until("it has caught up", lambda s: s.nodes(name=new["name"], serving=True))
+    return new
+
+
+def recoverable(watch: NetworkWatch) -> str:
+    return str(next(one["reason"] for one in watch.status["conditions"] if one["type"] == "Recoverable"))
+
+
+async def test_a_node_on_a_new_volume_votes_at_once_and_gets_clients_when_that_is_backfilled(world: World) -> None:
+    new = await add_node_whose_backfill_waits(world)
+    assert world.node(new["name"]).startup_seqno >= 10
+    assert not list((world.kubelet.root / "volumes" / new["volume"]).glob("gen-0/*/ledger_1-*"))
+    await world.watch.until("the volume does not count", lambda s: recoverable(s) == "LedgersIncomplete")
+    assert world.watch.status["readyNodes"] == "3/4"
+
+    backup = next(name for name in world.majority()[1:] if name != new["name"])
+    world.kubelet.kill(backup)
+    await world.watch.until("its end is seen", lambda s: not s.nodes(name=backup, serving=True))
+    await world.write()  # three of four are a quorum: it counts
+    world.kubelet.trouble.held_roles.clear()
+    await world.watch.until("it is whole", lambda s: s.nodes(name=new["name"], backfill=None))
+    await world.watch.until("it gets clients", lambda s: labels.TRAFFIC in s.pods[new["name"]]["metadata"]["labels"])
+    await has_all(world)
+
+
+async def test_a_volume_that_is_not_backfilled_yet_is_not_recovered_from_and_gets_all_afterwards(world: World) -> None:
+    new = await add_node_whose_backfill_waits(world)
+    await world.write()
+    await world.at_rest()
+    world.kubelet.kill(*[one["name"] for one in world.watch.nodes(serving=True)])
+    await world.members_asked()
+    assert world.watch.attempt["winner"]["volume"] != new["volume"]
+    await world.recovered(4)
+    assert new["volume"] in {one["volume"] for one in world.watch.nodes(serving=True)}
     await has_all(world)

@@ -2257,7 +2257,7 @@ spec:
                       description: Image of its init container, fixed when it was planned.
                       type: string
                     serving:
-                      description: Whether it serves clients.
+                      description: Whether it serves clients, or will once its `backfill` is over.
                       type: boolean
                     stop:
                       description: Why the operator stops it; absent while it should run.
@@ -2313,6 +2313,45 @@ spec:
                           type: string
                         joins:
                           description: Public key of the service joined.
+                          type: string
+                        backfill:
+                          description: Whether a joiner may start from a snapshot alone, before its volume has the rest.
+                          type: boolean
+                    backfill:
+                      description: Present while its volume may lack the ledger before its snapshot. It gets no clients then,
+                        and nothing can be recovered from that volume.
+                      type: object
+                      properties:
+                        read:
+                          description: How much of it has been received and verified.
+                          type: object
+                          properties:
+                            done:
+                              description: Bytes it has read.
+                              type: integer
+                              format: int64
+                            total:
+                              description: Bytes it has to read, as far as is known.
+                              type: integer
+                              format: int64
+                            at:
+                              description: When it was last seen to have come further.
+                              type: string
+                              format: date-time
+                          required:
+                          - at
+                          - done
+                          - total
+                        failures:
+                          description: How many pods that were to copy it have failed.
+                          type: integer
+                          format: int64
+                        failedAt:
+                          description: When the last of these was seen to have failed.
+                          type: string
+                          format: date-time
+                        message:
+                          description: Why it has.
                           type: string
                     startedFrom:
                       description: 'Of a first node: digest of the spec and the files it was started from. Another one is

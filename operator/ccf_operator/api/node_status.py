@@ -197,6 +197,18 @@ class LedgerHistory(StatusModel):
         default=None, description="The TxID up to which it is part of the ledger joined; absent: as far as committed."
     )
     joins: str | None = Field(default=None, description="Public key of the service joined.")
+    backfill: bool | None = Field(
+        default=None, description="Whether a joiner may start from a snapshot alone, before its volume has the rest."
+    )
+
+
+class Backfill(StatusModel):
+    """The ledger before the snapshot that a node starts from is copied to its volume while it runs."""
+
+    read: StageProgress | None = Field(default=None, description="How much of it has been received and verified.")
+    failures: int = Field(default=0, description="How many pods that were to copy it have failed.")
+    failed_at: Moment | None = Field(default=None, description="When the last of these was seen to have failed.")
+    message: str | None = Field(default=None, description="Why it has.")
 
 
 class UnhealthyReason(OpenEnum):
@@ -319,11 +331,16 @@ class NodeRecord(StatusModel):
         description="Digest of all of the spec that nodes are replaced for, once they run, when it changes.",
     )
     stage_image: str | None = Field(default=None, description="Image of its init container, fixed when it was planned.")
-    serving: bool = Field(default=False, description="Whether it serves clients.")
+    serving: bool = Field(default=False, description="Whether it serves clients, or will once its `backfill` is over.")
     stop: StopReason | None = Field(default=None, description="Why the operator stops it; absent while it should run.")
     history: LedgerHistory | None = Field(
         default=None,
         description="How it is spared the ledger before a snapshot. Absent: a joiner copies all of the ledger.",
+    )
+    backfill: Backfill | None = Field(
+        default=None,
+        description="Present while its volume may lack the ledger before its snapshot. It gets no clients then, and "
+        "nothing can be recovered from that volume.",
     )
     started_from: str | None = Field(
         default=None,

@@ -51,6 +51,8 @@ class HistoryPlan:
     required: bool = False
     joins: str | None = None
     token: str = ""
+    backfill: bool = False
+    """Of a joiner: it may start with a snapshot alone, for what came before is copied while it runs."""
 
     def to_json(self) -> dict[str, Any]:
         """As the plan has it: without what is left at its default."""
@@ -63,6 +65,7 @@ class HistoryPlan:
             "until": str(self.until) if self.until is not None else None,
             "joins": self.joins,
             "token": self.token or None,
+            "backfill": self.backfill or None,
         }
         return {key: value for key, value in every.items() if value is not None}
 
@@ -185,6 +188,7 @@ def _history(found: dict[str, Any], generation: int) -> HistoryPlan:
             required=bool(found.get("required")),
             joins=found.get("joins"),
             token=str(found.get("token") or ""),
+            backfill=bool(found.get("backfill")),
         )
     except (ValueError, TypeError) as error:
         raise BadPlan(f"'history': {error}") from error

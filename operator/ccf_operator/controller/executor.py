@@ -36,6 +36,7 @@ from ccf_operator.domain.effects import (
     ApplyRecoveryBudget,
     ApplyServices,
     ApplyTrustedBudget,
+    BackfillVolume,
     CreateClaim,
     CreateNode,
     CreateVolumeSnapshot,
@@ -72,6 +73,7 @@ from ccf_operator.kube.parsing import identity_view, persistent_volume_view
 from ccf_operator.kube.watch_cache import CachedReads
 from ccf_operator.model import labels, logs, names, tracing
 from ccf_operator.model.names import NetworkRef
+from ccf_operator.render.backfill import backfill_pod
 from ccf_operator.render.backup_pods import restored_claim, restorer_pod
 from ccf_operator.render.claim import claim, claim_again
 from ccf_operator.render.disruption_budgets import recovery_budget, trusted_budget
@@ -258,8 +260,13 @@ class Executor:
                 return await self._fill(observation, network, volume)
             case ShowVolume(volume, annotation):
                 return await self._show(observation, network, volume, annotation)
-            case SendHistory(node, source):
-                return await self.objects.create(self._history_sender(observation, network, status, node, source))
+            case SendHistory():
+                return await self.objects.create(self._history_sender(observation, network, status, effect))
+            case BackfillVolume(node, name):
+                if (record := status.node(node)) is None:
+                    raise NotRenderable(f"{node} is gone")
+                image = record.stage_image or self.platform.stage_image
+                return await self.objects.create(backfill_pod(observation.spec, network, image, record, name))
             case ScrubVolume(node, whole, remove):
                 record = status.node(node)
                 if record is None:
@@ -343,14 +350,18 @@ class Executor:
                 return await self._publish(effect, raw)
 
     def _history_sender(
-        self, observation: Observation, network: NetworkRef, status: NetworkStatus, node: str, source: str
+        self, observation: Observation, network: NetworkRef, status: NetworkStatus, effect: SendHistory
     ) -> dict[str, Any]:
         """Raises NotRenderable where either of the two has gone since this was decided."""
-        joiner, beside, pod = status.node(node), status.node(source), observation.pods.get(node)
+        joiner, beside, pod = (
+            status.node(effect.node),
+            status.node(effect.source),
+            observation.pods.get(effect.receiver),
+        )
         if joiner is None or beside is None or pod is None or pod.ip is None:
-            raise NotRenderable(f"{node} or {source} is gone")
+            raise NotRenderable(f"{effect.receiver} or {effect.source} is gone")
         image = joiner.stage_image or self.platform.stage_image
-        return history_sender_pod(observation.spec, network, image, joiner, pod.ip, beside)
+        return history_sender_pod(observation.spec, network, image, joiner, pod.name, pod.ip, beside)
 
     async def _must_go_with(self, files: Mapping[str, Any], namespace: str, pod: str) -> None:
         """Raises MadeOtherwise if a pod that waits for its ConfigMap, and would take any, was rendered with another."""
@@ -571,7 +582,7 @@ def _is_released(pod: PodView | None, uid: str) -> bool:
 
 def _node_of(effect: Effect) -> str | None:
     match effect:
-        case CreateNode(node) | SendHistory(node) | ScrubVolume(node):
+        case CreateNode(node) | SendHistory(node) | BackfillVolume(node) | ScrubVolume(node):
             return node
         case DeletePod(pod) | ReleasePod(pod) | LabelPod(pod) | HoldPod(pod) | ProbeImage(pod):
             return pod

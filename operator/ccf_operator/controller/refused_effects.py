@@ -17,6 +17,7 @@ from ccf_operator.domain.effects import (
     AnnotateClaim,
     AnswerDecision,
     ApplyTrustedBudget,
+    BackfillVolume,
     CreateClaim,
     CreateNode,
     DeleteConfigMap,
@@ -196,6 +197,7 @@ def _object(effect: Effect, network: str) -> str:
         case (
             CreateNode(name)
             | SendHistory(name)
+            | BackfillVolume(pod=name)
             | ScrubVolume(name)
             | DeletePod(name)
             | ReleasePod(name)

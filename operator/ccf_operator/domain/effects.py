@@ -93,10 +93,22 @@ class ShowVolume:
 
 @dataclass(frozen=True)
 class SendHistory:
-    """Create the pod that sends a joiner what its volume lacks of the ledger, from the volume of a node that runs."""
+    """Create the pod that sends a joiner what its volume lacks of the ledger, from the volume of a node that runs.
+
+    `receiver` is the pod that it is sent to: the joiner's own, or that of its backfill.
+    """
 
     node: str
     source: str
+    receiver: str
+
+
+@dataclass(frozen=True)
+class BackfillVolume:
+    """Create the pod that receives the ledger before the snapshot that a node has started from."""
+
+    node: str
+    pod: str
 
 
 @dataclass(frozen=True)
@@ -286,6 +298,7 @@ Effect = (
     | FillVolume
     | ShowVolume
     | SendHistory
+    | BackfillVolume
     | ScrubVolume
     | CreateNode
     | DeletePod
@@ -317,7 +330,7 @@ def object_names(effect: Effect) -> tuple[str, ...]:
             return (name,)
         case DeletePod(name) | ReleasePod(name) | DeleteConfigMap(name) | LabelPod(name) | HoldPod(name):
             return (name,)
-        case CreateVolumeSnapshot(volume=name):
+        case CreateVolumeSnapshot(volume=name) | BackfillVolume(name):
             return (name,)
     return ()
 
@@ -331,6 +344,7 @@ __all__ = [
     "ApplyRecoveryBudget",
     "ApplyServices",
     "ApplyTrustedBudget",
+    "BackfillVolume",
     "CreateClaim",
     "CreateNode",
     "CreateVolumeSnapshot",

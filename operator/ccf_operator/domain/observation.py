@@ -436,6 +436,11 @@ def is_history_sender(pod: PodView) -> bool:
     return pod.labels.get(ROLE) == Role.SENDER.value
 
 
+def is_backfill(pod: PodView) -> bool:
+    """Whether a pod receives the ledger before the snapshot that a node has started from."""
+    return pod.labels.get(ROLE) == Role.BACKFILL.value
+
+
 def is_scrubber(pod: PodView) -> bool:
     """Whether a pod verifies the ledger on the volume of a node that runs."""
     return pod.labels.get(ROLE) == Role.SCRUBBER.value

@@ -8,6 +8,7 @@ from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.status import Phase
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.membership.backfill import receiving_pod
 
 PATIENT, STEADY, WAITING, BUSY, EAGER = 30.0, 5.0, 2.0, 0.5, 0.1
 """Seconds between passes: where a network has long been unable to start, where nothing is going on, where people or
@@ -37,9 +38,17 @@ def requeue_after(context: ReadOnlyContext) -> float:
         return WAITING if waits and attempt.timeline.accepted_at is None else BUSY
     if status.phase is Phase.CREATING or status.start is not None or _is_rolling_out(context):
         return BUSY
+    if any(_awaits_sender(context, record) for record in context.live_nodes()):
+        return BUSY
     if status.phase is Phase.RUNNING and status.quorum.unseen_since is None and status.required_action is None:
         return STEADY
     return WAITING
+
+
+def _awaits_sender(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Whether the pod of a backfill runs and has received nothing: that it listens shows only by asking it."""
+    pod, read = receiving_pod(context, record), record.backfill.read if record.backfill is not None else None
+    return pod is not None and pod.scanner.running and (read is None or read.done == 0)
 
 
 def _is_rolling_out(context: ReadOnlyContext) -> bool:

@@ -134,7 +134,7 @@ def _steady_node(context: ReadOnlyContext, record: NodeRecord) -> SteadyNode | N
         return None
     if record.node_id is None or record.stop is not None or not record.serving or record.silence is not None:
         return None
-    if answers is None or answers.consensus is None or answers.problem:
+    if answers is None or answers.consensus is None or answers.problem or record.backfill is not None:
         return None
     return SteadyNode(pod.ip, record.node_id, opinion(answers.consensus))
 

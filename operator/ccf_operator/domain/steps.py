@@ -24,6 +24,7 @@ from ccf_operator.domain.decisions.apply import apply_decisions
 from ccf_operator.domain.effects import ApplyIdentity, ApplyServices, Effect
 from ccf_operator.domain.governance.members import updated_governance
 from ccf_operator.domain.governance.proposals import ensure_proposals
+from ccf_operator.domain.membership.backfill import backfill_changes, backfill_events, updated_backfill
 from ccf_operator.domain.membership.first_node import identified_service, plan_first_node, retry_first_node
 from ccf_operator.domain.membership.joiner_planning import service_joiners
 from ccf_operator.domain.membership.joiner_state import stop_failed_joiners
@@ -179,6 +180,10 @@ def update_node_and_claim_records(context: Context) -> None:
     revoke_edited_terminations(context)
     update_records(context)
     update_claims(context)
+    for record in context.status.nodes:
+        backfill = updated_backfill(context, record)
+        context.record_events(*backfill_events(record, backfill))
+        record.backfill = backfill
     for volume in grown_volumes(context):
         volume.storage = storage_digest(context.spec)
     for volume in context.status.volumes:
@@ -327,6 +332,7 @@ def ensure_kubernetes_objects(context: Context, service: ServiceView, outcome: N
         context.request(*restore_changes(context))
     if not observation.name_taken or status.service.opened_at is not None:
         context.request(*pod_changes(context))
+        context.request(*backfill_changes(context))
         context.request(*sender_changes(context))
         context.request(*scrub_changes(context))
         context.request(*probe_changes(context, host_data_probe(context)))

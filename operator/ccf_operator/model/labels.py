@@ -75,6 +75,8 @@ class Role(StrEnum):
     WINNER = "winner"
     SCANNER = "scanner"
     SENDER = "sender"
+    BACKFILL = "backfill"
+    """It receives the ledger before the snapshot that a node has started from."""
     SCRUBBER = "scrubber"
     PROBE = "probe"
     RESTORER = "restorer"
@@ -88,7 +90,7 @@ class Role(StrEnum):
 SCANNERS = frozenset({Role.SCANNER.value, "explorer"})
 """The present and the earlier role of a pod that reads what a volume shows by itself."""
 
-READERS = SCANNERS | {Role.SENDER, Role.SCRUBBER, Role.PROBE, Role.COPIER, Role.VERIFIER, Role.RESTORER}
+READERS = SCANNERS | {Role.SENDER, Role.BACKFILL, Role.SCRUBBER, Role.PROBE, Role.COPIER, Role.VERIFIER, Role.RESTORER}
 """Roles of pods that are no nodes, and write no ledger."""
 
 

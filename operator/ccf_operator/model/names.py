@@ -68,9 +68,14 @@ def volume_scanner(network: str, claim_uid: str) -> str:
     return f"{network}-explore-{hashlib.sha256(claim_uid.encode()).hexdigest()[:8]}"
 
 
-def history_sender(node: str) -> str:
-    """The pod that sends a joiner what its volume lacks of the ledger."""
-    return f"{node}-history"
+def history_sender(receiver: str) -> str:
+    """The pod that sends another one what its volume lacks of the ledger."""
+    return f"{receiver}-history"
+
+
+def backfill(node: str, failures: int) -> str:
+    """The pod that receives the ledger before a node's snapshot, after so many others have failed."""
+    return f"{node}-backfill-{failures}"
 
 
 def scrubber(node: str) -> str:

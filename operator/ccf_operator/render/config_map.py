@@ -19,7 +19,7 @@ from ccf_operator.render.node_spec import NodeOrder
 def config_map(order: NodeOrder) -> dict[str, Any]:
     """The immutable ConfigMap of one node.
 
-    It holds public material only, and the token of a joiner that lasts until its `stage` has ended: whoever can read it
+    It holds public material only, and the token of a joiner that lasts until its volume is whole: whoever can read it
     could send the joiner a ledger, which must prove itself, or be sent the ledger's public part.
     """
     return {
@@ -74,6 +74,7 @@ def _history(order: NodeOrder, history: LedgerHistory) -> HistoryPlan:
         required=history.required,
         joins=history.joins,
         token=order.history_token if order.record.command is Command.JOIN else "",
+        backfill=bool(history.backfill),
     )
 
 

@@ -10,21 +10,27 @@ from ccf_operator.contract import layout
 from ccf_operator.contract.layout import SENDER
 from ccf_operator.model import labels, names
 from ccf_operator.model.names import NetworkRef
-from ccf_operator.render.volume_reader import pod_beside_node
+from ccf_operator.render.volume_reader import mount_plan, pod_beside_node
 
 
 def history_sender_pod(
-    spec: CCFNetworkSpec, network: NetworkRef, image: str, joiner: NodeRecord, address: str, source: NodeRecord
+    spec: CCFNetworkSpec,
+    network: NetworkRef,
+    image: str,
+    joiner: NodeRecord,
+    receiver: str,
+    address: str,
+    source: NodeRecord,
 ) -> dict[str, Any]:
     """A pod of `stage`'s image on the machine of the node `source`, with its volume mounted read-only.
 
-    `address` is the IP of the joiner's pod.
+    `receiver` is the pod on the joiner's volume that it sends to, `address` its IP.
     """
     manifest = pod_beside_node(
         spec,
         network,
         image,
-        name=names.history_sender(joiner.name),
+        name=names.history_sender(receiver),
         role=labels.Role.SENDER,
         container=SENDER,
         arguments=[
@@ -36,7 +42,5 @@ def history_sender_pod(
         claim={"claimName": source.volume, "readOnly": True},
         node=source,
     )
-    manifest["spec"]["volumes"].append({"name": "config", "configMap": {"name": joiner.name}})
-    [container] = manifest["spec"]["containers"]
-    container["volumeMounts"].append({"name": "config", "mountPath": layout.CONFIG, "readOnly": True})
+    mount_plan(manifest, joiner)
     return manifest

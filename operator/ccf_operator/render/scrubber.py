@@ -11,7 +11,7 @@ from ccf_operator.contract import layout
 from ccf_operator.contract.layout import SCANNER
 from ccf_operator.model import labels, names
 from ccf_operator.model.names import NetworkRef
-from ccf_operator.render.volume_reader import pod_beside_node
+from ccf_operator.render.volume_reader import mount_writable, pod_beside_node
 
 
 def scrubber_pod(
@@ -31,7 +31,6 @@ def scrubber_pod(
     """
     ancestors = [number for number in lineage if number < record.generation and record.command is Command.RECOVER]
     snapshots = [f"{layout.generation(number)}/{layout.SNAPSHOTS}" for number in (*ancestors, record.generation)]
-    writable = [layout.VERIFIED, *snapshots, *map(layout.generation, remove)]
     manifest = pod_beside_node(
         spec,
         network,
@@ -49,9 +48,5 @@ def scrubber_pod(
         claim={"claimName": record.volume},
         node=record,
     )
-    [container] = manifest["spec"]["containers"]
-    # The first mount of a volume is the one that a machine with SELinux relabels: it must not be the node's files.
-    container["volumeMounts"][:0] = [
-        {"name": "ledger", "mountPath": f"{layout.WRITABLE}/{path}", "subPath": path} for path in writable
-    ]
+    mount_writable(manifest, [*snapshots, *map(layout.generation, remove)])
     return manifest

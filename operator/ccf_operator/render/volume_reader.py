@@ -62,3 +62,20 @@ def pod_beside_node(
     body["tolerations"].insert(0, CORDONED)
     body["containers"][0]["resources"] = RESOURCES
     return manifest
+
+
+def mount_writable(manifest: dict[str, Any], paths: Sequence[str]) -> None:
+    """Let such a pod note what it has verified, and change these directories of its volume."""
+    [container] = manifest["spec"]["containers"]
+    # The first mount of a volume is the one that a machine with SELinux relabels: it must not be the node's files.
+    container["volumeMounts"][:0] = [
+        {"name": "ledger", "mountPath": f"{layout.WRITABLE}/{path}", "subPath": path}
+        for path in (layout.VERIFIED, *paths)
+    ]
+
+
+def mount_plan(manifest: dict[str, Any], joiner: NodeRecord) -> None:
+    """Let such a pod read the plan of a joiner, which has the token of what is sent to it."""
+    manifest["spec"]["volumes"].append({"name": "config", "configMap": {"name": joiner.name}})
+    [container] = manifest["spec"]["containers"]
+    container["volumeMounts"].append({"name": "config", "mountPath": layout.CONFIG, "readOnly": True})

@@ -6,6 +6,8 @@
 
 `send` gives a joiner, whose plan it is told, what its volume lacks of the ledger that is on this one.
 
+`backfill` receives the ledger before the snapshot that a joiner, whose plan it is told, has started from.
+
 `survey` is for people: it takes the ledger directories of one lineage, oldest first, prints what they hold, and changes
 nothing.
 """
@@ -36,7 +38,7 @@ TERMINATION_LOG = Path("/dev/termination-log")
 
 def main(arguments: Sequence[str]) -> int:
     """Run one of the forms; returns the exit code (a survey: 1 if the ledger is not sound)."""
-    others = {"survey": _survey, "scan": _scan, "scrub": _scrub, "send": _send}
+    others = {"survey": _survey, "scan": _scan, "scrub": _scrub, "send": _send, "backfill": _backfill}
     if arguments and arguments[0] in others:
         return others[arguments[0]](arguments[1:])
     parser = argparse.ArgumentParser(prog="python -m ccf_operator.stage", description=__doc__)
@@ -140,11 +142,35 @@ def _send(arguments: Sequence[str]) -> int:
             raise BadPlan(f"{plan.node} is to be sent nothing")
         send(options.volume, options.generation, plan.history.token, (options.to, names.HISTORY_PORT), _say)
     except (BadPlan, TransferFailed, OSError) as error:
-        _say("failed", error=str(error) or type(error).__name__)
-        options.termination_log.write_text(f"{type(error).__name__}: {error}")
-        return ExitCode.FAILED
+        return _fail(error, options.termination_log)
     options.termination_log.write_text("")
     return ExitCode.STAGED
+
+
+def _backfill(arguments: Sequence[str]) -> int:
+    parser = argparse.ArgumentParser(prog="python -m ccf_operator.stage backfill", description=__doc__)
+    parser.add_argument("--plan", type=Path, required=True, help="the plan of the joiner, JSON")
+    parser.add_argument("--volume", type=Path, required=True, help="root of its volume")
+    parser.add_argument("--writable", type=Path, required=True, help="where what may be changed of it is mounted")
+    parser.add_argument("--progress", metavar="HOST:PORT", required=True, help="where to tell how far it has come")
+    parser.add_argument("--termination-log", type=Path, default=TERMINATION_LOG, help="where to write why it failed")
+    options = parser.parse_args(arguments)
+    from ccf_operator.stage.backfill import NotFilled, backfill
+
+    try:
+        plan = parse_plan(options.plan.read_text())
+        with _told(reading := Reading(), options.progress):
+            backfill(options.volume, options.writable, plan, _say, reading, _receiver(plan, options.progress, reading))
+    except (BadPlan, NotFilled, OSError) as error:
+        return _fail(error, options.termination_log)
+    options.termination_log.write_text("")
+    return ExitCode.STAGED
+
+
+def _fail(error: Exception, termination_log: Path) -> int:
+    _say("failed", error=str(error) or type(error).__name__)
+    termination_log.write_text(f"{type(error).__name__}: {error}")
+    return ExitCode.FAILED
 
 
 def _survey(arguments: Sequence[str]) -> int:

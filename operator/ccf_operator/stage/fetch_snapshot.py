@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import shutil
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -40,17 +40,16 @@ def fetch_newest_snapshot(
     """
     told = [one for one in survey.verified.snapshots if one.seqno in survey.snapshots and one.seqno > after]
     for one in sorted(told, key=lambda one: one.seqno, reverse=True)[:CHOICES]:
-        name = f"snapshot_{one.seqno}_{one.told_at}.committed"
-        for source in sources:
-            if _fetch(SnapshotFile(directory / name, one.seqno), source, survey, say):
-                return SnapshotFile(directory / name, one.seqno)
+        wanted = SnapshotFile(directory / f"snapshot_{one.seqno}_{one.told_at}.committed", one.seqno, one.told_at)
+        if any(_fetch(wanted, source, survey, say) for source in sources):
+            return wanted
     return None
 
 
 def _fetch(wanted: SnapshotFile, source: str, survey: Survey, say: Say) -> bool:
     """Fetch one snapshot from one node; whether it is there now, and proven."""
     name = wanted.path.name
-    partial = SnapshotFile(wanted.path.with_name(f".{name}.part"), wanted.seqno)
+    partial = replace(wanted, path=wanted.path.with_name(f".{name}.part"))
     partial.path.unlink(missing_ok=True)  # of a scrubber that was killed
     try:
         _download(f"https://{source}/node/snapshot/{name}", partial.path)

@@ -1,7 +1,8 @@
 """What spares a joiner the copying of the ledger from its first entry: a snapshot, and all that came before it.
 
 Both are on its volume already where that holds a ledger of the same service; what is missing comes from the volume of
-the node it joins through. Wherever it is from, the ledger's own signatures must prove it.
+the node it joins through. Wherever it is from, the ledger's own signatures must prove it. Where the plan says so the
+joiner starts with a snapshot alone, and the rest follows (`backfill`).
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ from __future__ import annotations
 import shutil
 from collections.abc import Callable, Iterator, Sequence, Set
 from dataclasses import dataclass, replace
+from enum import StrEnum
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -48,20 +50,51 @@ class NoSnapshot(Exception):
     """The service admits nobody who starts before a seqno, and no snapshot from there on can be had."""
 
 
+class Part(StrEnum):
+    """Which part of what a volume lacks is asked for."""
+
+    ALL = "All"
+    SNAPSHOT = "Snapshot"
+    CHUNKS = "Chunks"
+    """What came before the snapshot at `least`, which the volume has, and the files with its evidence."""
+
+
 @dataclass(frozen=True)
 class HistoryRequest:
     """What a joiner lacks: committed files that end after the seqno `after`, and a snapshot from `least` on.
 
-    `before`, if it is not 0: only one before that seqno, for the later ones have proven nothing.
+    `before`, if it is not 0: only one before that seqno, for the later ones have proven nothing. `evidence`: the seqno
+    of the entry that proves the snapshot, where chunks alone are asked for.
     """
 
     after: int
     least: int
     before: int = 0
+    part: Part = Part.ALL
+    evidence: int = 0
 
 
 Receive = Callable[[HistoryRequest, Path], bool]
 """Receives files into the directories of a generation, from whoever has them; whether anybody had."""
+
+
+def receive_snapshot(generation: Path, least: int, service_certificate: str, say: Say, receive: Receive) -> int | None:
+    """Lay out a snapshot from the seqno `least` on for a joiner, without the ledger before it; its seqno.
+
+    None: there is none whose receipt the service that is joined has signed. Only such a one is sure not to reach beyond
+    the end of its ledger (CCF facts §14.3). Raises OSError.
+    """
+    from ccf_operator.ccf.ledger.snapshots import complete_snapshots, is_signed_by_service
+
+    if receive(HistoryRequest(0, least, part=Part.SNAPSHOT), generation):
+        match complete_snapshots([generation / SNAPSHOTS]):
+            case [snapshot] if snapshot.seqno >= least and is_signed_by_service(snapshot, service_certificate):
+                clear(generation / HISTORY)
+                shutil.rmtree(generation / EVIDENCE)
+                return snapshot.seqno
+        say("refused", why="the service has not signed the snapshot that was received")
+    clear(generation / SNAPSHOTS)
+    return None
 
 
 def lay_out_history(

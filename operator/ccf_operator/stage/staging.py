@@ -18,7 +18,7 @@ from ccf_operator.stage.candidate_room import NoRoom, refuse_full_volume
 from ccf_operator.stage.durable_files import create_file
 from ccf_operator.stage.generations import Claimed, Missing, Outdated
 from ccf_operator.stage.history import find_starting_point, link_by_path, link_files, snapshot_directories, start_from
-from ccf_operator.stage.joining import NoSnapshot, Receive, lay_out_history
+from ccf_operator.stage.joining import NoSnapshot, Receive, lay_out_history, receive_snapshot
 from ccf_operator.stage.later_services import possible_openings
 from ccf_operator.stage.ownership import BelongsToAnother, refuse_files_of_another
 from ccf_operator.stage.reading import Reading
@@ -54,7 +54,11 @@ def stage(
             return _recover(volume, plan, directory, say, reading)
         if plan.history is None:
             return Report(Outcome.STAGED, plan.generation)
-        snapshot = lay_out_history(volume, directory, plan.history, say, reading, receive)
+        snapshot = None
+        if plan.history.backfill and plan.service_certificate is not None:
+            least = plan.history.least_snapshot or 0
+            snapshot = receive_snapshot(directory, least, plan.service_certificate, say, receive)
+        snapshot = snapshot or lay_out_history(volume, directory, plan.history, say, reading, receive)
         return Report(Outcome.STAGED, plan.generation, snapshot=snapshot)
     except Outdated as outdated:
         return Report(Outcome.OUTDATED, plan.generation, error=str(outdated), claims=tuple(outdated.claims))

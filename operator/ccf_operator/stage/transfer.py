@@ -1,4 +1,4 @@
-"""Bringing the history of a ledger from one volume to another: `send` in a pod on the first, `receive` in a joiner's.
+"""Bringing the history of a ledger from one volume to another: `send` in a pod on the first, `receive` on a joiner's.
 
 It is one TLS connection, over which the joiner says what it lacks and files come, each after a line of JSON about it.
 Both ends know a token that was made for this joiner alone, and show a MAC of it together with the certificate that the
@@ -24,12 +24,12 @@ from dataclasses import asdict, dataclass, field, replace
 from io import BufferedIOBase, BufferedReader
 from pathlib import Path
 
-from ccf_operator.ccf.ledger.files import chain, ledger_file, read_lineage
+from ccf_operator.ccf.ledger.files import Lineage, chain, ledger_file, read_lineage
 from ccf_operator.contract.layout import HISTORY, SNAPSHOTS
 from ccf_operator.stage.durable_files import PIECE, copy_stream_unsynced, sync_directory, sync_file
 from ccf_operator.stage.generations import recorded_lineage
 from ccf_operator.stage.history import clear, held_up_to, keep_files, ledger_directories, snapshot_directories
-from ccf_operator.stage.joining import EVIDENCE, PARTIAL, HistoryRequest
+from ccf_operator.stage.joining import EVIDENCE, PARTIAL, HistoryRequest, Part
 from ccf_operator.stage.listening import listen
 from ccf_operator.stage.ownership import refuse_files_of_another
 from ccf_operator.stage.reading import Reading
@@ -50,21 +50,26 @@ class TransferFailed(Exception):
 
 
 def offer(volume: Path, generation: int, request: HistoryRequest) -> list[tuple[str, Path]]:
-    """The newest snapshot that fits, what is missing before it, and what proves it; nothing where there is none.
+    """The newest snapshot that fits, what is missing before it, and what proves it, or the part that is asked for.
 
-    Each file comes with the directory of the joiner's generation that it is for.
-
+    Nothing where it is not all there. Each file comes with the directory of the joiner's generation that it is for.
     Raises OSError.
     """
     from ccf_operator.ccf.ledger.snapshots import chunks_up_to, complete_snapshots
 
     lineage = recorded_lineage(volume, generation)
     ledger = read_lineage(ledger_directories(volume, lineage))
+    if request.part is Part.CHUNKS:
+        return _offer_chunks(ledger, request)
+    # A volume that is being filled itself can serve whoever has what it lacks.
+    first = min([request.after + 1, *(file.first for file in (*ledger.committed, *ledger.tail))])
     for snapshot in complete_snapshots(snapshot_directories(volume, lineage)):
-        chunks = chunks_up_to(ledger.committed, snapshot.seqno)
+        chunks = chunks_up_to(ledger.committed, snapshot.seqno, first)
         if snapshot.seqno < request.least:
             break
         if chunks is not None and (request.before == 0 or snapshot.seqno < request.before):
+            if request.part is Part.SNAPSHOT:
+                return [(SNAPSHOTS, snapshot.path)]
             later = [file for file in ledger.committed if (file.last or 0) > snapshot.seqno]
             return [
                 (SNAPSHOTS, snapshot.path),
@@ -72,6 +77,19 @@ def offer(volume: Path, generation: int, request: HistoryRequest) -> list[tuple[
                 *((EVIDENCE, file.path) for file in [*later, *ledger.tail]),
             ]
     return []
+
+
+def _offer_chunks(ledger: Lineage, request: HistoryRequest) -> list[tuple[str, Path]]:
+    from ccf_operator.ccf.ledger.snapshots import chunks_up_to
+
+    chunks = chunks_up_to(ledger.committed, request.least)
+    if chunks is None:
+        return []
+    proving = [file for file in (*ledger.committed, *ledger.tail) if request.least < file.first <= request.evidence]
+    return [
+        *((HISTORY, file.path) for file in chunks if (file.last or 0) > request.after),
+        *((EVIDENCE, file.path) for file in proving),
+    ]
 
 
 def send(volume: Path, generation: int, token: str, address: tuple[str, int], say: Say) -> None:
@@ -88,15 +106,30 @@ def send(volume: Path, generation: int, token: str, address: tuple[str, int], sa
         said = _read_line(stream)
         if not _is_mac(said.get("mac"), token, _RECEIVER, certificate):
             raise TransferFailed("whoever listens there does not know the token")
-        request = HistoryRequest(_number(said, "after"), _number(said, "least"), _number(said, "before"))
+        request = _request(said)
         with contextlib.ExitStack() as opened:
             found = _open(volume, generation, request, opened)
             size = sum(os.stat(path if file is None else file.fileno()).st_size for _, path, file in found)
+            if found and request.part is Part.SNAPSHOT:  # no node starts on a volume that the rest will not fit on
+                size += _committed_bytes(volume, generation)
             _write_line(stream, {"mac": _mac(token, _SENDER, certificate), "files": len(found), "bytes": size})
             for directory, path, file in found:
                 _send_file(stream, directory, path, file, say)
             stream.flush()
             _read_line(stream)
+
+
+def _request(said: dict[str, object]) -> HistoryRequest:
+    """Raises TransferFailed."""
+    if (part := said.get("part")) not in list(Part):
+        raise TransferFailed(f"{part!r} is no part of a ledger's history")
+    after, least, before, evidence = (_number(said, key) for key in ("after", "least", "before", "evidence"))
+    return HistoryRequest(after, least, before, Part(str(part)), evidence)
+
+
+def _committed_bytes(volume: Path, generation: int) -> int:
+    ledger = read_lineage(ledger_directories(volume, recorded_lineage(volume, generation)))
+    return sum(file.path.stat().st_size for file in chain(ledger.committed))
 
 
 def _open(
@@ -128,7 +161,7 @@ def _send_file(stream: BufferedIOBase, directory: str, path: Path, opened: Buffe
 
 @dataclass(frozen=True)
 class Receiver:
-    """The receiving end, in a joiner's `stage`, at `host:port`; an empty host is every address, port 0 any.
+    """The receiving end, on a joiner's volume, at `host:port`; an empty host is every address, port 0 any.
 
     `ports` has the port once it is listened at, which is said as `listening`.
     """

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 import ssl
+import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -81,6 +82,12 @@ class Consortium:
         async with self.client(node, certificate) as client:
             allowed = gov_api.add_virtual_host_data(host_data(program(image)))
             await client.pass_proposal(self.members, [allowed])
+
+    async def trust(self, node: SimulatedNode, certificate: str, joiner: str) -> None:
+        """Trust the joiner with this CCF node id."""
+        async with self.client(node, certificate) as client:
+            action = gov_api.transition_node_to_trusted(joiner, gov_api.certificate_time(time.time()))
+            await client.pass_proposal(self.members, [action])
 
     async def accept_recovery(self, node: SimulatedNode, certificate: str) -> None:
         """Accept a recovered service and submit shares."""

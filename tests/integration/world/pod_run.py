@@ -152,9 +152,18 @@ class PodRun:
 
     async def _run_single(self, container: Raw) -> None:
         """Run a pod that only reads its volume."""
-        if container["name"] == SENDER and not await self._configured():
+        while self.raw["metadata"]["labels"].get(labels.ROLE) in self.trouble.held_roles:
+            await interruptible_sleep(self._deleted, 0.05)
+            if self._deleted.is_set():
+                return
+        if any(one["name"] == "config" for one in container["volumeMounts"]) and not await self._configured():
             return
         await self._mount_secrets()
+        if self.raw["metadata"]["labels"].get(labels.ROLE) == Role.BACKFILL.value:  # which waits to be sent something
+            running = _container_status(container["name"], {"running": {"startedAt": _now()}}, ready=True)
+            self._status = {"phase": "Running", "podIP": self.address, "containerStatuses": [running]}
+            self._status["podIPs"] = [{"ip": self.address}]
+            self._told.set()
         code, message = await self._run_program(container)
         status = _container_status(container["name"], {"terminated": _ended(code, message)}, ready=False)
         self._status = {"phase": "Succeeded" if code == 0 else "Failed", "containerStatuses": [status]}

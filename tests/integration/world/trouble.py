@@ -25,6 +25,8 @@ class Trouble:
     sandboxes_to_lose: int = 0
     """So many pods, the next ones, lose their sandbox once their init container has ended: under restartPolicy Never
     the kubelet then starts nothing of them any more, and they are Pending for ever."""
+    held_roles: set[str] = field(default_factory=set)
+    """Pods of these roles that are no nodes do not start as long as it is so."""
     cpu: float | None = None
     """Seconds that `stage` waits for the CPU at each call of a function, as where next to none is given to it."""
 

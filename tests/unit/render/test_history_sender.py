@@ -5,6 +5,7 @@ import json
 from ccf_operator.api.node_status import Command, LedgerHistory, Machine, NodeRecord
 from ccf_operator.contract.stage_plan import parse_plan
 from ccf_operator.model import labels
+from ccf_operator.render.backfill import backfill_pod
 from ccf_operator.render.config_map import config_map
 from ccf_operator.render.history_sender import history_sender_pod
 from ccf_operator.render.node_spec import order
@@ -24,16 +25,30 @@ def record(name: str, **fields: object) -> NodeRecord:
 
 def test_a_sender_reads_the_volume_of_a_node_beside_it_and_is_no_node() -> None:
     source = record("bank-0a1b2-1", machine=Machine(name="m7"))
-    made = history_sender_pod(orders.spec(), orders.NETWORK, "operator:1", record("bank-0a1b2-4"), "fd00::7", source)
+    made = history_sender_pod(
+        orders.spec(), orders.NETWORK, "operator:1", record("bank-0a1b2-4"), "to", "fd00::7", source
+    )
     [container] = made["spec"]["containers"]
     assert all(mount["readOnly"] for mount in container["volumeMounts"])
     assert container["args"][-4:] == ["--generation", "3", "--to", "fd00::7"]
     assert made["spec"]["volumes"][0]["persistentVolumeClaim"] == {"claimName": source.volume, "readOnly": True}
     assert {"operator": "Exists", "effect": "NoSchedule"} in made["spec"]["tolerations"], "its machine may be cordoned"
     assert made["spec"]["volumes"][1]["configMap"]["name"] == "bank-0a1b2-4"
+    assert made["metadata"]["name"] == "to-history"
     assert "m7" in json.dumps(made["spec"]["affinity"])
     assert labels.NODE not in made["metadata"]["labels"]
     assert "finalizers" not in made["metadata"]
+
+
+def test_a_backfill_can_write_the_history_and_nothing_that_its_node_writes() -> None:
+    made = backfill_pod(orders.spec(), orders.NETWORK, "operator:1", record("j", machine=Machine(name="m7")), "j-fill")
+    [container] = made["spec"]["containers"]
+    assert [one.get("subPath") for one in container["volumeMounts"] if not one.get("readOnly")] == [
+        "verified",
+        "gen-3/history",
+    ]
+    assert made["spec"]["volumes"][1]["configMap"]["name"] == "j"
+    assert made["metadata"]["labels"][labels.ROLE] in labels.READERS
 
 
 def test_a_joiner_and_its_sender_know_the_token_from_its_configuration() -> None:

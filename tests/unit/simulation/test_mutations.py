@@ -1014,6 +1014,30 @@ MUTATIONS = (
         UnitTest("stage.test_joining", "test_what_does_not_prove_itself_is_removed"),
     ),
     Mutation(
+        19,
+        "a snapshot that comes alone need not be signed by the service",
+        "ccf.ledger.snapshots.is_signed_by_service",
+        _yes,
+        UnitTest("stage.test_backfill", "test_a_damaged_snapshot_is_not_started_from"),
+    ),
+    Mutation(
+        25,
+        "every new volume is backfilled at once",
+        "domain.membership.backfill.may_backfill",
+        _yes,
+        UnitTest("domain.membership.test_backfill", "test_one_new_volume_at_a_time_is_backfilled"),
+    ),
+    Mutation(
+        25,
+        "a volume that is being backfilled counts",
+        "domain.recovery.data_loss.incomplete_volumes",
+        lambda _context: set(),
+        UnitTest(
+            "domain.membership.test_backfill",
+            "test_its_volume_does_not_count_for_a_recovery_even_when_its_node_has_ended",
+        ),
+    ),
+    Mutation(
         20,
         "files that were verified are taken for unchanged",
         "ccf.ledger.checkpoints.VerifiedLedger.part_of",

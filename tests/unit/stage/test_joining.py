@@ -22,7 +22,8 @@ from ccf_operator.stage.history import ledger_directories
 from ccf_operator.stage.joining import HistoryRequest
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.staging import stage
-from ccf_operator.stage.transfer import Receiver, TransferFailed, send
+from ccf_operator.stage.transfer import Receiver, TransferFailed
+from unit.stage.transfers import Carried, from_nobody
 from unit.stage.volumes import COMMITTED, LEDGERS, fingerprints, names, plan, silent, with_snapshots
 
 SERVICE = survey([LEDGERS / "damaged" / "intact" / "ledger"]).service_key
@@ -46,57 +47,8 @@ def target(tmp_path: Path) -> Path:
     return volume
 
 
-def from_nobody(_request: HistoryRequest, _generation: Path) -> bool:
-    return False
-
-
 def joined(volume: Path, generation: int, history: dict[str, Any], receive: Any = from_nobody) -> Report:
     return stage(volume, plan(generation, "Join", history={"leastSnapshot": 1, **history}), silent, receive=receive)
-
-
-class Carried:
-    """Receives from a volume that is sent beside it, over so many connections as senders come until one succeeds."""
-
-    def __init__(
-        self,
-        source: Path,
-        token: str = "t",
-        known: str = "t",
-        on_file: Any = silent,
-        senders: int = 1,
-        reading: Reading | None = None,
-        patience: float = 30,
-    ) -> None:
-        self.source, self.token, self.known, self.on_file = source, token, known, on_file
-        self.senders, self.reading, self.patience = senders, reading or Reading(), patience
-        self.asked: HistoryRequest | None = None
-        self.failure: Exception | None = None
-
-    def __call__(self, request: HistoryRequest, generation: Path) -> bool:
-        self.asked = request
-        listens = threading.Event()
-
-        def say(event: str, **_facts: object) -> None:
-            if event == "listening":
-                listens.set()
-
-        def run() -> None:
-            listens.wait()
-            for _ in range(self.senders):
-                try:
-                    send(self.source, 0, self.known, ("127.0.0.1", port[0]), self.on_file)
-                    break
-                except (TransferFailed, OSError) as error:
-                    self.failure = error
-
-        receiver = Receiver("127.0.0.1", 0, self.token, say, self.reading, self.patience)
-        port = receiver.ports
-        sender = threading.Thread(target=run)
-        sender.start()
-        try:
-            return receiver.receive(request, generation)
-        finally:
-            sender.join()
 
 
 @pytest.mark.parametrize(

@@ -29,12 +29,14 @@ class SnapshotFile:
 
     path: Path
     seqno: int
+    evidence: int
+    """Seqno of the entry that tells its digest."""
 
 
 def snapshot_file(path: Path) -> SnapshotFile | None:
     """What the name says; None for anything that is not a complete snapshot."""
     match = _NAME.fullmatch(path.name)
-    return SnapshotFile(path, int(match["seqno"])) if match is not None else None
+    return SnapshotFile(path, int(match["seqno"]), int(match["evidence"])) if match is not None else None
 
 
 def complete_snapshots(directories: Iterable[Path]) -> list[SnapshotFile]:
@@ -82,6 +84,19 @@ def is_proven(snapshot: SnapshotFile, survey: Survey) -> bool:
     return True
 
 
+def is_signed_by_service(snapshot: SnapshotFile, certificate: str) -> bool:
+    """Whether a snapshot's receipt proves that its digest is in the ledger of the service with this certificate (PEM).
+
+    It needs no ledger. One of a service before that does not pass. Raises OSError.
+    """
+    digest, receipt = _read(snapshot.path)
+    try:
+        verify_receipt(receipt, digest, certificate)
+    except BadReceipt:
+        return False
+    return True
+
+
 def _read(path: Path) -> tuple[bytes, bytes]:
     """SHA-256 of the state in a snapshot with its header, and the receipt that follows; both empty if it is cut off.
 
@@ -98,10 +113,10 @@ def _read(path: Path) -> tuple[bytes, bytes]:
     return (digest.digest(), receipt) if len(header) == _HEADER and not left else (b"", b"")
 
 
-def chunks_up_to(files: Iterable[LedgerFile], seqno: int) -> list[LedgerFile] | None:
-    """The committed files that hold all entries from the first to this one, and none beyond; None: there are no such.
+def chunks_up_to(files: Iterable[LedgerFile], seqno: int, first: int = 1) -> list[LedgerFile] | None:
+    """The committed files that hold all entries from `first` to this one, and none beyond; None: there are no such.
 
     A snapshot ends a chunk on every node, so that there are, where nothing is missing.
     """
-    found = chain(file for file in files if file.last is not None and file.last <= seqno)
-    return found if (found[-1].last if found else 0) == seqno else None
+    found = chain((file for file in files if file.last is not None and file.last <= seqno), first)
+    return found if (found[-1].last if found else first - 1) == seqno else None

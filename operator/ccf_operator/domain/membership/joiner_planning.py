@@ -6,13 +6,14 @@ from collections.abc import Iterator
 from datetime import timedelta
 
 from ccf_operator.api.attempt_status import CandidateResult
-from ccf_operator.api.node_status import Command, NodeRecord
+from ccf_operator.api.node_status import Backfill, Command, NodeRecord
 from ccf_operator.api.pod_settings import Spread
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.backoff import wait_after
 from ccf_operator.domain.cluster.expansion import is_of_another_class
 from ccf_operator.domain.context import Context, ReadOnlyContext
+from ccf_operator.domain.membership.backfill import may_backfill
 from ccf_operator.domain.membership.ledger_history import history_for_joiner, is_copying_long_ledger
 from ccf_operator.domain.membership.volume_room import lacks_room
 from ccf_operator.domain.nodes.image_refusals import may_start_joiner
@@ -138,6 +139,8 @@ def plan_joiners(
         if is_copying_long_ledger(context, target) or lacks_snapshot_for_upgrade(context, target, spec):
             return
         volume = next(free_volumes(context), None)
+        if target.backfill is not None and (volume is None or not volume.lineage):
+            return  # it could not be sent the beginning of the ledger yet
         if volume is None:
             if any(_is_being_placed(context, record) for record in context.live_nodes()):
                 return
@@ -154,6 +157,8 @@ def plan_joiners(
             spec=spec,
         )
         record.history = history_for_joiner(context, volume, target, spec)
+        if record.history is not None and may_backfill(context, volume):
+            record.history.backfill, record.backfill = True, Backfill()
 
 
 def _blank(context: ReadOnlyContext) -> VolumeRecord | None:

@@ -17,6 +17,7 @@ from ccf_operator.ccf.states import IN_A_SERVICE
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import DeletePod, Effect, SendHistory
 from ccf_operator.domain.image_versions import least_snapshot_of_joiners
+from ccf_operator.domain.membership.backfill import backfill_source, receiving_pod
 from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES
 from ccf_operator.domain.observation import is_history_sender
 from ccf_operator.model import names
@@ -101,12 +102,12 @@ def _is_snapshot_known(context: ReadOnlyContext, planned: LedgerHistory) -> bool
 
 
 def sender_changes(context: ReadOnlyContext) -> Iterator[Effect]:
-    """A pod on the volume of the node that it joins through for each joiner that lacks something; it goes when it has
-    served, and another follows if it has not."""
-    wanted = {names.history_sender(joiner.name): (joiner, source) for joiner, source in _transfers(context)}
-    for name, (joiner, source) in wanted.items():
-        if name not in context.observation.pods and joiner.name in context.observation.read:
-            yield SendHistory(node=joiner.name, source=source.name)
+    """A pod on the volume of another node for each joiner that lacks something; it goes when it has served, and another
+    follows if it has not."""
+    wanted = {names.history_sender(transfer.receiver): transfer for transfer in _transfers(context)}
+    for name, transfer in wanted.items():
+        if name not in context.observation.pods and transfer.receiver in context.observation.read:
+            yield transfer
     for pod in context.observation.pods.values():
         if not is_history_sender(pod) or pod.owner_uid != context.uid or pod.deleting:
             continue
@@ -114,17 +115,21 @@ def sender_changes(context: ReadOnlyContext) -> Iterator[Effect]:
             yield DeletePod(pod=pod.name, uid=pod.uid)
 
 
-def _transfers(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, NodeRecord]]:
-    """The joiners whose `stage` says that it lacks something, each with the node that it joins through.
+def _transfers(context: ReadOnlyContext) -> Iterator[SendHistory]:
+    """One to each pod that says that it lacks something: to a joiner's `stage` from the node that it joins through.
 
     One that has not been heard yet, by an operator that has just been started, may be receiving it.
     """
     for joiner in context.live_nodes():
-        pod, read = context.pod(joiner), context.observation.read.get(joiner.name)
-        source = context.status.node(joiner.join_target or "")
-        if joiner.history is None or joiner.stop is not None or pod is None or not pod.stage.running:
+        if joiner.history is None or joiner.stop is not None:
             continue
-        if read is not None and not read.awaits_history:
+        if (pod := context.pod(joiner)) is not None and pod.stage.running:
+            source = context.status.node(joiner.join_target or "")
+        elif (pod := receiving_pod(context, joiner)) is not None and pod.scanner.running:
+            source = backfill_source(context, joiner, context.observation.pods.get(names.history_sender(pod.name)))
+        else:
+            continue
+        if (read := context.observation.read.get(pod.name)) is not None and not read.awaits_history:
             continue
         if source is not None and source.ended is None and source.stop is None and source.machine is not None:
-            yield joiner, source
+            yield SendHistory(node=joiner.name, source=source.name, receiver=pod.name)

@@ -25,7 +25,8 @@ class Membership:
     """Who is part of a service (CCF node ids), and how it is with them.
 
     `trusted` is the one configuration in force, `ended` those who have provably ended, `following` those who are seen
-    to follow `primary`, itself included. Of these, `behind` lack some of what is committed.
+    to follow `primary`, itself included. Of these, `behind` lack some of what is committed. The volumes of
+    those `incomplete` lack the beginning of the ledger.
     """
 
     trusted: Set[str]
@@ -33,6 +34,7 @@ class Membership:
     following: Set[str]
     primary: str
     behind: Set[str] = frozenset()
+    incomplete: Set[str] = frozenset()
 
 
 @dataclass(frozen=True)
@@ -73,8 +75,9 @@ def next_replacement(now: Membership, joiners: Sequence[str], of: Replacement, w
 
 
 def _can_do_without(now: Membership, leaving: str, size: int) -> bool:
-    """Whether those who stay and have all that is committed are a quorum of so many nodes."""
-    return len((now.following & now.trusted) - now.behind - {leaving}) >= majority(size)
+    """Whether those who stay and have all that is committed are a quorum of so many nodes, one with a whole ledger."""
+    staying = (now.following & now.trusted) - now.behind - {leaving}
+    return len(staying) >= majority(size) and bool(staying - now.incomplete)
 
 
 def next_change(now: Membership, joiners: Sequence[str], spare: Sequence[str], wanted: int) -> NodeChange:

@@ -7,6 +7,7 @@ removable (CCF facts §7).
 
 from __future__ import annotations
 
+from collections.abc import Set
 from dataclasses import dataclass, field
 
 from ccf_operator.api.node_status import NodeRecord, StopReason
@@ -131,7 +132,9 @@ def _governance(
         r for r in joiners if r.stop is None and r.node_id is not None and status.get(r.node_id) == NodeStatus.PENDING
     )
     dead = [node for node in sorted(trusted) if (r := context.by_node_id(node)) is not None and r.ended is not None]
-    too_many = max(0, len(trusted) - len(dead) - context.spec.nodes)
+    # A node whose volume is being filled needs another beside it.
+    staying = max(context.spec.nodes, len(_incomplete(context, trusted)) + 1)
+    too_many = max(0, len(trusted) - len(dead) - staying)
     return MembershipChanges(trust, tuple(dead), tuple(_spare(context, observed, trusted)), too_many, trust)
 
 
@@ -176,7 +179,13 @@ def current_membership(context: ReadOnlyContext, observed: ServiceView) -> Membe
         following=_following(observed, leader),
         primary=leader.node_id,
         behind=frozenset(node for node in trusted if _is_behind(context, leader, node)),
+        incomplete=_incomplete(context, trusted),
     )
+
+
+def _incomplete(context: ReadOnlyContext, trusted: Set[str]) -> frozenset[str]:
+    filled = {record.node_id for record in context.live_nodes() if record.backfill is not None}
+    return frozenset(node for node in trusted if node in filled)
 
 
 def _is_behind(context: ReadOnlyContext, leader: NodeAnswers, node: str) -> bool:

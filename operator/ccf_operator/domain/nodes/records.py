@@ -228,9 +228,13 @@ def pod_changes(context: ReadOnlyContext) -> Iterator[Effect]:
 
 
 def _lacks_its_configuration(context: ReadOnlyContext, record: NodeRecord, pod: PodView | None) -> bool:
-    """Whether somebody has deleted the ConfigMap that a pod is still to mount: made again, it lets the pod go on."""
+    """Whether somebody has deleted the ConfigMap that a pod is still to mount: made again, it lets the pod go on.
+
+    The pods of a backfill mount it, too.
+    """
     absent = record.name not in context.observation.config_maps
-    return absent and pod is not None and not pod.deleting and pod_state(pod) in _MOUNTS_LATER
+    is_mounted_later = pod_state(pod) in _MOUNTS_LATER or record.backfill is not None
+    return absent and pod is not None and not pod.deleting and is_mounted_later
 
 
 def _has_lost_its_finalizer(context: ReadOnlyContext, pod: PodView) -> bool:
@@ -298,7 +302,7 @@ def label_changes(context: ReadOnlyContext) -> Iterator[LabelPod]:
             continue
         wanted: dict[str, str | None] = {
             **_lasting_labels(context, record, pod),
-            labels.TRAFFIC: "true" if record.serving and record.stop is None else None,
+            labels.TRAFFIC: "true" if record.serving and record.stop is None and record.backfill is None else None,
             labels.TRUSTED: "true" if record.node_id in trusted else None,
         }
         if winner is not None and winner.node == record.name:

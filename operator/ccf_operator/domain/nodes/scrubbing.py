@@ -105,6 +105,8 @@ def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
         claim, there = context.claim(record.volume), names.scrubber(record.name) in context.observation.pods
         if not record.serving or record.stop is not None or record.machine is None or there:
             continue
+        if record.backfill is not None:
+            continue  # it is known to lack its beginning
         if claim is None or claim.deleting:
             continue  # no pod is placed on it any more
         check, since = present_check(context, record), record.joined_at or record.planned_at

@@ -29,10 +29,12 @@ from ccf_operator.domain.presentation.summary import plugin_of
 from ccf_operator.domain.presentation.volume_summary import (
     ExpansionReason,
     FillingReason,
+    describe_backfills,
     summarize_expansion,
     summarize_filling,
 )
 from ccf_operator.domain.quorum.loss import majority
+from ccf_operator.domain.recovery.data_loss import incomplete_volumes
 from ccf_operator.domain.transition_times import transition_time
 
 _ABOUT_SECRET = (MemberReason.SECRET_FORBIDDEN, MemberReason.SECRET_MISSING, MemberReason.SECRET_UNUSABLE)
@@ -106,6 +108,7 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
             "VolumesPresent",
             "VolumesDieWithClaims",
             "LedgersDamaged",
+            "LedgersIncomplete",
             *(reason for reason in DeletionReason if reason is not DeletionReason.OTHER),
             "NotOpenYet",
         ),
@@ -207,6 +210,7 @@ def _for_whoever_waits(context: ReadOnlyContext) -> list[_Desired]:
     missing = running and serving < wanted
     reason = Reason.NODES_MISSING.value if missing else status.reason or status.phase.value
     told = add_obstacles(f"{serving} of {wanted} nodes serve clients", status.obstacles)
+    told = "; ".join(filter(None, (told, describe_backfills(context))))
     served = told if running else status.message
     health = _health(context, missing=missing)
     done = f"{served}; {status.next_step}" if status.next_step else served
@@ -353,6 +357,9 @@ def _recoverable(context: ReadOnlyContext) -> _Desired:
         return _Desired(
             ConditionType.RECOVERABLE, False, "LedgersDamaged", f"damaged, see LedgersIntact: {', '.join(damaged)}"
         )
+    if incomplete := sorted(set(volumes) & incomplete_volumes(context)):
+        said = describe_backfills(context) or f"{', '.join(incomplete)} lacks the beginning of the ledger"
+        return _Desired(ConditionType.RECOVERABLE, False, "LedgersIncomplete", said)
     dying = sorted(volume for volume, claim in claims.items() if claim and claim.reclaim_policy == "Delete")
     if dying:
         return _Desired(

@@ -50,6 +50,7 @@ from ccf_operator.domain.presentation.summary import (
     plugin_of,
     summarize_isolation,
 )
+from ccf_operator.domain.presentation.volume_summary import describe_backfills
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.quorum.unheard_by_primary import nodes_unheard_by_primary
 from ccf_operator.domain.recovery.lifecycle import unfinished_start
@@ -287,7 +288,8 @@ def _open(context: ReadOnlyContext, observed: ServiceView, governance: Membershi
     wrong = "; ".join(
         filter(None, (describe_problems(context, context.service_nodes()), unreported.describe_excluded(context, out)))
     )
-    serves = "; ".join(filter(None, ("the service is open", message, wrong, status.service.approved_loss)))
+    told = "the service is open", message, wrong, describe_backfills(context), status.service.approved_loss
+    serves = "; ".join(filter(None, told))
     serves += describe_rollout(context)
     step = (
         ask_members(context, governance)

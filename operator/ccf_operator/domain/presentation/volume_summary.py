@@ -1,4 +1,4 @@
-"""Volumes that fill, and volumes that are to grow, in words."""
+"""Volumes that fill, that are to grow, or that are backfilled, in words."""
 
 from __future__ import annotations
 
@@ -50,6 +50,20 @@ def summarize_filling(context: ReadOnlyContext) -> StorageSummary:
     if unknown or not measured:
         return StorageSummary(None, FillingReason.NOT_MEASURED, ", ".join(unknown))
     return StorageSummary(False, FillingReason.ROOM_LEFT, "")
+
+
+def describe_backfills(context: ReadOnlyContext) -> str:
+    """Which volumes of nodes that run still receive the beginning of the ledger, and how that goes; empty: none."""
+    said = []
+    for record in context.live_nodes():
+        if (backfill := record.backfill) is None or record.started_at is None or record.stop is not None:
+            continue
+        read = f" ({readable_size(backfill.read.done)} so far)" if backfill.read and backfill.read.done else ""
+        failed = f"; the last try failed: {backfill.message}" if backfill.message else ""
+        said.append(
+            f"{record.name} gets no clients until the earlier ledger is copied to {record.volume}{read}{failed}"
+        )
+    return "; ".join(said)
 
 
 def describe_use(use: VolumeUse) -> str:

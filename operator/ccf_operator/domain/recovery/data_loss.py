@@ -16,7 +16,7 @@ from ccf_operator.api.node_status import EndEvidence
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.quorum.loss import NodeIds, deciding_minority
-from ccf_operator.domain.recovery.lifecycle import volumes_of
+from ccf_operator.domain.recovery.lifecycle import volumes_of, wrote_last
 from ccf_operator.domain.recovery.loss_assessment import (
     AttemptNotRead,
     BelowHighWaterMark,
@@ -110,13 +110,19 @@ def tolerated_volume_losses(context: ReadOnlyContext) -> int | None:
     status = context.status
     if status.attempt is not None or status.service.opened_at is None or status.configuration is None:
         return None
-    spare = []
+    spare, incomplete = [], incomplete_volumes(context)
     for nodes in (status.configuration.nodes, *status.configuration.pending):
         # One whose node is not on record takes a person's word in a recovery: nobody knows how that ended.
         held = {node: volume for node, volume in volumes_of(context, set(nodes)).items() if context.by_node_id(node)}
-        volumes = {volume for volume in held.values() if context.claim(volume) is not None}
+        volumes = {volume for volume in held.values() if context.claim(volume) is not None} - incomplete
         spare.append(len(volumes) - deciding_minority(len(nodes)))
     return min(spare)
+
+
+def incomplete_volumes(context: ReadOnlyContext) -> set[str]:
+    """The volumes whose ledger lacks its beginning: that of a node which was not backfilled yet, and no later one."""
+    lacking = (record for record in context.status.nodes if record.backfill is not None)
+    return {record.volume for record in lacking if wrote_last(context, record.volume, record.generation)}
 
 
 def doubt_about_disk(context: ReadOnlyContext, node_id: str) -> DiskDoubt | None:

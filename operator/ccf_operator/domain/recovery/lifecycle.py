@@ -137,7 +137,7 @@ def volumes_of(context: ReadOnlyContext, node_ids: Set[str]) -> dict[str, str]:
         for record in context.status.nodes
         if record.node_id is not None
         and record.node_id in node_ids
-        and _wrote_last(context, record.volume, record.generation)
+        and wrote_last(context, record.volume, record.generation)
     }
     for volume in context.status.volumes:
         claim = context.claim(volume.name)
@@ -149,7 +149,8 @@ def volumes_of(context: ReadOnlyContext, node_ids: Set[str]) -> dict[str, str]:
     return found
 
 
-def _wrote_last(context: ReadOnlyContext, volume: str, generation: int) -> bool:
+def wrote_last(context: ReadOnlyContext, volume: str, generation: int) -> bool:
+    """Whether the ledger on a volume ends in this generation."""
     record = context.status.volume(volume)
     return record is not None and bool(record.lineage) and record.lineage[-1] == generation
 

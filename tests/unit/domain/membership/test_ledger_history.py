@@ -144,7 +144,7 @@ def changes(*others: PodView, joiner: Any = JOINER, leader: Any = LEADER, **fiel
 
 
 def test_a_joiner_that_lacks_something_is_sent_it_from_whom_it_joins_through() -> None:
-    assert changes() == [SendHistory(node="j", source="a")]
+    assert changes() == [SendHistory(node="j", source="a", receiver="j")]
     assert changes(sender()) == []
 
 

@@ -1,0 +1,117 @@
+"""Backfill: a joiner on a new volume starts from a snapshot alone, and the ledger before that follows while it runs.
+
+So it counts in the quorum as soon with a long ledger as with a short one. Until its volume is whole nothing can be
+recovered from it, and its node proves no transaction (CCF facts §14.3): it gets no clients.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import timedelta
+
+from ccf_operator.api.node_status import Backfill, NodeRecord
+from ccf_operator.api.volume_status import VolumeRecord
+from ccf_operator.domain.backoff import wait_after
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.effects import BackfillVolume, DeletePod, Effect
+from ccf_operator.domain.nodes.pod_progress import update_read_progress
+from ccf_operator.domain.nodes.scrubbing import damaged_volumes
+from ccf_operator.domain.observation import PodView, is_backfill
+from ccf_operator.domain.pending_events import Event
+from ccf_operator.model import names
+
+WHOLE_BESIDE = 2
+"""How many other nodes must have the whole ledger: one may be retired for the joiner, and the other is its source."""
+
+FIRST_WAIT, LONGEST_WAIT = timedelta(seconds=5), timedelta(minutes=5)
+"""Time between a failure and the next pod: doubled with each, up to the longest."""
+
+
+def may_backfill(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
+    """Whether the joiner that is planned on a volume may start before that has the ledger.
+
+    One volume at a time, and not in a recovery: there the winner's may be the only ledger that is left.
+    """
+    if volume.lineage or context.status.attempt is not None or context.status.service.opened_at is None:
+        return False
+    one_is_filled = any(record.backfill is not None for record in context.live_nodes())
+    return not one_is_filled and len(_sources(context)) >= WHOLE_BESIDE
+
+
+def updated_backfill(context: ReadOnlyContext, record: NodeRecord) -> Backfill | None:
+    """A node's backfill with what its pod shows; None once the volume is whole."""
+    known, pod = record.backfill, receiving_pod(context, record)
+    if known is None or pod is None:
+        return known
+    ended = pod.scanner.terminated
+    if ended is not None and ended.exit_code == 0:
+        return None
+    if ended is not None:
+        why = ended.message[-300:] or f"exit code {ended.exit_code}"
+    elif pod.phase == "Failed":
+        why = "its pod was rejected or evicted"
+    elif not pod.scanner.running and context.now - pod.created_at > context.spec.recovery.start_deadline:
+        why = "its pod did not start"
+    else:
+        said = context.observation.read.get(pod.name)
+        read = update_read_progress(known.read, said, context.spec.recovery, context.now)
+        return known.model_copy(update={"read": read})
+    return Backfill(failures=known.failures + 1, failed_at=context.now, message=why)
+
+
+def backfill_events(record: NodeRecord, now: Backfill | None) -> Iterator[Event]:
+    """What people should know of a node's backfill that has become `now`."""
+    if record.backfill is not None and now is None:
+        yield Event("BackfillComplete", f"{record.volume} holds the whole ledger")
+    elif record.backfill is not None and now is not None and now.failures > record.backfill.failures:
+        yield Event("BackfillFailed", f"{record.volume}: {now.message}; it is tried again", warning=True)
+
+
+def backfill_changes(context: ReadOnlyContext) -> Iterator[Effect]:
+    """A pod beside each node whose volume is to be filled. It goes when it has ended, or a recovery needs the disks."""
+    wanted = {
+        names.backfill(record.name, record.backfill.failures): (record, record.backfill)
+        for record in context.live_nodes()
+        if record.backfill is not None and _can_be_filled(context, record)
+    }
+    for name, (record, known) in wanted.items():
+        pause = wait_after(known.failures, FIRST_WAIT, LONGEST_WAIT)
+        if name not in context.observation.pods and (known.failed_at is None or context.now - known.failed_at >= pause):
+            yield BackfillVolume(node=record.name, pod=name)
+    for pod in context.observation.pods.values():
+        if is_backfill(pod) and pod.owner_uid == context.uid and pod.name not in wanted and not pod.deleting:
+            yield DeletePod(pod=pod.name, uid=pod.uid)
+
+
+def receiving_pod(context: ReadOnlyContext, record: NodeRecord) -> PodView | None:
+    """The pod of a node's backfill, unless it is being deleted: how such a one ends says nothing."""
+    if record.backfill is None:
+        return None
+    pod = context.observation.pods.get(names.backfill(record.name, record.backfill.failures))
+    return pod if pod is not None and pod.owner_uid == context.uid and not pod.deleting else None
+
+
+def backfill_source(context: ReadOnlyContext, record: NodeRecord, sender: PodView | None) -> NodeRecord | None:
+    """The node from whose volume that of another is filled: first whom it joins through, after a failure the next.
+
+    One beside which a `sender` is stays it.
+    """
+    sources = sorted(_sources(context), key=lambda it: (it.name != record.join_target, it.name))
+    if sender is not None:
+        return next((it for it in sources if it.volume == sender.volume), None)
+    answering = [it for it in sources if context.answers(it) is not None]
+    failures = record.backfill.failures if record.backfill is not None else 0
+    return answering[failures % len(answering)] if answering else None
+
+
+def _sources(context: ReadOnlyContext) -> list[NodeRecord]:
+    """The nodes of the service that have the whole ledger, as far as is known."""
+    damaged = damaged_volumes(context)
+    serving = (it for it in context.live_nodes() if it.serving and it.stop is None and it.machine is not None)
+    return [it for it in serving if it.backfill is None and it.volume not in damaged]
+
+
+def _can_be_filled(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    pod, status = context.pod(record), context.status
+    runs = pod is not None and pod.ccf.running and record.stop is None and record.machine is not None
+    return runs and status.attempt is None and status.start is None and not context.observation.namespace_terminating

@@ -1,0 +1,248 @@
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from ccf_operator.api.node_status import Backfill, LedgerHistory, NodeRecord, StopReason
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.api.volume_status import LedgerCheck
+from ccf_operator.domain.backups.sources import choose_node
+from ccf_operator.domain.context import Context
+from ccf_operator.domain.effects import BackfillVolume, CreateNode, DeletePod, Effect, LabelPod, SendHistory
+from ccf_operator.domain.membership.backfill import backfill_changes, backfill_events, updated_backfill
+from ccf_operator.domain.membership.joiner_planning import plan_joiners
+from ccf_operator.domain.membership.ledger_history import sender_changes
+from ccf_operator.domain.membership.reconfiguration import Membership, NodeChange, next_change
+from ccf_operator.domain.membership.scaling import current_membership, ensure_nodes
+from ccf_operator.domain.nodes.records import label_changes, pod_changes
+from ccf_operator.domain.observation import ContainerView, PodView, ReadProgress
+from ccf_operator.domain.presentation.volume_summary import describe_backfills
+from ccf_operator.domain.recovery.data_loss import tolerated_volume_losses
+from ccf_operator.model import labels
+from unit.domain.given import (
+    START,
+    answers,
+    at,
+    attempt,
+    chosen_node,
+    configuration,
+    context,
+    end,
+    ended_container,
+    node_id,
+    pod,
+    quorum,
+    record,
+    spec,
+    status,
+    view,
+    volume,
+)
+
+A, B = (record(name, serving=True, joined_at=START) for name in "ab")
+FILL = "j-backfill-0"
+RUNS = ContainerView(running=True)
+
+
+def joiner(**fields: Any) -> NodeRecord:
+    known = {"join_target": "b", "history": LedgerHistory(backfill=True), "backfill": Backfill(), "started_at": START}
+    return record("j", **{**known, "serving": True, "joined_at": START, **fields})
+
+
+# Who starts so
+
+
+def planned(of: NetworkStatus, count: int = 1, last_signed: int = 100) -> list[bool]:
+    """Of each joiner that is planned through the first node, whether it starts before its volume has the ledger."""
+    said = {of.nodes[0].name: answers(of.nodes[0].name, primary=of.nodes[0].name, last_signed=last_signed)}
+    for one in of.volumes:
+        one.check = one.check or LedgerCheck(at=START, generation=0, newest_snapshot=100)
+    work = context(of, answers=said, spec=spec(snapshots={"txCount": 100}, pods={"hostSpread": "Preferred"}))
+    plan_joiners(work, count, work.status.nodes[0], "PEM", None)
+    new = work.status.nodes[len(of.nodes) :]
+    assert [bool(it.history and it.history.backfill) for it in new] == [it.backfill is not None for it in new]
+    return [it.backfill is not None for it in new]
+
+
+def with_used_volume(*nodes: NodeRecord) -> NetworkStatus:
+    of = status(*nodes)
+    of.volumes.append(volume("v-used", next_generation=1))
+    return of
+
+
+def damaged(of: NetworkStatus, name: str) -> NetworkStatus:
+    next(it for it in of.volumes if it.name == name).check = LedgerCheck(at=START, generation=0, damage="a hole")
+    return of
+
+
+def test_one_new_volume_at_a_time_is_backfilled() -> None:
+    assert planned(status(A, B), 2) == [True, False]
+
+
+def test_a_short_ledger_is_copied_by_the_node() -> None:
+    assert planned(status(A, B), last_signed=99) == [False]
+
+
+@pytest.mark.parametrize(
+    "of",
+    [
+        pytest.param(status(A), id="one node has the ledger"),
+        pytest.param(status(A, record("b", serving=True, stop=StopReason.RETIRED)), id="the second goes"),
+        pytest.param(damaged(status(A, B), "v-b"), id="that of the second is damaged"),
+        pytest.param(status(A, B, attempt=attempt(winner=chosen_node("a"))), id="in a recovery"),
+        pytest.param(with_used_volume(A, B), id="its volume has most of it"),
+    ],
+)
+def test_otherwise_the_volume_gets_the_ledger_before_its_node_starts(of: NetworkStatus) -> None:
+    assert planned(of) == [False]
+
+
+def test_through_a_primary_that_is_being_backfilled_only_who_has_the_beginning_joins() -> None:
+    assert planned(status(joiner(), A, B)) == []
+    assert planned(with_used_volume(joiner(), A, B)) == [False]
+
+
+# Its pod
+
+
+def filler(name: str = FILL, **fields: Any) -> PodView:
+    known = {"labels": {labels.ROLE: "backfill"}, "stage": ContainerView(), "ccf": ContainerView(), "scanner": RUNS}
+    return pod(name, **{**known, **fields})
+
+
+def seen(node: NodeRecord, *others: PodView, of: dict[str, Any] | None = None, **fields: Any) -> Context:
+    pods = {one.name: one for one in (pod("a"), pod("b"), pod("j"), *others)}
+    known = {"pods": pods, "answers": quorum("a", "b", "j"), **fields}
+    return context(status(A, B, node, **{"configuration": configuration("a", "b", "j"), **(of or {})}), **known)
+
+
+def failed(why: str, after: float = 0) -> Backfill:
+    return Backfill(failures=1, failed_at=at(after), message=why)
+
+
+@pytest.mark.parametrize(
+    ("shown", "after", "expected", "event"),
+    [
+        (filler(), 9999, Backfill(), None),
+        (filler(scanner=ended_container(0)), 0, None, "BackfillComplete"),
+        (filler(scanner=ended_container(0), owner_uid="another"), 0, Backfill(), None),
+        (filler("j-backfill-7", scanner=ended_container(0)), 0, Backfill(), None),
+        (filler(scanner=ended_container(1, message="no room")), 0, failed("no room"), "BackfillFailed"),
+        (filler(scanner=ended_container(137)), 0, failed("exit code 137"), "BackfillFailed"),
+        (filler(scanner=ended_container(143), deleting=True), 0, Backfill(), None),
+        (
+            filler(scanner=ContainerView(), phase="Failed"),
+            0,
+            failed("its pod was rejected or evicted"),
+            "BackfillFailed",
+        ),
+        (filler(scanner=ContainerView(), phase="Pending"), 1, Backfill(), None),
+        (
+            filler(scanner=ContainerView(), phase="Pending"),
+            9999,
+            failed("its pod did not start", 9999),
+            "BackfillFailed",
+        ),
+    ],
+)
+def test_a_volume_is_whole_only_when_its_own_pod_has_ended_well(
+    shown: PodView, after: float, expected: Backfill | None, event: str | None
+) -> None:
+    assert updated_backfill(seen(joiner(), shown, after=after), joiner()) == expected
+    assert [one.reason for one in backfill_events(joiner(), expected)] == ([event] if event else [])
+
+
+def test_people_read_how_far_it_has_come_and_why_it_has_failed() -> None:
+    node = joiner(backfill=failed("no room"))
+    work = seen(node, filler("j-backfill-1"), read={"j-backfill-1": ReadProgress(5 << 20, 9 << 20)})
+    said = describe_backfills(seen(joiner(backfill=updated_backfill(work, node))))
+    assert said.endswith("is copied to v-j (5.0 MiB so far); the last try failed: no room")
+
+
+def test_it_has_a_pod_as_soon_as_its_node_runs_and_another_a_while_after_a_failure() -> None:
+    assert list(backfill_changes(seen(joiner(joined_at=None, serving=False)))) == [BackfillVolume("j", FILL)]
+    assert list(backfill_changes(seen(joiner(), filler()))) == []
+    again = joiner(backfill=failed("no room"))
+    assert list(backfill_changes(seen(again, filler(), after=4))) == [DeletePod(FILL, f"uid-{FILL}")]
+    assert list(backfill_changes(seen(again, after=5))) == [BackfillVolume("j", "j-backfill-1")]
+
+
+@pytest.mark.parametrize(
+    ("node", "of"),
+    [
+        pytest.param(joiner(backfill=None), {}, id="it is whole"),
+        pytest.param(joiner(stop=StopReason.RETIRED), {}, id="its node stops"),
+        pytest.param(joiner(ended=end()), {}, id="has ended"),
+        pytest.param(joiner(), {"attempt": attempt()}, id="a recovery"),
+    ],
+)
+def test_its_pod_goes(node: NodeRecord, of: dict[str, Any]) -> None:
+    assert list(backfill_changes(seen(node, of=of))) == []
+    assert list(backfill_changes(seen(node, filler(), of=of))) == [DeletePod(FILL, f"uid-{FILL}")]
+
+
+def test_the_plan_that_its_pods_mount_is_made_again_if_somebody_deletes_it() -> None:
+    assert CreateNode("j") in pod_changes(seen(joiner()))
+    assert CreateNode("j") not in pod_changes(seen(joiner(backfill=None)))
+
+
+# Who sends it
+
+
+def sent(failures: int, *others: PodView, **fields: Any) -> list[Effect]:
+    name = f"j-backfill-{failures}"
+    read = {name: ReadProgress(0, 0, awaits_history=True)}
+    return list(
+        sender_changes(seen(joiner(backfill=Backfill(failures=failures)), filler(name), *others, read=read, **fields))
+    )
+
+
+def test_it_is_sent_from_whom_it_joined_through_and_from_the_next_if_that_fails_or_is_silent() -> None:
+    assert sent(0) == [SendHistory("j", "b", FILL)]
+    assert sent(1) == [SendHistory("j", "a", "j-backfill-1")]
+    assert sent(2) == [SendHistory("j", "b", "j-backfill-2")]
+    assert sent(0, answers=quorum("a", "j")) == [SendHistory("j", "a", FILL)]
+    assert sent(0, answers=quorum("j")) == []
+
+
+@pytest.mark.parametrize(("beside", "stays"), [("v-a", True), ("v-of-one-that-has-gone", False)])
+def test_a_sender_stays_as_long_as_the_node_beside_it(beside: str, stays: bool) -> None:
+    sender = pod(f"{FILL}-history", labels={labels.ROLE: "sender"}, claim=beside)
+    assert sent(0, sender) == ([] if stays else [DeletePod(sender.name, sender.uid)])
+
+
+# What it does not count for
+
+
+def gets_clients(node: NodeRecord) -> bool:
+    changes: list[LabelPod] = [one for one in label_changes(seen(node)) if one.pod == "j"]
+    return (labels.TRAFFIC, "true") in changes[0].labels
+
+
+def test_its_node_gets_no_clients() -> None:
+    assert (gets_clients(joiner()), gets_clients(joiner(backfill=None))) == (False, True)
+
+
+def test_its_volume_does_not_count_for_a_recovery_even_when_its_node_has_ended() -> None:
+    nodes = joiner(), joiner(ended=end()), joiner(backfill=None)
+    assert [tolerated_volume_losses(seen(node)) for node in nodes] == [0, 0, 1]
+
+
+def test_no_backup_is_made_of_it() -> None:
+    assert choose_node(status(joiner())) is None
+
+
+def test_the_last_node_with_the_whole_ledger_is_not_removed() -> None:
+    both = {"whole", "filled"}
+    now = Membership(both, set(), both, "filled", incomplete={"filled"})
+    assert next_change(now, (), ["whole"], 1) == NodeChange()
+    assert next_change(Membership(both, set(), both, "filled"), (), ["whole"], 1) == NodeChange(remove=("whole",))
+
+
+def test_members_are_not_asked_to_remove_it() -> None:
+    work = seen(joiner(), answers=quorum("j", "a", "b"), spec=spec(nodes=1))
+    now = current_membership(work, view(work))
+    assert now is not None
+    assert now.incomplete == {node_id("j")}
+    assert len(ensure_nodes(work, view(work)).remove) == 1

@@ -1,0 +1,61 @@
+"""What a joiner's volume receives in tests: from another one over a real connection, or nothing."""
+
+from __future__ import annotations
+
+import threading
+from pathlib import Path
+from typing import Any
+
+from ccf_operator.stage.joining import HistoryRequest
+from ccf_operator.stage.reading import Reading
+from ccf_operator.stage.transfer import Receiver, TransferFailed, send
+from unit.stage.volumes import silent
+
+
+def from_nobody(_request: HistoryRequest, _generation: Path) -> bool:
+    return False
+
+
+class Carried:
+    """Receives from a volume that is sent beside it, over so many connections as senders come until one succeeds."""
+
+    def __init__(
+        self,
+        source: Path,
+        token: str = "t",
+        known: str = "t",
+        on_file: Any = silent,
+        senders: int = 1,
+        reading: Reading | None = None,
+        patience: float = 30,
+    ) -> None:
+        self.source, self.token, self.known, self.on_file = source, token, known, on_file
+        self.senders, self.reading, self.patience = senders, reading or Reading(), patience
+        self.asked: HistoryRequest | None = None
+        self.failure: Exception | None = None
+
+    def __call__(self, request: HistoryRequest, generation: Path) -> bool:
+        self.asked = request
+        listens = threading.Event()
+
+        def say(event: str, **_facts: object) -> None:
+            if event == "listening":
+                listens.set()
+
+        def run() -> None:
+            listens.wait()
+            for _ in range(self.senders):
+                try:
+                    send(self.source, 0, self.known, ("127.0.0.1", port[0]), self.on_file)
+                    break
+                except (TransferFailed, OSError) as error:
+                    self.failure = error
+
+        receiver = Receiver("127.0.0.1", 0, self.token, say, self.reading, self.patience)
+        port = receiver.ports
+        sender = threading.Thread(target=run)
+        sender.start()
+        try:
+            return receiver.receive(request, generation)
+        finally:
+            sender.join()

@@ -122,7 +122,7 @@ class Network:
 
     def serving(self) -> list[str]:
         """Nodes that serve clients."""
-        return sorted(record["name"] for record in self.records() if record.get("serving"))
+        return sorted(record["name"] for record in self.records() if record.get("serving") and "backfill" not in record)
 
     def trusted(self) -> list[str]:
         """Nodes that are part of the service and have not ended."""

@@ -123,12 +123,25 @@ def _files(bank: Network, volume: str, pattern: str) -> list[Path]:
     return sorted(bank.setting.faults.volume_path(bank.kubectl, volume).glob(f"gen-*/*/{pattern}"))
 
 
-def _nothing(_bank: Network, _volume: str) -> None:
-    pass
+def _seqno(snapshot: Path) -> int:
+    return int(snapshot.name.split("_")[1])
+
+
+def _snapshots_of_the_present_service(bank: Network, volume: str) -> list[Path]:
+    """Those that are not of a service before the last recovery, the oldest first."""
+    past = bank.status().get("history") or [{"txID": "0.0"}]
+    found = sorted(_files(bank, volume, "snapshot_*.committed"), key=_seqno)
+    return [path for path in found if _seqno(path) > tx_id(past[0]["txID"])[1]]
+
+
+def _leave_snapshots_of_earlier_services_only(bank: Network, volume: str) -> None:
+    for path in _snapshots_of_the_present_service(bank, volume):
+        path.unlink()
+    assert _files(bank, volume, "snapshot_*.committed")
 
 
 def _damage_the_newest_snapshot(bank: Network, volume: str) -> None:
-    newest = max(_files(bank, volume, "snapshot_*.committed"), key=lambda path: int(path.name.split("_")[1]))
+    newest = _snapshots_of_the_present_service(bank, volume)[-1]
     content = bytearray(newest.read_bytes())
     content[len(content) // 2] ^= 0xFF
     newest.write_bytes(content)
@@ -137,6 +150,15 @@ def _damage_the_newest_snapshot(bank: Network, volume: str) -> None:
 def _remove_the_first_file(bank: Network, volume: str) -> None:
     """What a snapshot spares a node is needed all the same."""
     for path in _files(bank, volume, "ledger_1-*"):
+        path.unlink()
+
+
+def _remove_a_file_after_the_snapshot(bank: Network, volume: str) -> None:
+    """The one that follows the oldest snapshot of the service that runs, which alone is left."""
+    oldest, *newer = _snapshots_of_the_present_service(bank, volume)
+    for path in newer:
+        path.unlink()
+    for path in _files(bank, volume, f"ledger_{_seqno(oldest) + 1}-*"):
         path.unlink()
 
 
@@ -150,7 +172,8 @@ def _remove_all_after_the_first_file(bank: Network, volume: str) -> None:
 DAMAGES = {
     _damage_the_newest_snapshot: WHOLE,
     _remove_the_first_file: frozenset({"Damaged"}),
-    _nothing: WHOLE,
+    _leave_snapshots_of_earlier_services_only: WHOLE,
+    _remove_a_file_after_the_snapshot: frozenset({"Damaged"}),
     _remove_all_after_the_first_file: frozenset({"WrongService"}),
 }
 
@@ -171,6 +194,7 @@ def test_whatever_becomes_of_the_volume_with_the_snapshots_the_same_is_recovered
         attempt = bank.wait_for_winner()
         candidate = next(one for one in attempt["candidates"] if one["volume"] == volume)
         assert candidate["result"] in results, (damage.__name__, candidate)
+        assert "failedSnapshot" not in candidate, "what is wrong with a snapshot is found before a node starts from it"
         others = [one for one in attempt["candidates"] if one["volume"] != volume]
         assert {one["result"] for one in others} <= WHOLE, damage.__name__
         assert tx_id(attempt["winner"]["txID"]) >= max(tx_id(one["txID"]) for one in others)
@@ -193,6 +217,7 @@ def test_a_volume_that_was_filled_recovers_alone(network: NewNetwork, operator: 
     bank.kubectl.apply(bank.manifest())
     bank.let_members_recover(recoveries=0)
     (filled,) = bank.volumes() - before
+    assert [record["history"].get("backfill") for record in bank.records() if record["volume"] == filled] == [True]
     _recover_from_one_alone(bank, operator, filled)
 
 
@@ -223,6 +248,47 @@ def _recover_from_one_alone(bank: Network, operator: Operator, left: str, recove
     assert past["winnerVolume"] == left
     _every_node_has_it(bank)
     bank.check_only_the_told_is_missing(before, past["txID"])
+
+
+@pytest.mark.extended
+@pytest.mark.alone
+def test_what_no_ledger_needs_goes_only_when_the_spec_says_so(network: NewNetwork, operator: Operator) -> None:
+    """And what is left of such a volume is all that a recovery needs."""
+    bank = network(spec=SCRUBBED).busy()
+    bank.write(2 * EVERY)
+    bank.kill(*bank.trusted())
+    winner = bank.let_members_recover()["history"][0]["winnerVolume"]
+    joined = min(bank.volumes() - {winner})
+    old = bank.setting.faults.volume_path(bank.kubectl, joined) / "gen-0" / "ledger"
+
+    def was_read_whole(status: dict[str, Any]) -> bool:
+        check = next(one for one in status["volumes"] if one["name"] == joined).get("check") or {}
+        return check.get("generation", 0) > 0 and "wholeAt" in check
+
+    bank.wait_for("its volume has been scrubbed", was_read_whole)
+    assert old.is_dir()
+    bank.spec = {**SCRUBBED, "storage": {"scrubInterval": "5s", "retention": "KeepLineages"}}
+    bank.kubectl.apply(bank.manifest())
+
+    def is_told() -> bool:
+        return any(one["reason"] == "GenerationsRemoved" and joined in one["message"] for one in bank.events())
+
+    eventually("an event tells of the removal", is_told, within=120)
+    assert not old.exists()
+    _recover_from_one_alone(bank, operator, joined, recoveries=2)
+
+
+@pytest.mark.extended
+def test_where_no_joiner_could_be_sent_a_snapshot_candidates_start_from_none(network: NewNetwork) -> None:
+    """No second pod can mount these volumes."""
+    bank = network(spec={**LONG, "storage": {"accessMode": "ReadWriteOncePod"}}).busy()
+    bank.write(2 * EVERY)
+    bank.kill(*bank.trusted())
+    assert [one.get("snapshot") for one in bank.wait_for_winner()["candidates"]] == [None] * 3
+    bank.nodes = 4
+    bank.kubectl.apply(bank.manifest())
+    bank.let_members_recover()
+    _every_node_has_it(bank)
 
 
 # Room
@@ -271,7 +337,7 @@ def test_a_new_volume_without_room_for_the_ledger(network: NewNetwork, setting: 
 
 @pytest.mark.extended
 def test_a_primary_killed_while_a_new_volume_is_filled(network: NewNetwork) -> None:
-    """What was half received is gone on with from another node."""
+    """Its joiner has not been trusted, and makes way for another, which takes over what was received."""
     bank = network(spec=LONG)
     bank.busy().write()
     lengthen_ledger(bank.interface(bank.primary()), ENTRIES, SIZE)

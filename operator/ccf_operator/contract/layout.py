@@ -18,6 +18,10 @@ SCANNERS = frozenset({SCANNER, "explorer"})
 LEDGER, SNAPSHOTS, HISTORY = "ledger", "snapshots", "history"
 """Directories of a generation: what its node writes, and the committed files of the ledger before that."""
 
+INCOMING = "incoming.ignored"
+"""Directory of a history: what a backfill has received, and not proven yet. CCF passes over it by its name. Anywhere
+else it would be on another mount, from which no file can be moved."""
+
 VERIFIED = "verified"
 """Directory of a volume: what its next reader need not read again."""
 

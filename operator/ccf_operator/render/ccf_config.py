@@ -128,10 +128,19 @@ def _variables(order: NodeOrder) -> dict[str, Any]:
         "tick_ms": _milliseconds(spec.tick_interval),
         "slow_io_ms": _milliseconds(spec.slow_io_logging_threshold),
         "message_limit": spec.node_to_node_message_limit,
-        "identity_history_fetch": _with_milliseconds(spec.identity_history_fetch, "retry_interval"),
+        "identity_history_fetch": _identity_history_fetch(order),
         "memory": _given(spec.memory),
         "historical_cache_soft_limit": spec.historical_cache_soft_limit,
     }
+
+
+def _identity_history_fetch(order: NodeOrder) -> dict[str, Any]:
+    """A node that is backfilled must go on looking for the identities of earlier services until its ledger has them.
+
+    From 7.0.4 on it gives up after ten seconds by default, and never proves what those have committed (CCF #7922).
+    """
+    given, history = _with_milliseconds(order.spec.identity_history_fetch, "retry_interval"), order.record.history
+    return {**given, "max_attempts": 10**9} if history is not None and history.backfill else given
 
 
 def _read_only_directories(order: NodeOrder) -> list[str]:

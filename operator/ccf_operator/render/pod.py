@@ -54,6 +54,7 @@ def pod(order: NodeOrder) -> dict[str, Any]:
                 **pods.labels,
                 **labels.node_labels(network, record.name, record.volume, record.generation, record.command.value),
                 labels.ROLE: role(order).value,
+                **({labels.BACKFILL: "true"} if record.backfill is not None else {}),
             },
             "annotations": {
                 **pods.annotations,

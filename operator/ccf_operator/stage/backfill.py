@@ -12,7 +12,7 @@ from pathlib import Path
 
 from ccf_operator.ccf.ledger.files import LedgerFile, chain, read_lineage
 from ccf_operator.ccf.ledger.snapshots import SnapshotFile, chunks_up_to, complete_snapshots, is_proven
-from ccf_operator.contract.layout import HISTORY, LEDGER, SNAPSHOTS
+from ccf_operator.contract.layout import HISTORY, INCOMING, LEDGER, SNAPSHOTS
 from ccf_operator.contract.layout import generation as directory_name
 from ccf_operator.contract.stage_plan import StagePlan
 from ccf_operator.stage.background_survey import surveying_in_background
@@ -22,10 +22,6 @@ from ccf_operator.stage.joining import EVIDENCE, HistoryRequest, Part, Receive
 from ccf_operator.stage.ownership import refuse_files_of_another
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.surveying import Say, survey_and_remember
-
-INCOMING = "incoming.ignored"
-"""Directory of a history: what is not proven yet. CCF passes over it by its name. Anywhere else it would be on another
-mount, from which no file can be moved."""
 
 
 class NotFilled(Exception):
@@ -41,15 +37,20 @@ def backfill(volume: Path, writable: Path, plan: StagePlan, say: Say, reading: R
     refuse_files_of_another(volume)
     generation = volume / directory_name(plan.generation)
     history = writable / generation.name / HISTORY
-    held = read_lineage([history, generation / LEDGER]).committed
-    # Those that the node has made or fetched since are newer.
-    for started_from in complete_snapshots([generation / SNAPSHOTS])[-1:]:
-        if chunks_up_to(held, started_from.seqno) is None:
-            service = plan.history.joins if plan.history is not None else None
-            chunks = _receive_chunks(writable, history / INCOMING, started_from, service, say, reading, receive)
-            for chunk in reversed(chunks):  # so that what is left, should this end here, begins at the first entry
-                chunk.path.replace(history / chunk.path.name)
-            sync_directory(history)
+    held, snapshots = read_lineage([history, generation / LEDGER]), complete_snapshots([generation / SNAPSHOTS])
+    has_beginning = any(file.first == 1 for file in (*held.committed, *held.tail))
+    will_copy_all = held.empty and not snapshots
+    if not has_beginning and not will_copy_all:
+        if not snapshots:
+            raise NotFilled("the snapshot that the node has started from is gone")
+        started_from = snapshots[-1]  # those that the node has made or fetched since are newer
+        service = plan.history.joins if plan.history is not None else None
+        chunks = _receive_chunks(writable, history / INCOMING, started_from, service, say, reading, receive)
+        for chunk in reversed(chunks):
+            if chunk.first == 1:  # it stands for all the others, also after a power cut
+                sync_directory(history)
+            chunk.path.replace(history / chunk.path.name)
+        sync_directory(history)
     shutil.rmtree(history / INCOMING, ignore_errors=True)
 
 

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ccf_operator.ccf.ledger.files import LedgerFile, Lineage, chain, read_lineage
-from ccf_operator.contract.layout import HISTORY, LEDGER, SNAPSHOTS
+from ccf_operator.contract.layout import HISTORY, INCOMING, LEDGER, SNAPSHOTS
 from ccf_operator.contract.layout import generation as directory_name
 from ccf_operator.contract.stage_plan import HistoryPlan
 from ccf_operator.model.node_command import Command
@@ -166,7 +166,8 @@ def _given_to_joiners(volume: Path, generation: Path, after: int, say: Say, read
     seen by what is received.
     """
     others = (volume / directory_name(number) / HISTORY for number in generation_numbers(volume))
-    given = (path for path in others if path.parent != generation and path.is_dir())
+    laid_out = (path for path in others if path.parent != generation)
+    given = (path for history in laid_out for path in (history, history / INCOMING / HISTORY) if path.is_dir())
     newest = next((path for path in given if held_up_to(path) > after), None)
     if newest is None:
         return ()
@@ -182,6 +183,8 @@ def _clear_what_joiners_left(volume: Path, needed: Set[str]) -> None:
     One that should still start, late, can do without: it copies the ledger, or is refused. The files of the ledger stay
     all the same: where they are not linked to this joiner's, they may be all that is left of another service.
     """
+    for unproven in volume.glob(f"gen-*/{HISTORY}/{INCOMING}"):
+        shutil.rmtree(unproven, ignore_errors=True)
     for older in _never_written(volume):
         if older.name in needed:
             continue

@@ -61,10 +61,8 @@ def offer(volume: Path, generation: int, request: HistoryRequest) -> list[tuple[
     ledger = read_lineage(ledger_directories(volume, lineage))
     if request.part is Part.CHUNKS:
         return _offer_chunks(ledger, request)
-    # A volume that is being filled itself can serve whoever has what it lacks.
-    first = min([request.after + 1, *(file.first for file in (*ledger.committed, *ledger.tail))])
     for snapshot in complete_snapshots(snapshot_directories(volume, lineage)):
-        chunks = chunks_up_to(ledger.committed, snapshot.seqno, first)
+        chunks = chunks_up_to(ledger.committed, snapshot.seqno)
         if snapshot.seqno < request.least:
             break
         if chunks is not None and (request.before == 0 or snapshot.seqno < request.before):

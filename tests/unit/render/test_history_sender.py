@@ -2,12 +2,13 @@ from __future__ import annotations
 
 import json
 
-from ccf_operator.api.node_status import Command, LedgerHistory, Machine, NodeRecord
+from ccf_operator.api.node_status import Backfill, Command, LedgerHistory, Machine, NodeRecord
 from ccf_operator.contract.stage_plan import parse_plan
 from ccf_operator.model import labels
 from ccf_operator.render.backfill import backfill_pod
 from ccf_operator.render.config_map import config_map
 from ccf_operator.render.history_sender import history_sender_pod
+from ccf_operator.render.node_objects import node_objects
 from ccf_operator.render.node_spec import order
 from unit.render import orders
 
@@ -73,3 +74,13 @@ def test_a_candidate_needs_no_token() -> None:
         orders.PLATFORM, orders.NETWORK, orders.spec(), node, orders.INPUTS, orders.NODE, history_token="secret"
     )
     assert "secret" not in json.dumps(config_map(made))
+
+
+def test_a_joiner_that_is_backfilled_is_told_so_and_looks_for_earlier_services_until_it_has_them() -> None:
+    node = orders.status(Command.JOIN)
+    node.nodes[0].history, node.nodes[0].backfill = LedgerHistory(backfill=True), Backfill()
+    node.nodes[0].image_version = "7.0.22"
+    files, pod = node_objects(order(orders.PLATFORM, orders.NETWORK, orders.spec(), node, orders.INPUTS, orders.NODE))
+    assert json.loads(files["data"]["stage.json"])["history"] == {"backfill": True}
+    assert json.loads(files["data"]["config.json"])["identity_history_fetch"]["max_attempts"] > 10 * 86400 * 365
+    assert labels.BACKFILL in pod["metadata"]["labels"]

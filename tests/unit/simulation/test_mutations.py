@@ -1021,6 +1021,31 @@ MUTATIONS = (
         UnitTest("stage.test_backfill", "test_a_damaged_snapshot_is_not_started_from"),
     ),
     Mutation(
+        19,
+        "a candidate that has failed with a snapshot is not tried without",
+        "domain.recovery.results.blame_snapshot",
+        lambda _candidate, found: found,
+        UnitTest(
+            "domain.recovery.test_results",
+            "test_what_a_snapshot_may_be_to_blame_for_is_tried_without",
+            {"result": CandidateResult.DAMAGED},
+        ),
+    ),
+    Mutation(
+        17,
+        "a node is given a snapshot without the files before it",
+        "stage.history.link_files",
+        lambda _files, _directory, _otherwise: None,
+        UnitTest("stage.test_history", "test_a_candidate_starts_from_the_newest_snapshot_and_has_all_files_before_it"),
+    ),
+    Mutation(
+        26,
+        "every volume has room for a joiner",
+        "domain.membership.volume_room.lacks_room",
+        lambda _context, _volume: False,
+        UnitTest("domain.membership.test_volume_room", "test_a_joiner_goes_where_there_is_room"),
+    ),
+    Mutation(
         25,
         "every new volume is backfilled at once",
         "domain.membership.backfill.may_backfill",
@@ -1106,9 +1131,9 @@ def test_every_rule_is_broken_at_least_once_and_checked() -> None:
 
 
 def test_every_rule_of_decisions_is_checked_in_every_history() -> None:
-    """Rule 3 is checked by the model of Kubernetes, when a candidate starts; 19 to 21 and 24 are no decisions'; for 23
-    somebody must have made nodes that fail."""
-    assert rules_checked() | {3, 19, 20, 21, 23, 24} == RULES
+    """Rule 3 is checked by the model of Kubernetes, when a candidate starts; 19 to 21 are no decisions'; for 23
+    somebody must have made nodes that fail; for 24 to 26 the model would need ledgers that are long."""
+    assert rules_checked() | {3, 19, 20, 21, 23, 24, 25, 26} == RULES
 
 
 def test_there_is_no_way_to_delete_a_volume() -> None:

@@ -9,9 +9,10 @@ from types import SimpleNamespace
 import pytest
 
 from ccf_operator.ccf.ledger.survey import survey
+from ccf_operator.contract.layout import INCOMING
 from ccf_operator.contract.stage_plan import StagePlan
 from ccf_operator.contract.stage_report import Outcome
-from ccf_operator.stage.backfill import INCOMING, NotFilled, backfill
+from ccf_operator.stage.backfill import NotFilled, backfill
 from ccf_operator.stage.history import ledger_directories
 from ccf_operator.stage.joining import HistoryRequest, Part, Receive
 from ccf_operator.stage.reading import Reading
@@ -131,11 +132,18 @@ def test_one_that_was_interrupted_is_gone_on_with(tmp_path: Path, received: int,
     assert names(history) == COMMITTED
 
 
-def test_a_volume_that_is_not_whole_yet_gives_its_snapshot_only_to_one_that_has_the_rest(tmp_path: Path) -> None:
-    _, incomplete = started(tmp_path)
-    put_ledger(tmp_path / "used", 0, "damaged/intact")
-    (tmp_path / "new").mkdir()
-    own = {"leastSnapshot": 167, "lineage": [0], "service": INTACT.service_key, "joins": INTACT.service_key}
-    used = stage(tmp_path / "used", plan(1, "Join", history=own), silent, receive=Carried(incomplete))
-    new = stage(tmp_path / "new", joiner(), silent, receive=Carried(incomplete))
-    assert (used.snapshot, new.snapshot) == (167, None)
+def test_a_volume_without_its_snapshot_does_not_pass_for_whole(tmp_path: Path) -> None:
+    source, target = started(tmp_path)
+    (target / "gen-0" / "snapshots" / "snapshot_167_174.committed").unlink()
+    with pytest.raises(NotFilled, match="is gone"):
+        fill(target, Carried(source))
+
+
+def test_the_next_joiner_on_the_volume_takes_over_what_a_backfill_has_received(tmp_path: Path) -> None:
+    source, target = started(tmp_path)
+    (received := target / "gen-0" / "history" / INCOMING / "history").mkdir(parents=True)
+    shutil.copy(source / "gen-0" / "ledger" / "ledger_1-42.committed", received)
+    carried, history = Carried(source), {"leastSnapshot": 1, "joins": INTACT.service_key}
+    assert stage(target, plan(1, "Join", history=history), silent, receive=carried).snapshot == 167
+    assert carried.asked == HistoryRequest(42, 1)
+    assert (names(target / "gen-0" / "history"), names(target / "gen-1" / "history")) == (set(), COMMITTED)

@@ -108,8 +108,8 @@ def _end(files: Iterable[LedgerFile]) -> int:
     return max((f.last for f in files if f.last is not None), default=0)
 
 
-def chain(files: Iterable[LedgerFile], first: int = 1) -> list[LedgerFile]:
-    """The committed files that hold the ledger from the entry `first` on, each beginning where the one before it ends.
+def chain(files: Iterable[LedgerFile]) -> list[LedgerFile]:
+    """The committed files that hold the ledger from its first entry on, each beginning where the one before it ends.
 
     Of several that begin alike it is the longest.
     """
@@ -120,7 +120,7 @@ def chain(files: Iterable[LedgerFile], first: int = 1) -> list[LedgerFile]:
             if known is None or (known.last or 0) < file.last:
                 longest[file.first] = file
     found: list[LedgerFile] = []
-    following: int | None = first
+    following: int | None = 1
     while following is not None and (file_there := longest.get(following)) is not None:
         found.append(file_there)
         following = file_there.last + 1 if file_there.last is not None else None

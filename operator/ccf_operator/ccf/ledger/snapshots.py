@@ -113,10 +113,10 @@ def _read(path: Path) -> tuple[bytes, bytes]:
     return (digest.digest(), receipt) if len(header) == _HEADER and not left else (b"", b"")
 
 
-def chunks_up_to(files: Iterable[LedgerFile], seqno: int, first: int = 1) -> list[LedgerFile] | None:
-    """The committed files that hold all entries from `first` to this one, and none beyond; None: there are no such.
+def chunks_up_to(files: Iterable[LedgerFile], seqno: int) -> list[LedgerFile] | None:
+    """The committed files that hold all entries from the first to this one, and none beyond; None: there are no such.
 
     A snapshot ends a chunk on every node, so that there are, where nothing is missing.
     """
-    found = chain((file for file in files if file.last is not None and file.last <= seqno), first)
-    return found if (found[-1].last if found else first - 1) == seqno else None
+    found = chain(file for file in files if file.last is not None and file.last <= seqno)
+    return found if (found[-1].last if found else 0) == seqno else None

@@ -10,7 +10,6 @@ from collections.abc import Iterator
 from datetime import timedelta
 
 from ccf_operator.api.node_status import Backfill, NodeRecord
-from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.backoff import wait_after
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import BackfillVolume, DeletePod, Effect
@@ -27,12 +26,13 @@ FIRST_WAIT, LONGEST_WAIT = timedelta(seconds=5), timedelta(minutes=5)
 """Time between a failure and the next pod: doubled with each, up to the longest."""
 
 
-def may_backfill(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
-    """Whether the joiner that is planned on a volume may start before that has the ledger.
+def may_backfill(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
+    """Whether a joiner that has just been planned may start before its volume has the ledger.
 
-    One volume at a time, and not in a recovery: there the winner's may be the only ledger that is left.
+    Only the first on a volume: a later one takes over what is there. One volume at a time, and not in a recovery: there
+    the winner's may be the only ledger that is left.
     """
-    if volume.lineage or context.status.attempt is not None or context.status.service.opened_at is None:
+    if joiner.generation > 0 or context.status.attempt is not None or context.status.service.opened_at is None:
         return False
     one_is_filled = any(record.backfill is not None for record in context.live_nodes())
     return not one_is_filled and len(_sources(context)) >= WHOLE_BESIDE
@@ -108,7 +108,8 @@ def _sources(context: ReadOnlyContext) -> list[NodeRecord]:
     """The nodes of the service that have the whole ledger, as far as is known."""
     damaged = damaged_volumes(context)
     serving = (it for it in context.live_nodes() if it.serving and it.stop is None and it.machine is not None)
-    return [it for it in serving if it.backfill is None and it.volume not in damaged]
+    mountable = (it for it in serving if (claim := context.claim(it.volume)) is not None and not claim.deleting)
+    return [it for it in mountable if it.backfill is None and it.volume not in damaged]
 
 
 def _can_be_filled(context: ReadOnlyContext, record: NodeRecord) -> bool:

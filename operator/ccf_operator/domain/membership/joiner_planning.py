@@ -132,15 +132,14 @@ def plan_joiners(
     go to. `spec`: what they are made of, if not `node_spec`.
     """
     spec = spec or context.node_spec
-    if not may_plan_joiner(context, spec):
+    # A primary that is being backfilled has nothing to send, and admits nobody who starts before its snapshot.
+    if not may_plan_joiner(context, spec) or target.backfill is not None:
         return
     port = port_to_join_through(context, target)
     for _ in range(count):
         if is_copying_long_ledger(context, target) or lacks_snapshot_for_upgrade(context, target, spec):
             return
         volume = next(free_volumes(context), None)
-        if target.backfill is not None and (volume is None or not volume.lineage):
-            return  # it could not be sent the beginning of the ledger yet
         if volume is None:
             if any(_is_being_placed(context, record) for record in context.live_nodes()):
                 return
@@ -157,7 +156,7 @@ def plan_joiners(
             spec=spec,
         )
         record.history = history_for_joiner(context, volume, target, spec)
-        if record.history is not None and may_backfill(context, volume):
+        if record.history is not None and may_backfill(context, record):
             record.history.backfill, record.backfill = True, Backfill()
 
 

@@ -26,7 +26,7 @@ class Membership:
 
     `trusted` is the one configuration in force, `ended` those who have provably ended, `following` those who are seen
     to follow `primary`, itself included. Of these, `behind` lack some of what is committed. The volumes of
-    those `incomplete` lack the beginning of the ledger.
+    those `incomplete` lack some of the ledger.
     """
 
     trusted: Set[str]

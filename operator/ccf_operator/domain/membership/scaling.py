@@ -20,6 +20,7 @@ from ccf_operator.domain.effects import DeleteRetiredNode
 from ccf_operator.domain.membership.joiner_planning import plan_joiners, service_joiners
 from ccf_operator.domain.membership.joiner_state import stop_failed_joiners
 from ccf_operator.domain.membership.reconfiguration import Membership, Replacement
+from ccf_operator.domain.nodes.scrubbing import damaged_volumes
 from ccf_operator.domain.quorum.service import ServiceView, terminated_nodes
 
 
@@ -132,7 +133,7 @@ def _governance(
         r for r in joiners if r.stop is None and r.node_id is not None and status.get(r.node_id) == NodeStatus.PENDING
     )
     dead = [node for node in sorted(trusted) if (r := context.by_node_id(node)) is not None and r.ended is not None]
-    # A node whose volume is being filled needs another beside it.
+    # Nodes that lack some of the ledger need another beside them.
     staying = max(context.spec.nodes, len(_incomplete(context, trusted)) + 1)
     too_many = max(0, len(trusted) - len(dead) - staying)
     return MembershipChanges(trust, tuple(dead), tuple(_spare(context, observed, trusted)), too_many, trust)
@@ -143,12 +144,19 @@ def _spare(context: ReadOnlyContext, observed: ServiceView, trusted: frozenset[s
 
     One whose removal the operator's member has proposed stays the first, whoever is silent in this pass, so that
     members are not asked for one after the other. Else one of which no pod is known goes first, then one that is
-    silent, for either may have died unseen: to remove another beside it could leave no quorum. Then the newest goes.
+    silent, for either may have died unseen: to remove another beside it could leave no quorum. Then one that lacks some
+    of the ledger, then the newest.
     """
     proposed = proposed_by_operator_member(context)
-    could_go = {node: (True, context.now, node) for node in trusted if context.by_node_id(node) is None}
+    incomplete = _incomplete(context, trusted)
+    could_go = {node: (True, False, context.now, node) for node in trusted if context.by_node_id(node) is None}
     could_go |= {
-        record.node_id: (record.name not in observed.answers, record.planned_at, record.name)
+        record.node_id: (
+            record.name not in observed.answers,
+            record.node_id in incomplete,
+            record.planned_at,
+            record.name,
+        )
         for record in context.live_nodes()
         if record.node_id is not None and record.node_id in trusted and record.name != observed.primary
     }
@@ -184,8 +192,11 @@ def current_membership(context: ReadOnlyContext, observed: ServiceView) -> Membe
 
 
 def _incomplete(context: ReadOnlyContext, trusted: Set[str]) -> frozenset[str]:
-    filled = {record.node_id for record in context.live_nodes() if record.backfill is not None}
-    return frozenset(node for node in trusted if node in filled)
+    """The trusted nodes that are being backfilled and, if there are any, those that they could not be filled from."""
+    nodes, damaged = [it for it in context.live_nodes() if it.node_id in trusted], damaged_volumes(context)
+    if all(it.backfill is None for it in nodes):
+        return frozenset()
+    return frozenset(it.node_id or "" for it in nodes if it.backfill is not None or it.volume in damaged)
 
 
 def _is_behind(context: ReadOnlyContext, leader: NodeAnswers, node: str) -> bool:

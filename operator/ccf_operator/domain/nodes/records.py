@@ -303,6 +303,7 @@ def label_changes(context: ReadOnlyContext) -> Iterator[LabelPod]:
         wanted: dict[str, str | None] = {
             **_lasting_labels(context, record, pod),
             labels.TRAFFIC: "true" if record.serving and record.stop is None and record.backfill is None else None,
+            labels.BACKFILL: "true" if record.backfill is not None else None,
             labels.TRUSTED: "true" if record.node_id in trusted else None,
         }
         if winner is not None and winner.node == record.name:

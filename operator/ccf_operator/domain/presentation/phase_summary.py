@@ -50,7 +50,7 @@ from ccf_operator.domain.presentation.summary import (
     plugin_of,
     summarize_isolation,
 )
-from ccf_operator.domain.presentation.volume_summary import describe_backfills
+from ccf_operator.domain.presentation.volume_summary import advise_on_backfills, describe_backfills
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.quorum.unheard_by_primary import nodes_unheard_by_primary
 from ccf_operator.domain.recovery.lifecycle import unfinished_start
@@ -273,7 +273,8 @@ def _open(context: ReadOnlyContext, observed: ServiceView, governance: Membershi
         return PhaseSummary(
             Phase.DEGRADED,
             Reason.NODES_ENDED,
-            f"{', '.join(ended)} ended; quorum holds{describe_join_failures(context)}",
+            "; ".join(filter(None, (f"{', '.join(ended)} ended; quorum holds", describe_backfills(context))))
+            + describe_join_failures(context),
             ask_members(context, governance),
         )
     if verdict is Verdict.DEGRADED:
@@ -293,6 +294,7 @@ def _open(context: ReadOnlyContext, observed: ServiceView, governance: Membershi
     serves += describe_rollout(context)
     step = (
         ask_members(context, governance)
+        or advise_on_backfills(context)
         or advise_on_rollout(context)
         or advise_on_silent_nodes(context)
         or _advise_replacement(context, out, observed.primary)

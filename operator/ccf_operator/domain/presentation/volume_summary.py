@@ -5,10 +5,15 @@ from __future__ import annotations
 from enum import StrEnum
 from typing import NamedTuple
 
+from ccf_operator.api.required_action import ActionKind
 from ccf_operator.domain.cluster.expansion import pending_expansions
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.volume_use import VolumeUse, volumes_in_use
+from ccf_operator.domain.presentation.next_step import NextStep, for_person
 from ccf_operator.model.quantities import readable_size
+
+TRIES_OF_BACKFILL = 3
+"""After how many failures of a backfill a person is asked."""
 
 
 class FillingReason(StrEnum):
@@ -64,6 +69,19 @@ def describe_backfills(context: ReadOnlyContext) -> str:
             f"{record.name} gets no clients until the earlier ledger is copied to {record.volume}{read}{failed}"
         )
     return "; ".join(said)
+
+
+def advise_on_backfills(context: ReadOnlyContext) -> NextStep | None:
+    """What a person can do about a backfill that fails again and again."""
+    for record in context.live_nodes():
+        if record.backfill is not None and record.backfill.failures >= TRIES_OF_BACKFILL and record.stop is None:
+            delete = f"kubectl -n {context.namespace} delete pod {record.name}"
+            words = (
+                f"mend what the message says of {record.volume}; it is tried again by itself. Or, while the other "
+                f"nodes are well, have {record.name} replaced by one that gets the ledger before it starts: {delete}"
+            )
+            return for_person(words, ActionKind.END_NODES, [record.name], delete)
+    return None
 
 
 def describe_use(use: VolumeUse) -> str:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from ccf_operator.api.base import MalformedTxID
-from ccf_operator.api.node_status import Command, NodeRecord
+from ccf_operator.api.node_status import Backfill, Command, LedgerHistory, NodeRecord
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.node_responses import NetworkInfo, NodeAnswers
@@ -26,7 +26,7 @@ from ccf_operator.domain.restore.orphaned_volumes import (
 )
 from ccf_operator.domain.restore.reset_status import reset_status
 from ccf_operator.domain.restore.stale_status import describe_evidence, is_newer_than, read_claims
-from ccf_operator.model.labels import COMMAND, NETWORK_UID, ROLE, Role
+from ccf_operator.model.labels import BACKFILL, COMMAND, NETWORK_UID, ROLE, Role
 
 
 def records_from_pods(pods: Iterable[PodView], owner_uid: str) -> list[NodeRecord]:
@@ -41,6 +41,8 @@ def records_from_pods(pods: Iterable[PodView], owner_uid: str) -> list[NodeRecor
             pod_uid=pod.uid,
             spec_digest=pod.spec_digest,
             join_port=pod.join_port,
+            history=LedgerHistory(backfill=True) if BACKFILL in pod.labels else None,
+            backfill=Backfill() if BACKFILL in pod.labels else None,
         )
         for pod in pods
         if pod.owner_uid == owner_uid

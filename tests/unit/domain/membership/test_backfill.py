@@ -17,11 +17,13 @@ from ccf_operator.domain.membership.reconfiguration import Membership, NodeChang
 from ccf_operator.domain.membership.scaling import current_membership, ensure_nodes
 from ccf_operator.domain.nodes.records import label_changes, pod_changes
 from ccf_operator.domain.observation import ContainerView, PodView, ReadProgress
-from ccf_operator.domain.presentation.volume_summary import describe_backfills
+from ccf_operator.domain.presentation.volume_summary import advise_on_backfills, describe_backfills
 from ccf_operator.domain.recovery.data_loss import tolerated_volume_losses
+from ccf_operator.domain.restore.rebuild_status import records_from_pods
 from ccf_operator.model import labels
 from unit.domain.given import (
     START,
+    UID,
     answers,
     at,
     attempt,
@@ -65,9 +67,9 @@ def planned(of: NetworkStatus, count: int = 1, last_signed: int = 100) -> list[b
     return [it.backfill is not None for it in new]
 
 
-def with_used_volume(*nodes: NodeRecord) -> NetworkStatus:
+def with_used_volume(*nodes: NodeRecord, lineage: tuple[int, ...] = (0,)) -> NetworkStatus:
     of = status(*nodes)
-    of.volumes.append(volume("v-used", next_generation=1))
+    of.volumes.append(volume("v-used", lineage, next_generation=1))
     return of
 
 
@@ -92,15 +94,16 @@ def test_a_short_ledger_is_copied_by_the_node() -> None:
         pytest.param(damaged(status(A, B), "v-b"), id="that of the second is damaged"),
         pytest.param(status(A, B, attempt=attempt(winner=chosen_node("a"))), id="in a recovery"),
         pytest.param(with_used_volume(A, B), id="its volume has most of it"),
+        pytest.param(with_used_volume(A, B, lineage=()), id="or what was sent to one that never joined"),
     ],
 )
 def test_otherwise_the_volume_gets_the_ledger_before_its_node_starts(of: NetworkStatus) -> None:
     assert planned(of) == [False]
 
 
-def test_through_a_primary_that_is_being_backfilled_only_who_has_the_beginning_joins() -> None:
+def test_through_a_primary_that_is_being_backfilled_nobody_joins_yet() -> None:
     assert planned(status(joiner(), A, B)) == []
-    assert planned(with_used_volume(joiner(), A, B)) == [False]
+    assert planned(with_used_volume(joiner(), A, B)) == []
 
 
 # Its pod
@@ -158,6 +161,22 @@ def test_people_read_how_far_it_has_come_and_why_it_has_failed() -> None:
     work = seen(node, filler("j-backfill-1"), read={"j-backfill-1": ReadProgress(5 << 20, 9 << 20)})
     said = describe_backfills(seen(joiner(backfill=updated_backfill(work, node))))
     assert said.endswith("is copied to v-j (5.0 MiB so far); the last try failed: no room")
+
+
+def test_a_person_is_asked_when_it_fails_again_and_again() -> None:
+    assert advise_on_backfills(seen(joiner(backfill=Backfill(failures=2)))) is None
+    step = advise_on_backfills(seen(joiner(backfill=Backfill(failures=3))))
+    assert step is not None
+    assert step.words.endswith("kubectl -n default delete pod j")
+
+
+def test_a_status_that_is_rebuilt_knows_of_it_as_long_as_it_lasts() -> None:
+    def rebuilt(node: NodeRecord) -> Backfill | None:
+        [change] = (one for one in label_changes(seen(node)) if one.pod == "j")
+        shown = pod("j", generation=0, labels={key: value for key, value in change.labels if value is not None})
+        return records_from_pods([shown], UID)[0].backfill
+
+    assert (rebuilt(joiner()), rebuilt(joiner(backfill=None))) == (Backfill(), None)
 
 
 def test_it_has_a_pod_as_soon_as_its_node_runs_and_another_a_while_after_a_failure() -> None:
@@ -246,3 +265,9 @@ def test_members_are_not_asked_to_remove_it() -> None:
     assert now is not None
     assert now.incomplete == {node_id("j")}
     assert len(ensure_nodes(work, view(work)).remove) == 1
+
+
+def test_a_damaged_ledger_beside_it_goes_before_a_whole_one() -> None:
+    work = seen(joiner(), answers=quorum("j", "a", "b"), spec=spec(nodes=2))
+    damaged(work.status, "v-a")
+    assert ensure_nodes(work, view(work)).spare == (node_id("a"), node_id("b"))

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
+from itertools import accumulate
 
 from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult, Opening, Survey
 from ccf_operator.api.node_status import EndEvidence
@@ -102,21 +103,36 @@ def committed_beside(status: NetworkStatus) -> list[CommittedBeside]:
 
 
 def tolerated_volume_losses(context: ReadOnlyContext) -> int | None:
-    """How many volumes may still be lost before a recovery of the open service needs a person's approval.
+    """How many machines, whichever they are, may still be lost with their volumes before a recovery of the open service
+    needs a person's approval.
 
-    Below 0 it would need it now. None while there is no open service, or one is being recovered. A machine that is lost
-    counts as its volume: after a power cut that may lack what was written last.
+    Below 0 it would need it now: so many volumes are lacking. None while there is no open service, or one is being
+    recovered. A machine that is lost takes all its volumes along: after a power cut they may lack the last writes.
     """
     status = context.status
     if status.attempt is not None or status.service.opened_at is None or status.configuration is None:
         return None
-    spare, incomplete = [], incomplete_volumes(context)
-    for nodes in (status.configuration.nodes, *status.configuration.pending):
+    configurations = (status.configuration.nodes, *status.configuration.pending)
+    return min(_spare_machines(_volumes_by_machine(context, it), deciding_minority(len(it))) for it in configurations)
+
+
+def _volumes_by_machine(context: ReadOnlyContext, nodes: Sequence[str]) -> list[int]:
+    """For each machine, how many volumes of these nodes it has that a recovery could count on."""
+    found, incomplete = Counter[str](), incomplete_volumes(context)
+    for node, volume in volumes_of(context, set(nodes)).items():
+        record = context.by_node_id(node)
         # One whose node is not on record takes a person's word in a recovery: nobody knows how that ended.
-        held = {node: volume for node, volume in volumes_of(context, set(nodes)).items() if context.by_node_id(node)}
-        volumes = {volume for volume in held.values() if context.claim(volume) is not None} - incomplete
-        spare.append(len(volumes) - deciding_minority(len(nodes)))
-    return min(spare)
+        if record is None or context.claim(volume) is None or volume in incomplete:
+            continue
+        if record.ended is None or doubt_about_disk(context, node) is None:
+            found[record.machine.name if record.machine is not None else volume] += 1
+    return list(found.values())
+
+
+def _spare_machines(volumes: Sequence[int], need: int) -> int:
+    """How many machines may go, the fullest first, and leave as many volumes as are needed."""
+    spare = sum(volumes) - need
+    return spare if spare < 0 else sum(lost <= spare for lost in accumulate(sorted(volumes, reverse=True)))
 
 
 def incomplete_volumes(context: ReadOnlyContext) -> set[str]:

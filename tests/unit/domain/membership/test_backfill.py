@@ -33,6 +33,7 @@ from unit.domain.given import (
     end,
     ended_container,
     node_id,
+    on,
     pod,
     quorum,
     record,
@@ -42,7 +43,7 @@ from unit.domain.given import (
     volume,
 )
 
-A, B = (record(name, serving=True, joined_at=START) for name in "ab")
+A, B = (record(name, serving=True, joined_at=START, machine=on(f"m-{name}")) for name in "ab")
 FILL = "j-backfill-0"
 RUNS = ContainerView(running=True)
 

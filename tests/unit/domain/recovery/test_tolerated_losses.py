@@ -1,0 +1,36 @@
+"""How many more machines may be lost before a recovery needs an approval."""
+
+from __future__ import annotations
+
+import pytest
+
+from ccf_operator.api.node_status import Ended, EndEvidence, NodeRecord
+from ccf_operator.domain.recovery.data_loss import tolerated_volume_losses
+from unit.domain.given import configuration, context, end, on, record, spec, status
+
+
+def tolerated(nodes: list[NodeRecord], **recovery: bool) -> int | None:
+    of = status(*nodes, configuration=configuration(*(node.name for node in nodes)))
+    return tolerated_volume_losses(context(of, spec=spec(recovery=recovery)))
+
+
+@pytest.mark.parametrize(
+    ("machines", "expected"), [("123", 1), ("122", 0), ("111", 0), ("12345", 2), ("12344", 1), ("12333", 0)]
+)
+def test_the_machines_with_most_volumes_are_taken_to_go_first(machines: str, expected: int) -> None:
+    assert tolerated([record(name, machine=on(it)) for name, it in zip("abcde", machines, strict=False)]) == expected
+
+
+@pytest.mark.parametrize(
+    ("ended", "expected"),
+    [
+        (end(), 1),
+        (end(kept=False), 0),
+        (end(EndEvidence.OUT_OF_SERVICE, kept=False), 0),
+        (end(EndEvidence.MACHINE_DELETED, kept=False), 0),
+    ],
+)
+def test_a_volume_that_may_lack_what_was_written_last_does_not_count(ended: Ended, expected: int) -> None:
+    nodes = [record("a", machine=on("1")), record("b", machine=on("2")), record("c", machine=on("3"), ended=ended)]
+    assert tolerated(nodes) == expected
+    assert tolerated(nodes, trustMachineDisks=True) == 1

@@ -60,7 +60,7 @@ class _Networks(Collector):
 
 
 class _Backups(Collector):
-    """The newest verified backup of every network, by what the CCFBackups say."""
+    """The newest verified backup of every network that is looked after, by what the CCFBackups say."""
 
     def __init__(self, networks: _Networks) -> None:
         self._networks = networks
@@ -90,7 +90,9 @@ class _Backups(Collector):
         newest: dict[tuple[str, str], VerifiedBackup] = {}
         first_keys = {one.network: one.first_key for one in measured}
         for network, backup in list(self.verified.values()):
-            if backup.first_service_key and first_keys.get(network) not in (None, backup.first_service_key):
+            if network not in first_keys:
+                continue  # backups outlive their network
+            if backup.first_service_key and first_keys[network] not in (None, backup.first_service_key):
                 continue  # of another network that had the name before
             if network not in newest or newest[network].completed_at < backup.completed_at:
                 newest[network] = backup

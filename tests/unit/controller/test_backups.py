@@ -107,7 +107,11 @@ async def test_the_newest_verified_backup_of_a_network_is_measured(server: ApiSe
         status = {"conditions": conditions, "txID": tx_id, "completedAt": completed, "firstServiceKey": "first"}
         backups.on_backup(backup(tx_id, status))
     where = {"namespace": "default", "network": "bank"}
+    metrics.network_measured("uid", "default", "bank", [], "first")
     assert metrics.registry.get_sample_value("ccf_backup_verified_seqno", where) == 20
+    metrics.network_gone("uid")
+    assert metrics.registry.get_sample_value("ccf_backup_verified_seqno", where) is None
+    metrics.network_measured("uid", "default", "bank", [], "first")
     metrics.backup_gone("2.20")
     assert metrics.registry.get_sample_value("ccf_backup_verified_seqno", where) == 10
     metrics.network_measured("uid", "default", "bank", [], "of a network created anew")

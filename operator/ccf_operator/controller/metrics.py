@@ -137,7 +137,8 @@ class Metrics:
         )
         self._requests = Counter(
             "ccf_operator_api_requests",
-            "Requests to the API server, by method and status code; code 0: no answer",
+            "Requests to the API server, by method and status code; code 0: no answer. The watches, and the lists "
+            "that they begin with, are not counted",
             ["method", "code"],
             registry=self.registry,
         )

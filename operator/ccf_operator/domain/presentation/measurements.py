@@ -33,8 +33,8 @@ METRICS: Mapping[str, str] = {
     "ccf_network_committed_view": "View of the greatest TxID that was seen committed",
     "ccf_network_committed_seqno": "Seqno of the greatest TxID that was seen committed",
     "ccf_network_committed_timestamp_seconds": "When that was seen, in seconds since 1970",
-    "ccf_network_commit_lag": "Transactions that the serving node farthest behind has yet to commit, as each was last "
-    "asked",
+    "ccf_network_commit_lag": "Transactions that the serving node farthest behind had yet to commit, as of the "
+    "last pass over the network; at rest passes are rare",
     "ccf_network_members_awaited_since_timestamp_seconds": "Since when something is awaited of the members, in seconds "
     "since 1970; absent where nothing is",
     "ccf_volume_capacity_bytes": "Size of a node's volume, when its ledger was last read",

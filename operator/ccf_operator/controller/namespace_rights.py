@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 from dataclasses import dataclass
 
+from ccf_operator.kube import request_queue
 from ccf_operator.kube.errors import Forbidden, KubeError
 from ccf_operator.kube.gateway import Gateway, Outcome
 from ccf_operator.model import labels, logs
@@ -30,6 +31,7 @@ class NamespaceRights:
 
     async def run(self) -> None:
         """Until cancelled."""
+        request_queue.low_priority.set(True)
         while True:
             for namespace in self.namespaces:
                 try:

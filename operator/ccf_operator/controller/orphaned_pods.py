@@ -15,6 +15,7 @@ from typing import Any
 
 from ccf_operator.domain.cluster.pod_release import outlives_its_claim
 from ccf_operator.domain.network_deletion import may_release
+from ccf_operator.kube import request_queue
 from ccf_operator.kube.errors import Forbidden, KubeError, NotServed
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.ownership import network_name, owner_uid
@@ -64,6 +65,7 @@ class OrphanedPods:
         await cancel_and_wait(*tasks)
 
     async def _search(self, namespace: str, network: str) -> None:
+        request_queue.low_priority.set(True)
         while True:
             try:
                 pods = await self.gateway.list_pods(namespace, network)
@@ -76,6 +78,7 @@ class OrphanedPods:
             return
 
     async def _see_to(self, raw: Raw) -> None:
+        request_queue.low_priority.set(True)
         metadata = raw["metadata"]
         network = network_name(raw)
         log = _log.bind(namespace=metadata["namespace"], network=network, node=metadata["name"])

@@ -274,5 +274,7 @@ class ApiRequests:
             raise Unavailable(f"{method} {path}: {type(error).__name__}: {error}") from error
         self._answered(method, answer.status)
         if not 200 <= answer.status <= 299:
-            raise from_answer(answer.status, content, answer.headers.get("Retry-After", ""))
+            refusal = from_answer(answer.status, content, answer.headers.get("Retry-After", ""))
+            self._turns.hold_back(refusal.retry_after)
+            raise refusal
         return answer.status, content

@@ -2,11 +2,15 @@
 
 A request waits for its turn before its time begins to run: a thousand networks that cannot start make each other wait,
 never one that is being recovered, and never so long that a time-out passes for a failure of the API server.
+
+When the API server asks to be left alone (Retry-After), all that is in no hurry waits for so long. What is in a hurry
+is not held up by an answer to somebody else: a pass heeds those that it gets itself, and the Lease must be renewed.
 """
 
 from __future__ import annotations
 
 import asyncio
+import time
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from contextvars import ContextVar
@@ -19,7 +23,7 @@ BUSY_FROM = 8
 """Requests in a hurry and without an answer, from which on more of them are taken to make each slower."""
 
 low_priority: ContextVar[bool] = ContextVar("unhurried", default=False)
-"""Whether the current task, and what it starts, looks after a network that only waits."""
+"""Whether the current task, and what it starts, looks after a network that only waits, or does other work that can."""
 
 
 class RequestQueue:
@@ -29,18 +33,26 @@ class RequestQueue:
         self._all = asyncio.Semaphore(at_once)
         self._unhurried = asyncio.Semaphore(unhurried_at_once)
         self._unanswered = 0
+        self._held_until = 0.0
 
     @property
     def is_busy(self) -> bool:
         """Whether the API server has enough to do for networks that are in a hurry."""
         return self._unanswered >= BUSY_FROM
 
+    def hold_back(self, seconds: float) -> None:
+        """Give no turn for so long to what is in no hurry."""
+        self._held_until = max(self._held_until, time.monotonic() + seconds)
+
     @asynccontextmanager
     async def turn(self) -> AsyncIterator[None]:
         """Wait for a turn, for however long, and keep it."""
         if low_priority.get():
-            async with self._unhurried, self._all:
-                yield
+            async with self._unhurried:
+                while (left := self._held_until - time.monotonic()) > 0:  # noqa: ASYNC110 - it may be put off meanwhile
+                    await asyncio.sleep(left)
+                async with self._all:
+                    yield
             return
         self._unanswered += 1
         try:

@@ -50,6 +50,14 @@ async def test_any_number_that_only_wait_hold_up_nobody_else() -> None:
         requests.end.set()
 
 
+async def test_what_was_held_back_gets_its_turn() -> None:
+    requests = Requests(RequestQueue())
+    requests.turns.hold_back(0.01)
+    requests.end.set()
+    await asyncio.wait_for(asyncio.create_task(requests.one("late", waits=True)), 10)
+    assert requests.begun.get_nowait() == "late"
+
+
 async def test_a_turn_that_is_not_waited_for_any_longer_is_free() -> None:
     requests = Requests(RequestQueue(at_once=1, unhurried_at_once=1))
     first = asyncio.create_task(requests.one("first", waits=True))

@@ -4,7 +4,16 @@ from __future__ import annotations
 
 from ccf_operator.api.attempt_status import AttemptSummary
 from ccf_operator.domain.presentation.attempt_parts import TITLES, parts
+from ccf_operator.model import logs, tracing
 from ccf_operator.model.tracing import FinishedSpan
+
+_log = logs.get(__name__)
+
+
+def trace_attempt(namespace: str, network: str, past: AttemptSummary) -> None:
+    """Send the trace of a past attempt, and name it in the log."""
+    if (trace := tracing.record(attempt_span(namespace, network, past))) is not None:
+        _log.info("the attempt has ended", attempt=past.number, result=past.result.value, trace_id=trace)
 
 
 def attempt_span(namespace: str, network: str, past: AttemptSummary) -> FinishedSpan:

@@ -17,7 +17,7 @@ from typing import Any
 import structlog
 
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.controller.attempt_trace import attempt_span
+from ccf_operator.controller.attempt_trace import trace_attempt
 from ccf_operator.controller.awaited_config_maps import AwaitedConfigMaps
 from ccf_operator.controller.dropped_status_fields import StatusNotPersisted, StatusPersistence
 from ccf_operator.controller.executor import Executor, Failure
@@ -113,6 +113,8 @@ class NetworkLoop:
     """What the watches have shown; without it every pass reads from the API server."""
     _may_be_at_rest: bool = True
     """Whether the last pass, if there was one, has found nothing to do, and the nodes have said nothing new since."""
+    _pass_log: Any = field(default_factory=lambda: _log)
+    """For what is said of the last pass once its span has ended."""
     _told: set[str] = field(default_factory=set)
     _kept: StatusPersistence = field(default_factory=StatusPersistence)
     _last: tuple[dict[str, Any], tuple[Effect, ...]] | None = None
@@ -150,19 +152,19 @@ class NetworkLoop:
             try:
                 step = await self._reconcile_in_turn()
             except Withheld as error:
-                _log.warning("nothing is done for this network", why=str(error))
+                self._pass_log.warning("nothing is done for this network", why=str(error))
                 await self._report_once("DefinitionOutdated", str(error))
                 await interruptible_sleep(self.wake, LONGEST_WAIT)
                 continue
             except StatusNotPersisted as error:
-                _log.error("the status is not kept", error=str(error))
+                self._pass_log.error("the status is not kept", error=str(error))
                 self.refresh_definitions()
                 await self._report_once("StatusNotKept", str(error))
                 await asyncio.sleep(backoff)
                 backoff = min(2 * backoff, LONGEST_WAIT)
                 continue
             except Unreadable as error:
-                _log.error("nothing is done for this network until it can be read", error=str(error))
+                self._pass_log.error("nothing is done for this network until it can be read", error=str(error))
                 self.refresh_definitions()
                 await interruptible_sleep(self.wake, UNREADABLE_SECONDS)
                 continue
@@ -175,7 +177,7 @@ class NetworkLoop:
             backoff, failed = FIRST_BACKOFF, 0
             self._told.clear()
             if step is PassResult.GONE:
-                _log.info("the network is gone")
+                self._pass_log.info("the network is gone")
                 self.metrics.network_gone(self.uid)
                 if self.awaited is not None:
                     self.awaited.forget(self.uid)
@@ -198,6 +200,7 @@ class NetworkLoop:
             self.is_well = False  # a pass that fails must not lose the hurry that it was woken in
             self.metrics.woken(self.wake.take())
             with self.metrics.reconcile_pass(), tracing.span("reconcile", self._about()):
+                self._pass_log = logs.of_this_trace(_log)
                 result = await self._confirm_rest(cached) if cached is not None else None
                 return result or await self.reconcile()
 
@@ -341,7 +344,7 @@ class NetworkLoop:
         for past in status.history:
             if past.number not in known:
                 self.metrics.recovery_ended(past)
-                tracing.record(attempt_span(self.namespace, self.name, past))
+                trace_attempt(self.namespace, self.name, past)
 
     def _about(self) -> dict[str, str | int]:
         return {"k8s.namespace.name": self.namespace, "ccf.network": self.name}
@@ -401,9 +404,9 @@ class NetworkLoop:
         if isinstance(error, NotServed):
             self.refresh_definitions()
         if isinstance(error, KubeError):
-            _log.warning("the pass failed", error=str(error), status=error.status)
+            self._pass_log.warning("the pass failed", error=str(error), status=error.status)
         else:
-            _log.error("the pass failed", exc_info=error)
+            self._pass_log.error("the pass failed", exc_info=error)
         if times >= FAILURES_BEFORE_EVENT:
             what = str(error) if isinstance(error, KubeError) else f"{type(error).__name__}: {error}"
             await self._report_once("ReconcileFailed", f"nothing is done for this network while this lasts: {what}")

@@ -69,7 +69,13 @@ def _subject(_logger: Any, _method: str, event: MutableMapping[str, Any]) -> Mut
 
 def _trace(_logger: Any, _method: str, event: MutableMapping[str, Any]) -> MutableMapping[str, Any]:
     trace = tracing.trace_id()
-    return event if trace is None else {**event, "trace_id": trace}
+    return event if trace is None else {"trace_id": trace, **event}
+
+
+def of_this_trace(log: Any) -> Any:
+    """A logger whose lines name the trace that is being made now, even when that has ended."""
+    trace = tracing.trace_id()
+    return log if trace is None else log.bind(trace_id=trace)
 
 
 def get(name: str) -> Any:

@@ -50,13 +50,12 @@ def span(name: str, attributes: Attributes | None = None) -> AbstractContextMana
     return nullcontext() if _tracer is None else _tracer.start_as_current_span(name, attributes=dict(attributes or {}))
 
 
-def record(finished: FinishedSpan) -> None:
-    """Send a trace of its own for something that is over."""
-    if _tracer is not None:
-        _record(_tracer, finished, None)
+def record(finished: FinishedSpan) -> str | None:
+    """Send a trace of its own for something that is over; its id, None where no traces are made."""
+    return None if _tracer is None else _trace_id_of(_record(_tracer, finished, None))
 
 
-def _record(tracer: Tracer, finished: FinishedSpan, parent: Span | None) -> None:
+def _record(tracer: Tracer, finished: FinishedSpan, parent: Span | None) -> Span:
     from opentelemetry.context import Context
     from opentelemetry.trace import set_span_in_context
 
@@ -66,13 +65,20 @@ def _record(tracer: Tracer, finished: FinishedSpan, parent: Span | None) -> None
     for part in finished.parts:
         _record(tracer, part, made)
     made.end(ended)
+    return made
 
 
 def trace_id() -> str | None:
     """Id of the trace that is being made, in hexadecimal digits."""
     if _tracer is None:
         return None
-    from opentelemetry.trace import format_trace_id, get_current_span
+    from opentelemetry.trace import get_current_span
 
-    context = get_current_span().get_span_context()
+    return _trace_id_of(get_current_span())
+
+
+def _trace_id_of(part: Span) -> str | None:
+    from opentelemetry.trace import format_trace_id
+
+    context = part.get_span_context()
     return format_trace_id(context.trace_id) if context.is_valid else None

@@ -1,16 +1,21 @@
 from __future__ import annotations
 
+import asyncio
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, MutableMapping
 from datetime import UTC, datetime, timedelta
+from typing import Any
 
 import pytest
+from structlog.testing import capture_logs
 
 from ccf_operator.api.attempt_status import AttemptResult, AttemptSummary, Timeline
-from ccf_operator.controller.attempt_trace import attempt_span
-from ccf_operator.model import tracing
+from ccf_operator.controller.attempt_trace import trace_attempt
+from ccf_operator.model import logs, tracing
+from ccf_operator.model.cancellation import cancel_and_wait
 from collector import Collector, collecting
+from unit.controller.test_network_loops import Built
 
 START = datetime(2026, 1, 1, tzinfo=UTC)
 
@@ -27,9 +32,11 @@ def test_a_recovery_is_a_trace_with_a_span_for_each_part(collector: Collector) -
     ended = START + timedelta(seconds=7)
     past = AttemptSummary(number=3, result=AttemptResult.ABANDONED, timeline=timeline, ended_at=ended)
     provider = tracing.configure(collector.address)
-    with tracing.span("reconcile"):
-        tracing.record(attempt_span("prod", "bank", past))
+    with capture_logs([logs._trace]) as lines, tracing.span("reconcile"):
+        trace_attempt("prod", "bank", past)
     provider.shutdown()
+    [trace] = [span.trace_id.hex() for span in collector.spans if span.name == "recovery"]
+    assert [(line["attempt"], line["trace_id"]) for line in lines] == [(3, trace)]
     assert collector.parts_of("recovery") == [["Fencing volumes", "Reading ledgers"]]
     took = {span.name: (span.end_time_unix_nano - span.start_time_unix_nano) / 1e9 for span in collector.spans}
     assert {name: took[name] for name in ("recovery", "Fencing volumes", "Reading ledgers")} == {
@@ -37,6 +44,23 @@ def test_a_recovery_is_a_trace_with_a_span_for_each_part(collector: Collector) -
         "Fencing volumes": 2,
         "Reading ledgers": 5,
     }
+
+
+async def test_the_line_about_a_pass_that_failed_names_its_trace(collector: Collector) -> None:
+    provider = tracing.configure(collector.address)
+    failed: asyncio.Queue[str | None] = asyncio.Queue()
+
+    def note(_logger: object, _method: str, line: MutableMapping[str, Any]) -> MutableMapping[str, Any]:
+        if line["event"] == "the pass failed":
+            failed.put_nowait(line.get("trace_id"))
+        return line
+
+    with capture_logs([note]):
+        running = asyncio.create_task(Built()("prod", "bank", "uid").run())
+        named = await failed.get()
+        await cancel_and_wait(running)
+    provider.shutdown()
+    assert named in [span.trace_id.hex() for span in collector.spans if span.name == "reconcile"]
 
 
 def test_nothing_of_opentelemetry_is_imported_while_it_is_off() -> None:

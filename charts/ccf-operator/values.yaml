@@ -102,7 +102,7 @@ resources:
 nodeSelector: {}
 # Taints of machines that it may run on all the same.
 tolerations: []
-# Where it runs, in finer words.
+# Where it runs, in finer words. Replicas prefer different machines, unless this has a podAntiAffinity of its own.
 affinity: {}
 # Its priority: whoever loses machines wants the operator among the first that run again.
 priorityClassName: ""

@@ -360,3 +360,39 @@ def test_of_the_operators_of_each_shard_one_holds_its_lease(helm: Helm, shards: 
     assert len(set(leases)) == shards
     assert len({one.get("CCF_OPERATOR_SHARD") for one in variables}) == shards
     assert [one["replicas"] for one in deployments] == [2] * shards
+
+
+def test_replicas_keep_apart_where_they_can_and_leave_a_lost_machine_soon(helm: Helm) -> None:
+    rendered = _render(helm, "--set", "replicas=2,shards=2,priorityClassName=high,tolerations[0].key=ours")
+    deployments = [one["spec"] for one in rendered if one["kind"] == "Deployment"]
+    budgets = [one["spec"] for one in rendered if one["kind"] == "PodDisruptionBudget"]
+    assert budgets == [{"maxUnavailable": 1, "selector": one["selector"]} for one in deployments]
+    for deployment in deployments:
+        pod, own = deployment["template"]["spec"], deployment["selector"]
+        apart = {"weight": 100, "podAffinityTerm": {"topologyKey": "kubernetes.io/hostname", "labelSelector": own}}
+        assert pod["affinity"] == {"podAntiAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [apart]}}
+        assert pod["topologySpreadConstraints"] == [
+            {"topologyKey": key, "maxSkew": 1, "whenUnsatisfiable": "ScheduleAnyway", "labelSelector": own}
+            for key in ("kubernetes.io/hostname", "topology.kubernetes.io/zone")
+        ]
+        assert {one["key"]: one.get("tolerationSeconds") for one in pod["tolerations"]} == {
+            "ours": None,
+            "node.kubernetes.io/not-ready": 10,
+            "node.kubernetes.io/unreachable": 10,
+        }
+        assert pod["priorityClassName"] == "high"
+
+
+@pytest.mark.parametrize("kind", ["podAffinity", "podAntiAffinity"])
+def test_an_affinity_in_the_values_is_kept(helm: Helm, kind: str) -> None:
+    given = {"requiredDuringSchedulingIgnoredDuringExecution": [{"topologyKey": "rack"}]}
+    rendered = _render(helm, "--set", "replicas=2", "--set-json", f"affinity={json.dumps({kind: given})}")
+    affinity = _one(rendered, "Deployment")["spec"]["template"]["spec"]["affinity"]
+    assert affinity[kind] == given
+    assert affinity.keys() == {kind, "podAntiAffinity"}
+
+
+def test_the_operator_is_told_where_traces_go(helm: Helm) -> None:
+    rendered = _render(helm, "--set", "tracesEndpoint=http://collector:4318")
+    [container] = _one(rendered, "Deployment")["spec"]["template"]["spec"]["containers"]
+    assert {"name": "OTEL_EXPORTER_OTLP_ENDPOINT", "value": "http://collector:4318"} in container["env"]

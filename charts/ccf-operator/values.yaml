@@ -57,10 +57,15 @@ networkPolicies:
   enabled: true
 
 metrics:
-  # More labels of the PodMonitor and the PrometheusRule, by which a Prometheus Operator selects them.
+  # More labels of the PodMonitor, the ServiceMonitor and the PrometheusRule, by which a Prometheus Operator selects them.
   labels: {}
   podMonitor:
     # Have a Prometheus Operator scrape the operator's metrics. It brings the kind PodMonitor.
+    enabled: false
+    # Time between two scrapes.
+    interval: 30s
+  serviceMonitor:
+    # The same by a ServiceMonitor, with a Service for it, in place of the PodMonitor: with both all is scraped twice.
     enabled: false
     # Time between two scrapes.
     interval: 30s

@@ -108,7 +108,7 @@ def test_the_values_of_the_first_chart_are_enough(helm: Helm, tmp_path: Path) ->
     chart = shutil.copytree(CHART, tmp_path / "chart")
     shutil.copy(REPOSITORY / "tests/fixtures/chart/first-values.yaml", chart / "values.yaml")
     arguments = ("template", "ccf-operator", "--namespace", OPERATOR_NAMESPACE)
-    for switch in ("logLevel=info", "metrics.dashboard.enabled=true"):
+    for switch in ("logLevel=info", "metrics.dashboard.enabled=true,metrics.serviceMonitor.enabled=true"):
         assert helm(*arguments, str(chart), "--set", switch) == helm(*arguments, str(CHART), "--set", switch)
 
 
@@ -319,7 +319,9 @@ async def test_the_uninstall_guard_finds_networks_with_the_operators_rights(
 
 
 def test_monitoring_is_set_up_where_it_is_wanted(helm: Helm) -> None:
-    assert not {"PodMonitor", "PrometheusRule"} & {document["kind"] for document in _render(helm)}
+    assert not {"PodMonitor", "ServiceMonitor", "Service", "PrometheusRule"} & {
+        document["kind"] for document in _render(helm)
+    }
     wanted = ("metrics.podMonitor.enabled=true", "metrics.prometheusRule.enabled=true", "metrics.labels.release=main")
     rendered = _render(helm, "--set", ",".join(wanted))
     monitor, rule = _one(rendered, "PodMonitor"), _one(rendered, "PrometheusRule")
@@ -329,6 +331,18 @@ def test_monitoring_is_set_up_where_it_is_wanted(helm: Helm) -> None:
     assert monitor["spec"]["selector"]["matchLabels"].items() <= pod["metadata"]["labels"].items()
     [endpoint] = monitor["spec"]["podMetricsEndpoints"]
     assert endpoint["port"] in {port["name"] for port in pod["spec"]["containers"][0]["ports"]}
+
+
+def test_a_service_monitor_finds_the_operators_pods_through_a_service(helm: Helm) -> None:
+    rendered = _render(helm, "--set", "metrics.serviceMonitor.enabled=true,metrics.labels.release=main")
+    monitor, service = _one(rendered, "ServiceMonitor"), _one(rendered, "Service")
+    pod = _one(rendered, "Deployment")["spec"]["template"]
+    assert monitor["metadata"]["labels"]["release"] == "main"
+    assert monitor["spec"]["selector"]["matchLabels"].items() <= service["metadata"]["labels"].items()
+    assert service["spec"]["selector"].items() <= pod["metadata"]["labels"].items()
+    [endpoint], [port] = monitor["spec"]["endpoints"], service["spec"]["ports"]
+    assert (endpoint["port"], endpoint["honorLabels"]) == (port["name"], True)
+    assert port["targetPort"] in {one["name"] for one in pod["spec"]["containers"][0]["ports"]}
 
 
 def test_the_values_of_the_page_on_monitoring_set_up_all_that_it_says(helm: Helm, tmp_path: Path) -> None:

@@ -34,7 +34,46 @@ metadata:
 {{- $page := "docs/how-to/monitor.md" }}
 spec: {{- .Files.Get "alerts.yaml" | replace $page (default $page .Values.metrics.prometheusRule.runbookUrl) | fromYaml | toYaml | nindent 2 }}
 {{- end }}
-{{- /* `helm upgrade --reuse-values` brings none of the values that are new in a chart. */ -}}
+{{- /* `helm upgrade --reuse-values` brings none of the values that are new in a chart. */}}
+{{- $serviceMonitor := default dict .Values.metrics.serviceMonitor }}
+{{- if $serviceMonitor.enabled }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "ccf-operator.fullname" . | trunc 55 | trimSuffix "-" }}-metrics
+  namespace: {{ .Release.Namespace }}
+  labels: {{- include "ccf-operator.labels" . | nindent 4 }}
+spec:
+  clusterIP: None
+  # An operator that is not ready has metrics, too.
+  publishNotReadyAddresses: true
+  selector: {{- include "ccf-operator.selectorLabels" . | nindent 4 }}
+  ports:
+    - name: metrics
+      port: 8080
+      targetPort: health
+---
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata:
+  name: {{ include "ccf-operator.fullname" . }}
+  namespace: {{ .Release.Namespace }}
+  labels:
+    {{- include "ccf-operator.labels" . | nindent 4 }}
+    {{- with .Values.metrics.labels }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+spec:
+  selector:
+    matchLabels: {{- include "ccf-operator.selectorLabels" . | nindent 6 }}
+  endpoints:
+    - port: metrics
+      path: /metrics
+      interval: {{ default "30s" $serviceMonitor.interval }}
+      # A network's own namespace stands in its series, not that of the operator.
+      honorLabels: true
+{{- end }}
 {{- $dashboard := default dict .Values.metrics.dashboard }}
 {{- if $dashboard.enabled }}
 ---

@@ -67,6 +67,25 @@ def test_every_alert_has_a_section_that_says_what_to_do() -> None:
     assert sections == [rule["alert"] for rule in rules]
 
 
+def test_alerts_name_only_metrics_labels_and_values_that_the_operator_exports() -> None:
+    history, metrics = scenarios.opened(), Metrics()
+    history.status = with_room_and_expiry(history.status, history.now)
+    history.settle()
+    metrics.network_measured("1", "prod", "bank", measure(ReadOnlyContext(history.observe(), history.status)))
+    exported = [sample for family in metrics.registry.collect() for sample in family.samples]
+    for rule in (rule for group in yaml.safe_load(ALERTS.read_text())["groups"] for rule in group["rules"]):
+        selectors = re.findall(r"(\w*_\w+)\b(?![(=])(?:\{(.*?)\})?", rule["expr"])
+        assert selectors, rule["alert"]
+        known = {"namespace", "pod"}  # Prometheus adds those of what it scrapes
+        for metric, matchers in selectors:
+            wanted = {(name, json.loads(value)) for name, value in re.findall(r"([^=, ]+)=([^,]+)", matchers)}
+            found = [one for one in exported if one.name == metric and wanted <= one.labels.items()]
+            assert found, f"{rule['alert']}: there is no {metric}{{{matchers}}}"
+            known |= found[0].labels.keys()
+        grouped = re.findall(r"\w+", " ".join(re.findall(r"\b(?:by|on) \((.*?)\)", rule["expr"])))
+        assert {*grouped, *re.findall(r"\$labels\.(\w+)", rule["annotations"]["summary"])} <= known, rule["alert"]
+
+
 class Recording:
     """What is measured of a simulated network, minute by minute."""
 

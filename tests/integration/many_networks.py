@@ -58,6 +58,8 @@ AT_ONCE = 8
 """Networks that are opened, or copied, side by side."""
 PATIENCE, PATIENCE_WITH_OTHERS = 150.0, 45.0
 """Seconds for which a thing is waited for; for the start of another build, which may never be through with it."""
+SCRAPED_EVERY = 30.0
+"""Seconds, as by the chart's monitors."""
 _NETWORKS = f"/apis/ccf.dev/v1alpha1/namespaces/{NAMESPACE}/ccfnetworks"
 _FRESH_PASS = "GET ccfnetworks NAME"
 _TICKS = os.sysconf("SC_CLK_TCK")
@@ -326,10 +328,13 @@ async def _wait_of_a_pass(bench: Bench, requests: Requests) -> float:
 
 
 async def _at_rest(bench: Bench, process: OperatorProcess, seconds: float) -> None:
-    """Let time pass in which nothing happens, and print what it has cost."""
+    """Let time pass in which nothing happens but scrapes, and print what it has cost."""
     requests, began = bench.count_anew(), time.monotonic()
     used, shaken = _processor_seconds(process), _sessions.total()
-    await asyncio.sleep(seconds)
+    while (left := began + seconds - time.monotonic()) > 0:
+        await asyncio.sleep(min(left, SCRAPED_EVERY))
+        if bench.build is REPOSITORY:
+            await _metrics(process)
     passed = time.monotonic() - began
     _say(f"rest: processor: {100 * (_processor_seconds(process) - used) / passed:.2f} % of a core, for {passed:.0f} s")
     _say(f"rest: memory: {_megabytes(process, 'VmRSS'):.0f} MB; most so far: {_megabytes(process, 'VmHWM'):.0f} MB")
@@ -341,10 +346,14 @@ async def _at_rest(bench: Bench, process: OperatorProcess, seconds: float) -> No
         _say(f"{count / bench.networks * 60 / passed:12.3f} a minute and network: {kind}")
 
 
+async def _metrics(process: OperatorProcess) -> list[str]:
+    async with httpx.AsyncClient(trust_env=False, timeout=PATIENCE) as http:
+        return (await http.get(f"http://127.0.0.1:{process.health_port}/metrics")).raise_for_status().text.splitlines()
+
+
 async def _scrape(process: OperatorProcess) -> None:
     used = _processor_seconds(process)
-    async with httpx.AsyncClient(trust_env=False, timeout=PATIENCE) as http:
-        lines = (await http.get(f"http://127.0.0.1:{process.health_port}/metrics")).raise_for_status().text.splitlines()
+    lines = await _metrics(process)
     seconds = _processor_seconds(process) - used
     _say(f"one scrape: {len(lines)} lines, {seconds:.2f} s of a core; memory: {_megabytes(process, 'VmRSS'):.0f} MB")
     _say(f"since the start: {', '.join(line for line in lines if line.startswith('ccf_operator_reconcile_total'))}")

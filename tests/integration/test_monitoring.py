@@ -309,7 +309,7 @@ async def test_a_recovery_that_prometheus_scrapes_is_alerted_and_shown(programs:
     notified: dict[str, str] = {}
     async with (
         webhook(notified) as receiver,
-        health.serving(port, lambda: 1, metrics.networks_measured, lambda: (), metrics.registry),
+        health.serving(port, lambda: 1, metrics.networks_measured, lambda: (), metrics.exposition),
     ):
         with (
             metrics.leading(),

@@ -278,6 +278,6 @@ async def serve(settings: Settings, stop: asyncio.Event | None = None, clock: Cl
             lambda: operator.watched(),
             metrics.networks_measured,
             lambda: lives.problems,
-            metrics.registry,
+            metrics.exposition,
         ):
             await lives.run(live)

@@ -8,8 +8,7 @@ from contextlib import asynccontextmanager
 from datetime import UTC, datetime
 
 from aiohttp import web
-from prometheus_client import CollectorRegistry
-from prometheus_client.exposition import choose_encoder
+from prometheus_client.exposition import CONTENT_TYPE_PLAIN_0_0_4
 
 LIVE, READY, METRICS = "/healthz", "/readyz", "/metrics"
 
@@ -20,13 +19,14 @@ async def serving(
     watched: Callable[[], int],
     observed: Callable[[], int],
     problems: Callable[[], tuple[str, ...]],
-    metrics: CollectorRegistry,
+    metrics: Callable[[], bytes],
 ) -> AsyncIterator[None]:
     """Serve all pages on `port` of every address.
 
     `/healthz` answers as long as the event loop turns, with how many networks are `watched`, and how many of them a
     pass has `observed`. `/readyz` is 200 where there are no `problems`, else 503; either way its
-    body, JSON, names them: `{"ready": false, "problems": ["..."]}`.
+    body, JSON, names them: `{"ready": false, "problems": ["..."]}`. `/metrics` has what `metrics` returns, in
+    Prometheus' text format.
     """
 
     async def live(_: web.Request) -> web.Response:
@@ -36,11 +36,10 @@ async def serving(
         found = problems()
         return web.json_response({"ready": not found, "problems": list(found)}, status=503 if found else 200)
 
-    async def measured(request: web.Request) -> web.Response:
-        encode, content_type = choose_encoder(request.headers.get("Accept", ""))
-        # For a thousand networks it takes more than a second, in which nodes that answer would pass for silent.
-        body = await asyncio.to_thread(encode, metrics)
-        return web.Response(body=body, headers={"Content-Type": content_type})
+    async def measured(_: web.Request) -> web.Response:
+        # The first time it takes seconds for a thousand networks, in which nodes that answer would pass for silent.
+        body = await asyncio.to_thread(metrics)
+        return web.Response(body=body, headers={"Content-Type": CONTENT_TYPE_PLAIN_0_0_4})
 
     application = web.Application()
     application.router.add_get(LIVE, live)

@@ -1,15 +1,17 @@
 """The operator's metrics: of each network as its last pass left it, and of the operator itself.
 
-What a network shows is made at each scrape from what is known then, so that one that is gone leaves no series.
+A scrape shows the networks that are known then, so that one that is gone leaves no series.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
-from typing import Any, NamedTuple
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Any
 
-from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
+from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram, generate_latest
 from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
@@ -26,17 +28,27 @@ _SECONDS = (0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 1800, 7200, 86400)
 _TIMED_STEPS = tuple(step for step in TITLES if step is not AttemptStep.LOSERS_GONE)
 
 
-class _Measured(NamedTuple):
+@dataclass(frozen=True)
+class _Measured:
     network: tuple[str, str]
     samples: list[Sample]
     first_key: str | None
+
+    @cached_property
+    def lines(self) -> dict[str, bytes]:
+        """Its samples in the text format, by metric. Written at each scrape they would cost much at rest."""
+        found = dict.fromkeys(METRICS, b"")
+        for line in generate_latest(_Networks({"": self})).splitlines(keepends=True):
+            if not line.startswith(b"#"):
+                found[line.partition(b"{")[0].decode()] += line
+        return found
 
 
 class _Networks(Collector):
     """The samples of every network that is looked after."""
 
-    def __init__(self) -> None:
-        self.samples: dict[str, _Measured] = {}
+    def __init__(self, samples: dict[str, _Measured]) -> None:
+        self.samples = samples
 
     def describe(self) -> Iterable[Metric]:
         """Names alone: they do not depend on which networks there are."""
@@ -44,15 +56,23 @@ class _Networks(Collector):
 
     def collect(self) -> Iterator[Metric]:
         """All samples of one metric after the other, as the text format wants them."""
-        measured = self.snapshot()
-        for name, text in METRICS.items():  # one at a time is in memory
-            family = GaugeMetricFamily(name, text)
-            for (namespace, network), samples, _ in measured:
-                for one in samples:
-                    if one.metric == name:
-                        labels = {"namespace": namespace, "network": network, **one.labels}
-                        family.add_sample(name, labels, float(one.value))
-            yield family
+        families = {family.name: family for family in self.describe()}
+        for measured in self.snapshot():
+            namespace, network = measured.network
+            for one in measured.samples:
+                labels = {"namespace": namespace, "network": network, **one.labels}
+                families[one.metric].add_sample(one.metric, labels, float(one.value))
+        yield from families.values()
+
+    def exposition(self) -> bytes:
+        """The same in the text format, of the lines that each network has had since its last pass."""
+        measured, pieces = self.snapshot(), list[bytes]()
+        for line in generate_latest(_Networks({})).splitlines(keepends=True):
+            pieces.append(line)
+            if line.startswith(b"# TYPE "):
+                name = line.split()[2].decode()
+                pieces.extend(one.lines[name] for one in measured)
+        return b"".join(pieces)
 
     def snapshot(self) -> list[_Measured]:
         """What there is now. It is collected in a thread, while passes go on."""
@@ -82,9 +102,9 @@ class _Backups(Collector):
         )
         measured = self._networks.snapshot()
         committed = {
-            network: one.value
-            for network, samples, _ in measured
-            for one in samples
+            of.network: one.value
+            for of in measured
+            for one in of.samples
             if one.metric == "ccf_network_committed_seqno"
         }
         newest: dict[tuple[str, str], VerifiedBackup] = {}
@@ -110,52 +130,53 @@ class Metrics:
     """What one operator counts. `registry` has everything that `/metrics` shows."""
 
     def __init__(self, shard: Shard = ALL) -> None:
-        self.registry = CollectorRegistry()
-        self._networks = _Networks()
+        self.registry, self._own = CollectorRegistry(), CollectorRegistry()
+        self._networks = _Networks({})
         self._backups = _Backups(self._networks)
         self.registry.register(self._networks)
-        self.registry.register(self._backups)
+        self.registry.register(self._own)
+        self._own.register(self._backups)
         self._passes = Counter(
             "ccf_operator_reconcile",
             "Reconcile passes by result, success or error",
             ["result"],
-            registry=self.registry,
+            registry=self._own,
         )
         self._pass_seconds = Histogram(
-            "ccf_operator_reconcile_duration_seconds", "Duration of reconcile passes", registry=self.registry
+            "ccf_operator_reconcile_duration_seconds", "Duration of reconcile passes", registry=self._own
         )
         self._queue_seconds = Histogram(
             "ccf_operator_queue_duration_seconds",
             "Time from when something has changed about a network to the pass that looks at it",
-            registry=self.registry,
+            registry=self._own,
         )
         self._polls = Counter(
             "ccf_operator_node_polls",
             "Times that a CCF node was asked for its state, by result, answered or silent",
             ["result"],
-            registry=self.registry,
+            registry=self._own,
         )
         self._requests = Counter(
             "ccf_operator_api_requests",
             "Requests to the API server, by method and status code; code 0: no answer. The watches, and the lists "
             "that they begin with, are not counted",
             ["method", "code"],
-            registry=self.registry,
+            registry=self._own,
         )
         self._steps = Histogram(
             "ccf_recovery_step_duration_seconds",
             "Time that recoveries took from the step before to this one; accepted is up to the members",
             ["step"],
             buckets=_SECONDS,
-            registry=self.registry,
+            registry=self._own,
         )
         self._leader = Gauge(
             "ccf_operator_leader",
             "Whether this operator is the one that looks after the networks of its shard",
             ["shard"],
-            registry=self.registry,
+            registry=self._own,
         ).labels(str(shard.index))
-        shards = Gauge("ccf_operator_shards", "Among how many operators networks are split", registry=self.registry)
+        shards = Gauge("ccf_operator_shards", "Among how many operators networks are split", registry=self._own)
         shards.set(shard.count)
         # From 0 on: Prometheus sees no increase in the first sample of a series, and recoveries are rare.
         for step in _TIMED_STEPS:
@@ -164,6 +185,10 @@ class Metrics:
             self._passes.labels(result)
         for result in ("answered", "silent"):
             self._polls.labels(result)
+
+    def exposition(self) -> bytes:
+        """All of `registry` in Prometheus' text format 0.0.4."""
+        return self._networks.exposition() + generate_latest(self._own)
 
     @contextmanager
     def leading(self) -> Iterator[None]:

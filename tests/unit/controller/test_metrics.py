@@ -3,6 +3,7 @@ from __future__ import annotations
 from datetime import UTC, datetime, timedelta
 
 import pytest
+from prometheus_client import generate_latest
 
 from ccf_operator.api.attempt_status import Timeline
 from ccf_operator.ccf.node_responses import NodeAnswers
@@ -65,3 +66,14 @@ async def test_polls_of_nodes_are_counted_by_whether_they_answered() -> None:
         for result in ("answered", "silent")
     ]
     assert found == [2, 1]
+
+
+def test_a_scrape_shows_what_the_library_would_write_also_after_a_network_has_changed_or_gone() -> None:
+    metrics = Metrics()
+    for uid, wanted in (("a", 3), ("b", 5), ("a", 7)):
+        samples = [Sample("ccf_network_nodes_wanted", wanted), Sample("ccf_network_phase", 1, {"phase": "Running"})]
+        metrics.network_measured(uid, "prod", f"bank-{uid}", samples)
+        assert metrics.exposition() == generate_latest(metrics.registry)
+    metrics.network_gone("b")
+    assert metrics.exposition() == generate_latest(metrics.registry)
+    assert b'ccf_network_nodes_wanted{namespace="prod",network="bank-a"} 7.0' in metrics.exposition()

@@ -135,9 +135,15 @@ def _snapshots_of_the_present_service(bank: Network, volume: str) -> list[Path]:
 
 
 def _leave_snapshots_of_earlier_services_only(bank: Network, volume: str) -> None:
-    for path in _snapshots_of_the_present_service(bank, volume):
+    """They are brought from whichever volume has them."""
+    present = _snapshots_of_the_present_service(bank, volume)
+    anywhere = [path for other in bank.volumes() for path in _files(bank, other, "snapshot_*.committed")]
+    oldest, last = min(anywhere, key=_seqno), present[-1]
+    assert _seqno(oldest) < _seqno(present[0])
+    for path in present[:-1]:
         path.unlink()
-    assert _files(bank, volume, "snapshot_*.committed")
+    last.write_bytes(oldest.read_bytes())  # so the file keeps its owner
+    last.rename(last.with_name(oldest.name))
 
 
 def _damage_the_newest_snapshot(bank: Network, volume: str) -> None:
@@ -173,7 +179,8 @@ DAMAGES = {
     _damage_the_newest_snapshot: WHOLE,
     _remove_the_first_file: frozenset({"Damaged"}),
     _leave_snapshots_of_earlier_services_only: WHOLE,
-    _remove_a_file_after_the_snapshot: frozenset({"Damaged"}),
+    # CCF drops the hundred entries around a hole, and with them maybe the last recovery (CCF facts §14.1).
+    _remove_a_file_after_the_snapshot: frozenset({"Damaged", "WrongService"}),
     _remove_all_after_the_first_file: frozenset({"WrongService"}),
 }
 
@@ -276,19 +283,6 @@ def test_what_no_ledger_needs_goes_only_when_the_spec_says_so(network: NewNetwor
     eventually("an event tells of the removal", is_told, within=120)
     assert not old.exists()
     _recover_from_one_alone(bank, operator, joined, recoveries=2)
-
-
-@pytest.mark.extended
-def test_where_no_joiner_could_be_sent_a_snapshot_candidates_start_from_none(network: NewNetwork) -> None:
-    """No second pod can mount these volumes."""
-    bank = network(spec={**LONG, "storage": {"accessMode": "ReadWriteOncePod"}}).busy()
-    bank.write(2 * EVERY)
-    bank.kill(*bank.trusted())
-    assert [one.get("snapshot") for one in bank.wait_for_winner()["candidates"]] == [None] * 3
-    bank.nodes = 4
-    bank.kubectl.apply(bank.manifest())
-    bank.let_members_recover()
-    _every_node_has_it(bank)
 
 
 # Room

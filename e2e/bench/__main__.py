@@ -1,4 +1,7 @@
-"""`python -m e2e.bench [--runs N]`: recover a lost network by the operator and by a script in turn, and compare."""
+"""`python -m e2e.bench [--runs N]`: recover a lost network by the operator and by a script in turn, and compare.
+
+Where `EARLIER_OPERATOR` names a checkout, its operator follows, and is compared with the same runs of the script.
+"""
 
 from __future__ import annotations
 
@@ -12,6 +15,7 @@ sys.path.append(str(Path(__file__).parents[2] / "tests"))
 
 from ccf_operator.render.node_spec import Platform
 from e2e.bench import by_operator, by_script
+from e2e.bench.earlier_operator import EARLIER, earlier_operator
 from e2e.bench.milestones import Cast, shown
 from e2e.bench.recorder import Recorder
 from e2e.bench.result import Run, Who, table
@@ -37,18 +41,24 @@ def main() -> int:
         say(str(problem))
         return 2
     wanted = [Who(options.only)] if options.only else list(Who)
-    runs: list[Run] = []
+    runs, earlier = list[Run](), list[Run]()
     try:
         for number in range(options.runs):
             # Who goes first changes: whatever grows worse with time is shared.
             for who in wanted if number % 2 == 0 else wanted[::-1]:
                 runs.append(run(environment, who))
+        with earlier_operator(environment):
+            earlier.extend(run(environment, Who.OPERATOR) for _ in range(options.runs if EARLIER else 0))
     except (NeverHappened, KubectlFailed, RuntimeError, TimeoutError) as problem:
         say(f"stopped: {problem}")
         return 1
     finally:
         if runs:
             print(table(runs), flush=True)
+        if earlier:
+            print(
+                f"\n{EARLIER}:", table([*earlier, *(it for it in runs if it.who is Who.SCRIPT)]), sep="\n", flush=True
+            )
     return 0
 
 
@@ -85,7 +95,7 @@ def remove(environment: Environment, kubectl: Kubectl) -> None:
 
 def _recovered(environment: Environment, who: Who, network: Network, recorder: Recorder) -> Run:
     primary = network.primary()
-    backups = sorted(set(network.serving()) - {primary})
+    backups = sorted(set(network.trusted()) - {primary})
     setup = Setup(network, recorder, network.object(), killed=[primary, backups[0]], survivor=backups[1])
     if who is Who.SCRIPT:
         environment.operator.scale(0)

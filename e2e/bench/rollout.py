@@ -8,7 +8,6 @@ fourth node, trusts it, waits until it serves, and removes an old one; three tim
 from __future__ import annotations
 
 import json
-import os
 import sys
 import tempfile
 import time
@@ -18,10 +17,11 @@ from typing import Any
 
 sys.path.append(str(Path(__file__).parents[2] / "tests"))
 
+from e2e.bench.earlier_operator import EARLIER, earlier_operator
 from e2e.bench.filled_network import NEVER, fill_ledger, main, new_network, open_with_ledger, snapshot_interval
 from e2e.harness.cli_user import CliUser, prepare_cli_user
 from e2e.harness.consortium import Consortium
-from e2e.harness.environment import Environment, install, install_checkout
+from e2e.harness.environment import Environment
 from e2e.harness.network import Network
 from e2e.harness.operator_member import add_operator_member
 from members import generate_member
@@ -36,20 +36,15 @@ def measure(environment: Environment, size: int) -> Iterator[str]:
         add_operator_member(bank, environment)
         open_with_ledger(bank, size, snapshot_interval(size))
         yield f"rollout: {_timed(bank, lambda: bank.kubectl.apply(bank.manifest(historicalCacheSoftLimit='500MB')))}"
-    if earlier := os.environ.get("EARLIER_OPERATOR"):
-        install_checkout(environment, Path(earlier))
-    try:
-        with new_network(environment) as bank, tempfile.TemporaryDirectory() as keys:
-            bank.spec["pods"] = {"hostSpread": "Preferred"}
-            bank.consortium = Consortium(threshold=1, members=[generate_member("alice")])
-            if not earlier:
-                bank.spec["snapshots"] = {"txCount": NEVER}
-            bank.open()
-            fill_ledger(bank, size)
-            at = prepare_cli_user(bank, Path(keys))
-            yield f"script: {_timed(bank, lambda: _replace_by_hand(at))}"
-    finally:
-        install(environment)
+    with earlier_operator(environment), new_network(environment) as bank, tempfile.TemporaryDirectory() as keys:
+        bank.spec["pods"] = {"hostSpread": "Preferred"}
+        bank.consortium = Consortium(threshold=1, members=[generate_member("alice")])
+        if not EARLIER:
+            bank.spec["snapshots"] = {"txCount": NEVER}
+        bank.open()
+        fill_ledger(bank, size)
+        at = prepare_cli_user(bank, Path(keys))
+        yield f"script: {_timed(bank, lambda: _replace_by_hand(at))}"
 
 
 def _timed(bank: Network, replace: Callable[[], object]) -> str:

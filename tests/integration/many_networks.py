@@ -17,6 +17,7 @@ import gc
 import io
 import os
 import resource
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -318,11 +319,22 @@ async def _lose(bench: Bench, networks: Sequence[str]) -> None:
 
 
 async def _wait_of_a_pass(bench: Bench, requests: Requests) -> float:
-    """Change the network that is never lost; seconds until the operator has read it."""
+    """Change the network that is never lost; seconds from asking for that until the operator has read it."""
     path = f"{_NETWORKS}/{ORIGINAL}"
-    await _touch(bench.api, ORIGINAL)
-    touched = time.monotonic()
-    requests.read_at.clear()
+    control_plane = bench.proxy.control_plane
+
+    def touch() -> float:
+        """In a thread, for the loop may be busy with nodes that end."""
+        headers = {"authorization": f"Bearer {control_plane.token}", "content-type": "application/merge-patch+json"}
+        tls = ssl.create_default_context(cafile=str(control_plane.certificate))
+        with httpx.Client(base_url=control_plane.url, headers=headers, verify=tls, trust_env=False) as http:
+            http.get("/version")  # the handshake is not counted
+            requests.read_at.clear()
+            began = time.monotonic()
+            http.patch(path, json={"metadata": {"annotations": {"touched": str(began)}}}).raise_for_status()
+        return began
+
+    touched = await asyncio.to_thread(touch)
     await _until(lambda: path in requests.read_at)
     return requests.read_at[path] - touched
 

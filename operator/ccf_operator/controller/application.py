@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import dataclass, field
-from functools import partial
 from typing import Any, cast
 
 import kopf
@@ -216,7 +215,7 @@ class Operator:
             uid=uid,
             wake=wake,
             monitor=NodeMonitor(
-                partial(self._watchers.wake_unwell, namespace, name),
+                wake.set_suspected,
                 clock=self.clock,
                 notify_routine=wake.set_routine,
                 polled=self.metrics.node_polled,

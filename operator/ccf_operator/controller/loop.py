@@ -137,8 +137,10 @@ class NetworkLoop:
 
     def urgency(self) -> Urgency:
         """In which hurry the next pass is."""
+        if self.is_well and self.wake.urgent:
+            return Urgency.CHANGED
         if self.is_well:
-            return Urgency.CHANGED if self.wake.urgent else Urgency.ROUTINE
+            return Urgency.SUSPECTED if self.wake.suspected else Urgency.ROUTINE
         return Urgency.ROUTINE if self.unhurried and not self.wake.urgent else Urgency.UNWELL
 
     async def run(self) -> None:
@@ -205,7 +207,7 @@ class NetworkLoop:
                 return result or await self.reconcile()
 
     def _is_nothing_going_on(self) -> bool:
-        return self._may_be_at_rest and self.is_well and not self.wake.urgent
+        return self._may_be_at_rest and self.is_well and not (self.wake.urgent or self.wake.suspected)
 
     async def _until_listed(self) -> None:
         """Until the watches are through with their lists, or something happens."""

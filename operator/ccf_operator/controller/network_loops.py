@@ -85,7 +85,9 @@ class NetworkLoops:
         if pod.ready:
             return
         if key in self._running:
-            self.wake_unwell(*key)
+            for watched in self._running[key].values():
+                watched.loop.is_well = False
+            self.wake(*key)
         elif key not in self._unwell:
             self._unwell.add(key)
             asyncio.get_running_loop().call_later(LISTED_WITHIN, self._unwell.discard, key)
@@ -94,12 +96,6 @@ class NetworkLoops:
         """Something of this network has changed."""
         for watched in self._running.get((namespace, name), {}).values():
             watched.loop.wake.set()
-
-    def wake_unwell(self, namespace: str, name: str) -> None:
-        """A pod or a node of this network is not as it should be: it waits among the unwell, not before the others."""
-        for watched in self._running.get((namespace, name), {}).values():
-            watched.loop.is_well = False
-        self.wake(namespace, name)
 
     def on_owned_object(self, raw: Raw, *, deleted: bool) -> None:
         """An object that was made for a network is there, has changed or is gone: wake it if others have done that."""

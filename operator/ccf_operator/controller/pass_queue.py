@@ -18,13 +18,15 @@ class Urgency(IntEnum):
 
     ROUTINE = 0
     """Nothing is known to have happened."""
-    CHANGED = 1
+    SUSPECTED = 1
+    """A node of a network that was well is not as it was. A second without the cluster's network does that to all."""
+    CHANGED = 2
     """Something has happened to a network that was well."""
-    UNWELL = 2
-    """The network is being made or mended, has a pod that is not ready, or a node that is not as it was."""
+    UNWELL = 3
+    """The network is being made or mended, or has a pod that is not ready."""
 
 
-TURNS = {Urgency.ROUTINE: 2, Urgency.CHANGED: 2, Urgency.UNWELL: 4}
+TURNS = {Urgency.ROUTINE: 2, Urgency.SUSPECTED: 1, Urgency.CHANGED: 2, Urgency.UNWELL: 4}
 """Passes that may run however busy the operator is. Each kind has its own, so none shuts another out."""
 PROBE_SECONDS, LATE_SECONDS = 0.02, 0.002
 """One more may begin whenever a timer of the first length is late by less than the second, unless the API server is

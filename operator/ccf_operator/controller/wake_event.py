@@ -7,16 +7,21 @@ import time
 
 
 class WakeEvent(asyncio.Event):
-    """An event that knows since when it is set, and whether something has happened (`urgent`)."""
+    """An event that knows since when it is set, and whether something has happened (`urgent`), or may (`suspected`)."""
 
     def __init__(self) -> None:
         super().__init__()
         self._since = 0.0
-        self.urgent = False
+        self.urgent = self.suspected = False
 
     def set(self) -> None:
         """Something has happened. Where it is set already, it stays so since then."""
         self.urgent = True
+        self.set_routine()
+
+    def set_suspected(self) -> None:
+        """A node has not answered as before, which may be over already."""
+        self.suspected = True
         self.set_routine()
 
     def set_routine(self) -> None:
@@ -30,5 +35,5 @@ class WakeEvent(asyncio.Event):
         if not self.is_set():
             return None
         self.clear()
-        self.urgent = False
+        self.urgent = self.suspected = False
         return time.monotonic() - self._since

@@ -146,18 +146,22 @@ async def test_which_networks_wait_for_their_turn_when_an_operator_starts(
     await watchers.close()
 
 
-async def test_a_network_whose_nodes_fail_takes_no_turn_from_one_that_was_edited() -> None:
+async def test_a_network_whose_nodes_fail_takes_no_turn_from_one_that_was_edited_or_is_lost() -> None:
     """Nodes are missed at once, their pods only when a kubelet says so: after 40 s, if their machine is lost."""
     watchers = NetworkLoops(built := Built())
     running = {"phase": "Running", "service": {"openedAt": "2026-01-01"}}
     for name in ("bank", "vault"):
         watchers.on_network({**network(uid=name, name=name), "status": running})
 
-    watchers.wake_unwell("money", "bank")
+    for loop in built.loops:
+        loop.wake.set_suspected()
     watchers.wake("money", "vault")
 
     assert [(loop.wake.is_set(), loop.urgency()) for loop in built.loops] == [
-        (True, Urgency.UNWELL),
+        (True, Urgency.SUSPECTED),
         (True, Urgency.CHANGED),
     ]
+    metadata = {"namespace": "money", "name": "bank-0", "uid": "0", "labels": {"ccf.dev/network": "bank"}}
+    watchers.on_pod({"metadata": metadata, "status": {}})
+    assert built.loops[0].urgency() is Urgency.UNWELL
     await watchers.close()

@@ -27,7 +27,7 @@ from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.pipeline import decide
 from ccf_operator.domain.requeue import STEADY, requeue_after
 
-LONGEST_REST = timedelta(minutes=5)
+LONGEST_REST = timedelta(minutes=15)
 """After how long the clock is looked at: what is due by it alone is late by no more than that."""
 RESYNC = timedelta(hours=1)
 """After how long a pass is made, though nothing has shown a change: none shows of the member's Secret."""

@@ -118,7 +118,8 @@ def tolerated_volume_losses(context: ReadOnlyContext) -> int | None:
 
 def _volumes_by_machine(context: ReadOnlyContext, nodes: Sequence[str]) -> list[int]:
     """For each machine, how many volumes of these nodes it has that a recovery could count on."""
-    found, incomplete = Counter[str](), incomplete_volumes(context)
+    found = Counter[str]()
+    incomplete = incomplete_volumes(context)
     for node, volume in volumes_of(context, set(nodes)).items():
         record = context.by_node_id(node)
         # One whose node is not on record takes a person's word in a recovery: nobody knows how that ended.

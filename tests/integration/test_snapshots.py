@@ -88,7 +88,8 @@ async def test_a_node_on_a_new_volume_votes_at_once_and_gets_clients_when_that_i
     assert world.node(new["name"]).startup_seqno >= 10
     assert not list((world.kubelet.root / "volumes" / new["volume"]).glob("gen-0/*/ledger_1-*"))
     await world.watch.until("the volume does not count", lambda s: recoverable(s) == "LedgersIncomplete")
-    assert world.watch.status["readyNodes"] == "3/4"
+    await world.watch.until("the others serve clients", lambda s: s.status["readyNodes"] == "3/4")
+    assert labels.TRAFFIC not in world.watch.pods[new["name"]]["metadata"]["labels"]
 
     backup = next(name for name in world.majority()[1:] if name != new["name"])
     world.kubelet.kill(backup)

@@ -51,7 +51,7 @@ class AwaitedConfigMaps:
 
     async def run(self) -> None:
         """For ever."""
-        request_queue.low_priority.set(True)
+        request_queue.priority.set(request_queue.Priority.BACKGROUND)
         while True:
             await asyncio.sleep(EVERY_SECONDS)
             await self.poll()

@@ -77,7 +77,7 @@ class BackupSchedules:
         await cancel_and_wait(*tasks)
 
     async def _see_to(self, namespace: str, name: str, uid: str, wake: asyncio.Event) -> None:
-        request_queue.low_priority.set(True)
+        request_queue.priority.set(request_queue.Priority.BACKGROUND)
         log = _log.bind(namespace=namespace, schedule=name)
         while True:
             wake.clear()

@@ -112,7 +112,7 @@ class Backups:
         await cancel_and_wait(*self._tasks.values())
 
     async def _see_to(self, namespace: str, name: str, uid: str) -> None:
-        request_queue.low_priority.set(True)
+        request_queue.priority.set(request_queue.Priority.BACKGROUND)
         log = _log.bind(namespace=namespace, backup=name)
         while True:
             self._changed.discard(uid)

@@ -39,6 +39,7 @@ from ccf_operator.domain.steady_state import LONGEST_REST, LastPass, SteadyNetwo
 from ccf_operator.kube import request_queue
 from ccf_operator.kube.errors import Conflict, KubeError, NotFound, NotServed, retry_after
 from ccf_operator.kube.gateway import Gateway, Outcome, Raw
+from ccf_operator.kube.request_queue import Priority
 from ccf_operator.kube.watch_cache import CachedReads
 from ccf_operator.model import labels, logs, tracing
 from ccf_operator.model.interruptible_sleep import interruptible_sleep
@@ -150,7 +151,7 @@ class NetworkLoop:
         _log.info("watching over the network")
         backoff, passes, failed = FIRST_BACKOFF, 0, 0
         while True:
-            request_queue.low_priority.set(self.unhurried)
+            request_queue.priority.set(Priority.LOW if self.unhurried else Priority.HIGH)
             try:
                 step = await self._reconcile_in_turn()
             except Withheld as error:

@@ -31,7 +31,7 @@ class NamespaceRights:
 
     async def run(self) -> None:
         """Until cancelled."""
-        request_queue.low_priority.set(True)
+        request_queue.priority.set(request_queue.Priority.BACKGROUND)
         while True:
             for namespace in self.namespaces:
                 try:

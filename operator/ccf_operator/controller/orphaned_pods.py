@@ -65,7 +65,7 @@ class OrphanedPods:
         await cancel_and_wait(*tasks)
 
     async def _search(self, namespace: str, network: str) -> None:
-        request_queue.low_priority.set(True)
+        request_queue.priority.set(request_queue.Priority.BACKGROUND)
         while True:
             try:
                 pods = await self.gateway.list_pods(namespace, network)
@@ -78,7 +78,7 @@ class OrphanedPods:
             return
 
     async def _see_to(self, raw: Raw) -> None:
-        request_queue.low_priority.set(True)
+        request_queue.priority.set(request_queue.Priority.BACKGROUND)
         metadata = raw["metadata"]
         network = network_name(raw)
         log = _log.bind(namespace=metadata["namespace"], network=network, node=metadata["name"])

@@ -26,7 +26,7 @@ class Urgency(IntEnum):
     """The network is being made or mended, or has a pod that is not ready."""
 
 
-TURNS = {Urgency.ROUTINE: 2, Urgency.SUSPECTED: 1, Urgency.CHANGED: 2, Urgency.UNWELL: 4}
+TURNS = {Urgency.ROUTINE: 2, Urgency.SUSPECTED: 2, Urgency.CHANGED: 2, Urgency.UNWELL: 4}
 """Passes that may run however busy the operator is. Each kind has its own, so none shuts another out."""
 PROBE_SECONDS, LATE_SECONDS = 0.02, 0.002
 """One more may begin whenever a timer of the first length is late by less than the second, unless the API server is

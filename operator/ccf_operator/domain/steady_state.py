@@ -29,6 +29,8 @@ from ccf_operator.domain.requeue import STEADY, requeue_after
 
 LONGEST_REST = timedelta(minutes=15)
 """After how long the clock is looked at: what is due by it alone is late by no more than that."""
+SHORT_SCRUB_INTERVAL = timedelta(minutes=5)
+"""A network whose volumes are to be scrubbed more often than this is never let be."""
 RESYNC = timedelta(hours=1)
 """After how long a pass is made, though nothing has shown a change: none shows of the member's Secret."""
 
@@ -120,7 +122,7 @@ def _may_have_to_propose(context: ReadOnlyContext) -> bool:
 def _is_due_soon(context: ReadOnlyContext) -> bool:
     """Whether the spec wants something done by the clock before the next pass might come."""
     scrubbed_every, service = context.spec.storage.scrub_interval, context.status.service
-    if scrubbed_every and scrubbed_every < LONGEST_REST:
+    if scrubbed_every and scrubbed_every < SHORT_SCRUB_INTERVAL:
         return True
     overlap, opened_at = context.spec.service_identity.overlap, service.opened_at
     if service.previous_certificate is None or service.overlap_ended or overlap is None or opened_at is None:

@@ -14,7 +14,6 @@ from typing import Any
 
 from ccf_operator.api import crd
 from ccf_operator.api.served_fields import lacking
-from ccf_operator.kube import request_queue
 from ccf_operator.kube.errors import KubeError, Unavailable
 from ccf_operator.kube.gateway import Gateway
 from ccf_operator.model import labels, logs
@@ -86,7 +85,6 @@ class Definitions:
 
     async def run(self) -> None:
         """Ask for ever."""
-        request_queue.low_priority.set(True)
         pause = SOON_SECONDS
         while True:
             self._refresh.clear()

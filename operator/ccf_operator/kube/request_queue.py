@@ -3,8 +3,8 @@
 A request waits for its turn before its time begins to run: a thousand networks that cannot start make each other wait,
 never one that is being recovered, and never so long that a time-out passes for a failure of the API server.
 
-When the API server asks to be left alone (Retry-After), all that is in no hurry waits for so long. What is in a hurry
-is not held up by an answer to somebody else: a pass heeds those that it gets itself, and the Lease must be renewed.
+When the API server asks to be left alone (Retry-After), the work beside the passes waits for so long. A pass heeds only
+the answers that it gets itself, for it has a turn that others wait for; and the Lease must be renewed.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ import time
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from contextvars import ContextVar
+from enum import Enum, auto
 
 AT_ONCE = 50
 """Requests at once; the client would open a hundred connections."""
@@ -22,8 +23,19 @@ UNHURRIED_AT_ONCE = 8
 BUSY_FROM = 8
 """Requests in a hurry and without an answer, from which on more of them are taken to make each slower."""
 
-low_priority: ContextVar[bool] = ContextVar("unhurried", default=False)
-"""Whether the current task, and what it starts, looks after a network that only waits, or does other work that can."""
+
+class Priority(Enum):
+    """How soon the requests of a task get their turns."""
+
+    HIGH = auto()
+    LOW = auto()
+    """It looks after a network that only waits."""
+    BACKGROUND = auto()
+    """It is no pass, and can wait."""
+
+
+priority: ContextVar[Priority] = ContextVar("priority", default=Priority.HIGH)
+"""That of the current task, and of what it starts."""
 
 
 class RequestQueue:
@@ -41,18 +53,17 @@ class RequestQueue:
         return self._unanswered >= BUSY_FROM
 
     def hold_back(self, seconds: float) -> None:
-        """Give no turn for so long to what is in no hurry."""
+        """Give no turn for so long to work in the background."""
         self._held_until = max(self._held_until, time.monotonic() + seconds)
 
     @asynccontextmanager
     async def turn(self) -> AsyncIterator[None]:
         """Wait for a turn, for however long, and keep it."""
-        if low_priority.get():
-            async with self._unhurried:
-                while (left := self._held_until - time.monotonic()) > 0:  # noqa: ASYNC110 - it may be put off meanwhile
-                    await asyncio.sleep(left)
-                async with self._all:
-                    yield
+        if priority.get() is Priority.BACKGROUND and (left := self._held_until - time.monotonic()) > 0:
+            await asyncio.sleep(left)  # once: else the refusals of others could put it off for ever
+        if priority.get() is not Priority.HIGH:
+            async with self._unhurried, self._all:
+                yield
             return
         self._unanswered += 1
         try:

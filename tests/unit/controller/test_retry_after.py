@@ -10,19 +10,11 @@ import pytest
 
 from ccf_operator.controller.namespace_rights import NamespaceRights
 from ccf_operator.controller.orphaned_pods import OrphanedPods
-from ccf_operator.kube.definitions import Definitions
 from ccf_operator.kube.errors import Unavailable
 from ccf_operator.kube.gateway import Gateway
 from ccf_operator.model import labels
 from ccf_operator.model.cancellation import cancel_and_wait
 from unit.controller.api_server import Answer, ApiServer
-
-
-@asynccontextmanager
-async def definitions(gateway: Gateway) -> AsyncIterator[None]:
-    running = asyncio.create_task(Definitions(gateway).run())
-    yield
-    await cancel_and_wait(running)
 
 
 @asynccontextmanager
@@ -42,7 +34,7 @@ async def orphans(gateway: Gateway) -> AsyncIterator[None]:
     await pods.close()
 
 
-@pytest.mark.parametrize("work", [definitions, rights, orphans])
+@pytest.mark.parametrize("work", [rights, orphans])
 async def test_after_a_429_the_lease_is_asked_for_and_nothing_that_can_wait(
     work: Callable[[Gateway], AbstractAsyncContextManager[None]],
 ) -> None:

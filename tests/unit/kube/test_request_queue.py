@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from ccf_operator.kube.request_queue import BUSY_FROM, RequestQueue, low_priority
+from ccf_operator.kube.request_queue import BUSY_FROM, Priority, RequestQueue, priority
 
 
 class Requests:
@@ -16,7 +16,7 @@ class Requests:
         self.begun: asyncio.Queue[str] = asyncio.Queue()
 
     async def one(self, name: str, *, waits: bool) -> None:
-        low_priority.set(waits)
+        priority.set(Priority.BACKGROUND if waits else Priority.HIGH)
         async with self.turns.turn():
             self.under_way += 1
             self.most = max(self.most, self.under_way)
@@ -56,6 +56,14 @@ async def test_what_was_held_back_gets_its_turn() -> None:
     requests.end.set()
     await asyncio.wait_for(asyncio.create_task(requests.one("late", waits=True)), 10)
     assert requests.begun.get_nowait() == "late"
+
+
+async def test_a_pass_is_not_held_back_by_what_another_was_told() -> None:
+    turns = RequestQueue()
+    turns.hold_back(3600)
+    priority.set(Priority.LOW)
+    async with asyncio.timeout(10), turns.turn():
+        assert not turns.is_busy
 
 
 async def test_a_turn_that_is_not_waited_for_any_longer_is_free() -> None:

@@ -77,11 +77,7 @@ def is_proven(snapshot: SnapshotFile, survey: Survey) -> bool:
         return False
     # It is signed when the service of then is still there; of those before the present one the survey has no key.
     signed_by_present = survey.opened_at is not None and snapshot.seqno >= survey.opened_at
-    try:
-        verify_receipt(receipt, digest, survey.service_certificate if signed_by_present else None)
-    except BadReceipt:
-        return False
-    return True
+    return _holds(receipt, digest, survey.service_certificate if signed_by_present else None)
 
 
 def is_signed_by_service(snapshot: SnapshotFile, certificate: str) -> bool:
@@ -90,6 +86,10 @@ def is_signed_by_service(snapshot: SnapshotFile, certificate: str) -> bool:
     It needs no ledger. One of a service before that does not pass. Raises OSError.
     """
     digest, receipt = _read(snapshot.path)
+    return _holds(receipt, digest, certificate)
+
+
+def _holds(receipt: bytes, digest: bytes, certificate: str | None) -> bool:
     try:
         verify_receipt(receipt, digest, certificate)
     except BadReceipt:

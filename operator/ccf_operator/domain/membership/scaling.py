@@ -193,9 +193,10 @@ def current_membership(context: ReadOnlyContext, observed: ServiceView) -> Membe
 
 def _incomplete(context: ReadOnlyContext, trusted: Set[str]) -> frozenset[str]:
     """The trusted nodes that are being backfilled and, if there are any, those that they could not be filled from."""
-    nodes, damaged = [it for it in context.live_nodes() if it.node_id in trusted], damaged_volumes(context)
+    nodes = [it for it in context.live_nodes() if it.node_id in trusted]
     if all(it.backfill is None for it in nodes):
         return frozenset()
+    damaged = damaged_volumes(context)
     return frozenset(it.node_id or "" for it in nodes if it.backfill is not None or it.volume in damaged)
 
 

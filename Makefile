@@ -63,7 +63,7 @@ e2e-all: $(STAMP) ## All scenarios and the integration tests, the simulator play
 bench: $(STAMP) ## The operator's recovery against a script that has nothing to decide; RUNS=n of each (default 5)
 	$(BIN)/python -m e2e.bench $(if $(RUNS),--runs $(RUNS))
 
-bench-ledger: $(STAMP) ## The recovery of a long ledger, with snapshots and without; SIZE=1GB (default 100MB)
+bench-ledger: $(STAMP) ## The recovery of a long ledger from snapshots, against an empty one and one without them; SIZE=1GB (default 100MB)
 	$(BIN)/python -m e2e.bench.long_ledger $(if $(SIZE),--size $(SIZE))
 
 bench-rollout: $(STAMP) ## A rollout against a script that replaces nodes by members' commands; SIZE=1GB (default: no ledger)

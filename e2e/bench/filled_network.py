@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import re
 import secrets
+import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
@@ -69,7 +70,7 @@ def open_with_ledger(network: Network, size: int, tx_count: int) -> None:
     if not size:
         network.open()
         return
-    network.spec |= {"snapshots": {"txCount": tx_count}, "storage": {"scrubInterval": "10s"}}
+    network.spec["snapshots"] = {"txCount": tx_count}
     network.open()
     fill_ledger(network, size)
     _wait_until_scrubbed(network, tx_count)
@@ -78,14 +79,18 @@ def open_with_ledger(network: Network, size: int, tx_count: int) -> None:
 def fill_ledger(network: Network, size: int) -> None:
     """Write so many bytes to the ledger of an open network."""
     say(f"writing {size / 1e6:.0f} MB")
+    began = time.monotonic()
     lengthen_ledger(network.interface(network.primary()), size // ENTRY, ENTRY)
     network.write(5)
+    say(f"written in {time.monotonic() - began:.0f} s")
 
 
 def _wait_until_scrubbed(network: Network, tx_count: int) -> None:
     """As a network is that has run for a day: ledgers are verified and have recent snapshots, and nobody reads them."""
     written = tx_id(network.client.committed[-1].tx_id)[1]
     say("waiting until all ledgers are verified")
+    network.spec["storage"] = {"scrubInterval": "10s"}
+    network.kubectl.apply(network.manifest())
 
     def verified(status: dict[str, Any]) -> bool:
         checks = [one.get("check") or {} for one in status["volumes"]]

@@ -1,4 +1,5 @@
-"""`python -m e2e.bench.long_ledger [--size 1GB]`: recover a long ledger, with snapshots and without.
+"""`python -m e2e.bench.long_ledger [--size 1GB]`: recover a long ledger from snapshots, an empty one, and a long one
+without snapshots. `EARLIER_OPERATOR` names the checkout of a build that knows none, for the last to run on.
 
 Volumes and processes are looked at where they are, so it takes the project's own cluster.
 """
@@ -13,7 +14,8 @@ from pathlib import Path
 sys.path.append(str(Path(__file__).parents[2] / "tests"))
 
 from e2e.bench import by_operator
-from e2e.bench.filled_network import NEVER, main, new_network, open_with_ledger, snapshot_interval
+from e2e.bench.earlier_operator import EARLIER, earlier_operator
+from e2e.bench.filled_network import NEVER, fill_ledger, main, new_network, open_with_ledger, snapshot_interval
 from e2e.bench.milestones import Cast, Milestone, shown
 from e2e.bench.recorder import Recorder
 from e2e.bench.setup import Setup
@@ -25,51 +27,62 @@ from e2e.harness.network import Network
 class Result:
     """One recovery: when each step was done, in seconds after the last process was killed, and bytes."""
 
-    snapshots: bool
     took: Mapping[Milestone, float]
     ledger: int
     written: int
-    """To the volumes of the joiners, all together."""
+    """The most to the volume of one joiner."""
     memory: int
     """The most that the winner's process has held."""
 
 
 def measure(environment: Environment, size: int) -> Iterator[str]:
-    """Write a ledger of so many bytes, lose the majority, and have the service open again; twice."""
-    for tx_count in (NEVER, snapshot_interval(size)):
-        with new_network(environment) as network:
-            open_with_ledger(network, size, tx_count)
-            with Recorder(network.kubectl) as recorder:
-                yield describe(_recovered(network, recorder, snapshots=tx_count != NEVER))
+    """Write a ledger of so many bytes, lose the majority, and have the service open again."""
+    with new_network(environment) as network:
+        open_with_ledger(network, size, snapshot_interval(size))
+        long = _recover(network)
+    yield f"with snapshots: {_describe(long)}"
+    with new_network(environment) as network:
+        network.open().write(5)
+        empty = _recover(network)
+    yield f"empty: {_describe(empty)}"
+    with earlier_operator(environment), new_network(environment) as network:
+        if not EARLIER:
+            network.spec["snapshots"] = {"txCount": NEVER}
+        fill_ledger(network.open(), size)
+        baseline = _recover(network)
+    yield f"{'the earlier build' if EARLIER else 'without snapshots'}: {_describe(baseline)}"
+    took = long.took[Milestone.OPEN]
+    yield f"loss to open: {took / baseline.took[Milestone.OPEN]:.2f} of the last (aim for 1 GB: 0.30)"
+    yield f"loss to open: {took / empty.took[Milestone.OPEN]:.2f} of that of the empty ledger (aim: 1.5)"
+    yield f"written to a joiner's volume: {long.written / long.ledger:.2f} of the ledger (aim: 0.1)"
+    yield f"peak memory of the winner: {long.memory / long.ledger:.2f} of the ledger (aim: 0.4, or 300 MB)"
 
 
-def describe(found: Result) -> str:
-    """What people are told."""
-    how = "with snapshots" if found.snapshots else "without snapshots"
+def _describe(found: Result) -> str:
     steps = ", ".join(
         f"{milestone.value} {found.took[milestone]:.1f}" for milestone in Milestone if milestone in found.took
     )
     return (
-        f"{how}: ledger {found.ledger / 1e6:.0f} MB, written to joiners' volumes {found.written / 1e6:.0f} MB, peak "
+        f"ledger {found.ledger / 1e6:.0f} MB, written to a joiner's volume {found.written / 1e6:.0f} MB, peak "
         f"memory of the winner {found.memory / 1e6:.0f} MB; seconds after the loss: {steps}"
     )
 
 
-def _recovered(network: Network, recorder: Recorder, *, snapshots: bool) -> Result:
+def _recover(network: Network) -> Result:
     primary = network.primary()
     backups = sorted(set(network.serving()) - {primary})
-    setup = Setup(network, recorder, network.object(), killed=[primary, backups[0]], survivor=backups[1])
-    before = {claim: _used(network, claim) for claim in network.volumes()}
-    zero = setup.kill()
-    winner, marks = by_operator.recover(setup)
+    with Recorder(network.kubectl) as recorder:
+        setup = Setup(network, recorder, network.object(), killed=[primary, backups[0]], survivor=backups[1])
+        before = {claim: _used(network, claim) for claim in network.volumes()}
+        zero = setup.kill()
+        winner, marks = by_operator.recover(setup)
     cast = Cast(killed=frozenset(setup.killed), old=frozenset(setup.old), winner=winner)
     volumes = {claim: _used(network, claim) for claim in network.volumes()}
     chosen = network.volume_of(winner)
     return Result(
-        snapshots,
         {milestone: at - zero for milestone, at in {**shown(recorder.events, cast), **marks}.items()},
         ledger=max(before.values()),
-        written=sum(size - before.get(claim, 0) for claim, size in volumes.items() if claim != chosen),
+        written=max(size - before.get(claim, 0) for claim, size in volumes.items() if claim != chosen),
         memory=_peak_memory(winner),
     )
 

@@ -11,6 +11,7 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from typing import TypeVar
 
+import aiohttp
 import httpx
 
 from ccf_operator.ccf.states import TransactionStatus
@@ -146,17 +147,21 @@ class Client:
 def lengthen_ledger(interface: NodeInterface, entries: int, size: int) -> None:
     """Write so many entries of `size` bytes, some at once, over the same few keys: the state stays small.
 
-    The last is waited for by whoever writes after them.
+    The last is waited for by whoever writes after them. Raises aiohttp.ClientError.
     """
     left = iter(range(entries))
 
-    async def one_after_the_other(address: str) -> None:
-        async with connect(interface, address, patience=60) as journal:  # a pool of many takes longer than the node
-            for number in left:
-                await journal.write(f"long-{number % KEYS}", f"{number:x}".zfill(size))
+    async def one_after_the_other(http: aiohttp.ClientSession) -> None:
+        for number in left:
+            entry = {"key": f"long-{number % KEYS}", "value": f"{number:x}".zfill(size)}
+            async with http.post("/app/journal", json=entry, server_hostname=interface.server_name) as answer:
+                await answer.read()
 
     async def write(address: str) -> None:
-        await asyncio.gather(*(one_after_the_other(address) for _ in range(AT_ONCE)))
+        # With httpx the client takes more processor time than the primary.
+        trusted = aiohttp.TCPConnector(ssl=ssl.create_default_context(cadata=interface.service_certificate))
+        async with aiohttp.ClientSession(f"https://{address}", connector=trusted, raise_for_status=True) as http:
+            await asyncio.gather(*(one_after_the_other(http) for _ in range(AT_ONCE)))
 
     with interface.reach.to(interface.kubectl, interface.pod, CLIENT_PORT) as address:
         asyncio.run(write(address))

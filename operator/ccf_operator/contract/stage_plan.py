@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
@@ -53,6 +54,10 @@ class HistoryPlan:
     token: str = ""
     backfill: bool = False
     """Of a joiner: it may start with a snapshot alone, for what came before is copied while it runs."""
+    snapshot_sources: tuple[str, ...] = ()
+    """Of a joiner: `host:port` of the nodes that may serve a snapshot; first whom it joins through."""
+    ledger_bytes: int | None = None
+    """Of a joiner that is backfilled: about how large the ledger is; None: nobody knows."""
 
     def to_json(self) -> dict[str, Any]:
         """As the plan has it: without what is left at its default."""
@@ -66,6 +71,8 @@ class HistoryPlan:
             "joins": self.joins,
             "token": self.token or None,
             "backfill": self.backfill or None,
+            "snapshotSources": list(self.snapshot_sources) or None,
+            "ledgerBytes": self.ledger_bytes,
         }
         return {key: value for key, value in every.items() if value is not None}
 
@@ -177,7 +184,7 @@ def _history(found: dict[str, Any], generation: int) -> HistoryPlan:
     lineage = tuple(_number(it, "history.lineage") for it in found.get("lineage") or ())
     if list(lineage) != sorted({*lineage}) or any(old >= generation for old in lineage):
         raise BadPlan(f"history.lineage {list(lineage)} is not ascending and below generation {generation}")
-    least, until = found.get("leastSnapshot"), found.get("until")
+    least, until, size = found.get("leastSnapshot"), found.get("until"), found.get("ledgerBytes")
     try:
         return HistoryPlan(
             least_snapshot=None if least is None else _number(least, "history.leastSnapshot"),
@@ -189,9 +196,18 @@ def _history(found: dict[str, Any], generation: int) -> HistoryPlan:
             joins=found.get("joins"),
             token=str(found.get("token") or ""),
             backfill=bool(found.get("backfill")),
+            snapshot_sources=_addresses(found, "snapshotSources"),
+            ledger_bytes=None if size is None else _number(size, "history.ledgerBytes"),
         )
     except (ValueError, TypeError) as error:
         raise BadPlan(f"'history': {error}") from error
+
+
+def _addresses(found: dict[str, Any], key: str) -> tuple[str, ...]:
+    addresses = tuple(_need(found, key, list)) if key in found else ()
+    if not all(isinstance(one, str) and re.fullmatch(r"[\w.:\[\]-]+:\d{1,5}", one) for one in addresses):
+        raise BadPlan(f"{key!r} should be addresses with ports, is {found[key]!r}")
+    return addresses
 
 
 def _former(found: object) -> Former:

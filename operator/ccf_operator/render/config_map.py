@@ -75,6 +75,8 @@ def _history(order: NodeOrder, history: LedgerHistory) -> HistoryPlan:
         joins=history.joins,
         token=order.history_token if order.record.command is Command.JOIN else "",
         backfill=bool(history.backfill),
+        snapshot_sources=order.snapshot_sources,
+        ledger_bytes=order.ledger_bytes,
     )
 
 

@@ -11,6 +11,7 @@ from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.releases import ASSUMED, support
 from ccf_operator.ccf.versions.settings import unsupported_settings
 from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
+from ccf_operator.domain.membership.ledger_history import expected_ledger_bytes, file_sources
 from ccf_operator.domain.observation import SpecReferences
 from ccf_operator.domain.spec_digests import spec_of_node
 from ccf_operator.model import names
@@ -53,6 +54,10 @@ class NodeOrder:
 
     history_token: str = ""
     """What a joiner and whoever sends it the history of the ledger know each other by."""
+    snapshot_sources: tuple[str, ...] = ()
+    """`host:port` of the nodes that a joiner may fetch a snapshot from."""
+    ledger_bytes: int | None = None
+    """About how large the ledger is that a joiner's volume is backfilled with; None if nobody knows."""
 
     ccf_version: CCFVersion | None = None
     """Of the CCF in its image; None if nobody knows it."""
@@ -124,6 +129,7 @@ def order(
         platform = replace(platform, stage_image=record.stage_image)
     version = version_or_none(record.image_version or planned.ccf_version)
     _check_version(planned, version)
+    sources = file_sources(status, record) if record.command is Command.JOIN else []
     return NodeOrder(
         platform=platform,
         network=network,
@@ -136,6 +142,8 @@ def order(
         possibly_opened=possibly_opened,
         former=former,
         history_token=history_token,
+        snapshot_sources=tuple(_serves_files_at(one) for one in sources),
+        ledger_bytes=expected_ledger_bytes(status) if record.backfill is not None else None,
         ccf_version=version,
         peer_versions=frozenset(
             (version if one.image == record.image else None) or _reported_version(one)
@@ -152,6 +160,11 @@ def _check_version(spec: CCFNetworkSpec, version: CCFVersion | None) -> None:
     if unsupported := unsupported_settings(spec, version or ASSUMED):
         unknown = f"; the image counts as {ASSUMED} until spec.ccfVersion says what it holds" if version is None else ""
         raise NotRenderable("; ".join(map(str, unsupported)) + unknown)
+
+
+def _serves_files_at(record: NodeRecord) -> str:
+    """By its address: the name of a pod that is new, or ends, may not be known to the DNS."""
+    return names.authority(record.pod_ip or "", record.join_port or names.OPERATOR_PORT)
 
 
 def _reported_version(record: NodeRecord) -> CCFVersion:

@@ -1,8 +1,9 @@
 """What spares a joiner the copying of the ledger from its first entry: a snapshot, and all that came before it.
 
-Both are on its volume already where that holds a ledger of the same service; what is missing comes from the volume of
-the node it joins through. Wherever it is from, the ledger's own signatures must prove it. Where the plan says so the
-joiner starts with a snapshot alone, and the rest follows (`backfill`).
+Both are on its volume already where that holds a ledger of the same service. A snapshot that is missing is fetched from
+a node that serves it; all else, and what no node serves, is sent from the volume of the node it joins through. Wherever
+it is from, the ledger's own signatures must prove it. Where the plan says so the joiner starts with a snapshot alone,
+and the rest follows (`backfill`).
 """
 
 from __future__ import annotations
@@ -37,6 +38,7 @@ from ccf_operator.stage.surveying import Say, survey_and_remember
 
 if TYPE_CHECKING:
     from ccf_operator.ccf.ledger.survey import Survey
+    from ccf_operator.stage.fetch_snapshot import SnapshotFetcher
 
 EVIDENCE = "evidence"
 """Directory of a generation: what follows a received snapshot and proves it. Its node gets that anew, for it may not be
@@ -44,6 +46,9 @@ committed yet."""
 
 PARTIAL = ".part"
 """What the name of a file ends with while it is received: it is none of a ledger, and no snapshot, by that."""
+
+AMPLE_ROOM = 1.5
+"""So many times the ledger's expected size is room beyond doubt. With less a sender is asked, who knows the size."""
 
 
 class NoSnapshot(Exception):
@@ -78,14 +83,25 @@ Receive = Callable[[HistoryRequest, Path], bool]
 """Receives files into the directories of a generation, from whoever has them; whether anybody had."""
 
 
-def receive_snapshot(generation: Path, least: int, service_certificate: str, say: Say, receive: Receive) -> int | None:
-    """Lay out a snapshot from the seqno `least` on for a joiner, without the ledger before it; its seqno.
+def receive_snapshot(
+    generation: Path, history: HistoryPlan, service_certificate: str, say: Say, reading: Reading, receive: Receive
+) -> int | None:
+    """Lay out a snapshot for a joiner, without the ledger before it; its seqno.
 
     None: there is none whose receipt the service that is joined has signed. Only such a one is sure not to reach beyond
     the end of its ledger (CCF facts §14.3). Raises OSError.
     """
     from ccf_operator.ccf.ledger.snapshots import complete_snapshots, is_signed_by_service
 
+    least, expected = history.least_snapshot or 0, history.ledger_bytes
+    if (
+        history.snapshot_sources
+        and expected is not None
+        and shutil.disk_usage(generation).free >= AMPLE_ROOM * expected
+    ):
+        fetched = _fetcher(generation, history, say, reading).newest_signed(service_certificate, least)
+        if fetched is not None:
+            return fetched.seqno
     if receive(HistoryRequest(0, least, part=Part.SNAPSHOT), generation):
         match complete_snapshots([generation / SNAPSHOTS]):
             case [snapshot] if snapshot.seqno >= least and is_signed_by_service(snapshot, service_certificate):
@@ -105,9 +121,13 @@ def lay_out_history(
     None: there is none to be had, so that it copies the ledger from its first entry. Raises NoSnapshot, OSError.
     """
     least = history.least_snapshot or 0
-    own = _own_starting_point(volume, generation, history, say, reading)
+    ledger = _own_ledger(volume, history, say, reading)
+    own = _own_starting_point(volume, generation, history, ledger, say, reading)
     _clear_what_joiners_left(volume, {directory_name(number) for number in history.lineage} | {generation.name})
     if own is None or own.snapshot.seqno < history.recent_snapshot:
+        fetched = _fetched(generation, history, *ledger, say, reading) if ledger is not None else None
+        if fetched is not None:
+            return fetched
         wanted = least if own is None else own.snapshot.seqno + 1
         received = _received(generation, history, wanted, say, reading, receive)
         if received is not None:
@@ -122,6 +142,29 @@ def lay_out_history(
     return None
 
 
+def _fetcher(generation: Path, history: HistoryPlan, say: Say, reading: Reading) -> SnapshotFetcher:
+    from ccf_operator.stage.fetch_snapshot import SnapshotFetcher
+    from ccf_operator.stage.node_files import BRIEF
+
+    return SnapshotFetcher(history.snapshot_sources, generation / SNAPSHOTS, say, BRIEF, reading)
+
+
+def _fetched(
+    generation: Path, history: HistoryPlan, own: Lineage, found: Survey, say: Say, reading: Reading
+) -> int | None:
+    """The seqno of a recent snapshot that a node serves and the volume's `own` ledger proves; both are laid out."""
+    from ccf_operator.ccf.ledger.snapshots import chunks_up_to
+
+    if not history.snapshot_sources:
+        return None
+    least = max(history.least_snapshot or 0, history.recent_snapshot)
+    snapshot = _fetcher(generation, history, say, reading).newest_proven(found, least - 1)
+    if snapshot is None or (chunks := chunks_up_to(own.committed, snapshot.seqno)) is None:
+        return None
+    _lay_out(chunks, generation / HISTORY)
+    return snapshot.seqno
+
+
 def _lay_out(chunks: Sequence[LedgerFile], directory: Path) -> None:
     """Have these files in the directory, and no others; those that are there may have made way for received ones."""
     keep_files(directory, chunks)
@@ -129,10 +172,9 @@ def _lay_out(chunks: Sequence[LedgerFile], directory: Path) -> None:
 
 
 def _own_starting_point(
-    volume: Path, generation: Path, history: HistoryPlan, say: Say, reading: Reading
+    volume: Path, generation: Path, history: HistoryPlan, own: tuple[Lineage, Survey] | None, say: Say, reading: Reading
 ) -> StartingPoint | None:
     """The newest snapshot on the volume that the joiner can start from; what there is of the ledger is laid out."""
-    own = _own_ledger(volume, history, say, reading)
     if own is not None:
         link_files(own[0].committed, generation / HISTORY, copy_file)
     follows = _given_to_joiners(volume, generation, held_up_to(generation / HISTORY), say, reading)

@@ -20,7 +20,7 @@ from ccf_operator.contract.layout import HISTORY, LEDGER, SNAPSHOTS, VERIFIED
 from ccf_operator.contract.layout import generation as directory_name
 from ccf_operator.contract.scrub_report import ScrubReport
 from ccf_operator.stage.checkpoint_file import write_verified
-from ccf_operator.stage.fetch_snapshot import fetch_newest_snapshot
+from ccf_operator.stage.fetch_snapshot import SnapshotFetcher
 from ccf_operator.stage.generations import recorded_lineage
 from ccf_operator.stage.history import ledger_directories, snapshot_directories
 from ccf_operator.stage.ownership import refuse_files_of_another
@@ -64,7 +64,7 @@ def scrub(volume: Path, writable: Path, order: ScrubOrder, say: Say) -> ScrubRep
     proven = next((one.seqno for one in snapshots if is_proven(one, survey)), None)
     if found.damage is None:
         own = writable / directory_name(order.generation) / SNAPSHOTS
-        fetched = fetch_newest_snapshot(survey, proven or 0, order.snapshot_sources, own, say)
+        fetched = SnapshotFetcher(order.snapshot_sources, own, say).newest_proven(survey, proven or 0)
         proven = fetched.seqno if fetched is not None else proven
     if proven is not None:
         _remove_old_snapshots(snapshot_directories(writable, lineage), order.keep_snapshots, proven, say)

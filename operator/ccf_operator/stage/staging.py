@@ -56,8 +56,7 @@ def stage(
             return Report(Outcome.STAGED, plan.generation)
         snapshot = None
         if plan.history.backfill and plan.service_certificate is not None:
-            least = plan.history.least_snapshot or 0
-            snapshot = receive_snapshot(directory, least, plan.service_certificate, say, receive)
+            snapshot = receive_snapshot(directory, plan.history, plan.service_certificate, say, reading, receive)
         snapshot = snapshot or lay_out_history(volume, directory, plan.history, say, reading, receive)
         return Report(Outcome.STAGED, plan.generation, snapshot=snapshot)
     except Outdated as outdated:

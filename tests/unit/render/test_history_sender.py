@@ -2,14 +2,15 @@ from __future__ import annotations
 
 import json
 
-from ccf_operator.api.node_status import Backfill, Command, LedgerHistory, Machine, NodeRecord
+from ccf_operator.api.node_status import Backfill, Command, LedgerHistory, Machine, NodeRecord, StopReason
 from ccf_operator.contract.stage_plan import parse_plan
-from ccf_operator.model import labels
+from ccf_operator.model import labels, names
 from ccf_operator.render.backfill import backfill_pod
 from ccf_operator.render.config_map import config_map
 from ccf_operator.render.history_sender import history_sender_pod
 from ccf_operator.render.node_objects import node_objects
 from ccf_operator.render.node_spec import order
+from unit.domain.given import end
 from unit.render import orders
 
 
@@ -84,3 +85,22 @@ def test_a_joiner_that_is_backfilled_is_told_so_and_looks_for_earlier_services_u
     assert json.loads(files["data"]["stage.json"])["history"] == {"backfill": True}
     assert json.loads(files["data"]["config.json"])["identity_history_fetch"]["max_attempts"] > 10 * 86400 * 365
     assert labels.BACKFILL in pod["metadata"]["labels"]
+
+
+def test_a_joiner_is_told_who_may_serve_a_snapshot_which_changes_no_digest() -> None:
+    node = orders.status(Command.JOIN)
+    node.nodes[0].history, node.nodes[0].join_target = LedgerHistory(least_snapshot=50), "winner"
+    alone = order(orders.PLATFORM, orders.NETWORK, orders.spec(), node, orders.INPUTS, orders.NODE)
+    node.nodes += [
+        record("loser", command=Command.RECOVER, pod_ip="10.0.0.1", join_port=8083, stop=StopReason.LOSER),
+        record("earlier", pod_ip="fd00::2", joined_at=orders.NOW),
+        record("winner", command=Command.RECOVER, pod_ip="10.0.0.3", join_port=8083),
+        record("pending", pod_ip="10.0.0.4", join_port=8083),
+        record("ended", command=Command.START, pod_ip="10.0.0.5", ended=end()),
+        record("unplaced", command=Command.RECOVER),
+    ]
+    files, pod = node_objects(order(orders.PLATFORM, orders.NETWORK, orders.spec(), node, orders.INPUTS, orders.NODE))
+    history = parse_plan(files["data"]["stage.json"]).history
+    assert history is not None
+    assert history.snapshot_sources == ("10.0.0.3:8083", "10.0.0.1:8083", f"[fd00::2]:{names.OPERATOR_PORT}")
+    assert pod == node_objects(alone)[1]

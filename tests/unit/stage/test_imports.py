@@ -12,4 +12,4 @@ def test_what_reads_ledgers_is_imported_only_where_it_is_needed() -> None:
         [sys.executable, "-c", program], capture_output=True, text=True, check=True
     ).stdout.split()
     assert "ccf_operator.stage.staging" in imported
-    assert not {"cryptography", "ccf_operator.ccf.ledger.survey", "pydantic"} & set(imported)
+    assert not {"cryptography", "ccf_operator.ccf.ledger.survey", "pydantic", "http.client"} & set(imported)

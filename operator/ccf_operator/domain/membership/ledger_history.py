@@ -10,8 +10,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from datetime import timedelta
 
-from ccf_operator.api.node_status import LedgerHistory, NodeRecord
+from ccf_operator.api.node_status import Command, LedgerHistory, NodeRecord
 from ccf_operator.api.spec import AccessMode, CCFNetworkSpec
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import LedgerCheck, VolumeRecord
 from ccf_operator.ccf.states import IN_A_SERVICE
 from ccf_operator.domain.context import ReadOnlyContext
@@ -69,6 +70,26 @@ def history_for_joiner(
         until=recovered.tx_id if recovered is not None else None,
         joins=recovered.public_key if recovered is not None else context.status.service.public_key,
     )
+
+
+def file_sources(status: NetworkStatus, joiner: NodeRecord) -> list[NodeRecord]:
+    """The nodes that a joiner may fetch files from, first whom it joins through.
+
+    Those that are told to stop are among them: a candidate that has lost may be the only one with a snapshot.
+    """
+    running = (it for it in status.nodes if it.ended is None and it.pod_ip is not None)
+    admitted = (it for it in running if it.command is not Command.JOIN or it.joined_at is not None)
+    return sorted((it for it in admitted if it is not joiner), key=lambda it: it.name != joiner.join_target)
+
+
+def expected_ledger_bytes(status: NetworkStatus) -> int | None:
+    """About how large the ledger is, by what scrubbers have measured; None: none has seen half of its transactions."""
+    if status.high_water_mark is None:
+        return None
+    now = status.high_water_mark.tx_id.seqno
+    checks = (volume.check for volume in status.volumes if volume.check is not None)
+    measured = ((it.ledger_bytes, it.up_to.seqno) for it in checks if it.ledger_bytes and it.up_to is not None)
+    return max((size * max(now, then) // then for size, then in measured if 2 * then > now), default=None)
 
 
 def is_copying_long_ledger(context: ReadOnlyContext, target: NodeRecord) -> bool:

@@ -6,11 +6,12 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.node_status import LedgerHistory, StopReason
-from ccf_operator.api.service_status import LedgerVersions
+from ccf_operator.api.service_status import HighWaterMark, LedgerVersions
 from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.effects import DeletePod, Effect, SendHistory
 from ccf_operator.domain.membership.ledger_history import (
+    expected_ledger_bytes,
     history_for_joiner,
     is_copying_long_ledger,
     least_snapshot_of_candidates,
@@ -18,6 +19,7 @@ from ccf_operator.domain.membership.ledger_history import (
 )
 from ccf_operator.domain.observation import ContainerView, PodView, ReadProgress
 from ccf_operator.model import labels, names
+from ccf_operator.model.txid import TxID
 from unit.domain.given import (
     NEW,
     OLD,
@@ -237,3 +239,19 @@ def test_one_that_has_started_from_a_snapshot_copies_nothing() -> None:
     coming = record("j", join_target="a", history=LedgerHistory())
     heard = {**led(100), "j": started_from(50, answers("j", state="PartOfNetwork"))}
     assert not is_copying_long_ledger(context(status(LEADER, coming), answers=heard, spec=SMALL), LEADER)
+
+
+@pytest.mark.parametrize(
+    ("measured", "expected"),
+    [({}, None), ({50: 500}, None), ({80: 800}, 1000), ({110: 900}, 900), ({10: 9000, 100: 700}, 700)],
+)
+def test_the_size_of_the_ledger_is_told_from_a_measure_of_most_of_it(
+    measured: dict[int, int], expected: int | None
+) -> None:
+    checks = [
+        LedgerCheck(at=START, generation=0, up_to=TxID(2, at), ledger_bytes=size) for at, size in measured.items()
+    ]
+    of = status(LEADER, volumes=[volume(f"v-{index}", check=check) for index, check in enumerate(checks)])
+    assert expected_ledger_bytes(of) is None
+    of.high_water_mark = HighWaterMark(tx_id=TxID(2, 100), service=OLD, seen_at=START)
+    assert expected_ledger_bytes(of) == expected

@@ -1,0 +1,177 @@
+"""Asking nodes for the files that they serve to each other: snapshots and chunks of the ledger (CCF facts §1.1, §14.3).
+
+No certificate is checked, for it proves nothing that the ledger does not: whoever answers, the file must prove itself.
+"""
+
+from __future__ import annotations
+
+import http.client  # a joiner waits for this, and httpx takes several times as long to import
+import ssl
+import threading
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import closing
+from dataclasses import dataclass
+from http import HTTPStatus
+from pathlib import Path
+from queue import Empty, SimpleQueue
+from urllib.parse import urlsplit
+
+from ccf_operator.stage.durable_files import copy_stream_unsynced, sync_file
+from ccf_operator.stage.reading import Reading
+from ccf_operator.stage.surveying import Say
+
+
+@dataclass(frozen=True)
+class Patience:
+    """Seconds that are waited: for a connection, for each answer, and for a better offer once a node has made one."""
+
+    connection: float
+    answer: float
+    better: float
+
+
+BRIEF = Patience(connection=0.5, answer=2.0, better=0.1)
+"""Of whoever keeps a node from starting, and has another way to get the file."""
+AMPLE = Patience(connection=5.0, answer=30.0, better=30.0)
+"""Of whoever works in the background, or knows that the node has the file."""
+
+_SAID = 1 << 16
+"""Bytes that are read of an answer that is no part of a file."""
+
+
+class NotToBeHad(Exception):
+    """A node does not send a file, or does not answer; says why."""
+
+
+@dataclass(frozen=True)
+class Offer:
+    """A file of `size` bytes that the node at `source` serves at `path`; it ends with the entry `seqno`."""
+
+    source: str
+    path: str
+    size: int
+    seqno: int
+
+    @property
+    def name(self) -> str:
+        """The name of the file."""
+        return self.path.rpartition("/")[2]
+
+
+class NodeFiles:
+    """A connection to the interface of a node at `host:port`, made when it is needed. Questions raise NotToBeHad."""
+
+    def __init__(self, source: str, patience: Patience) -> None:
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        context.set_alpn_protocols(["http/1.1"])
+        self.source, self._context, self._patience = source, context, patience
+        self._connection = http.client.HTTPConnection(source, timeout=patience.connection)
+
+    def close(self) -> None:
+        """End the connection."""
+        self._connection.close()
+
+    def find(self, directory: str, query: str = "") -> str | None:
+        """The name of the file to which the node redirects a search; None: it has none, or names another node."""
+        response, _ = self._ask("GET", directory + query)
+        if response.status != HTTPStatus.PERMANENT_REDIRECT:
+            return None
+        parent, _, name = urlsplit(response.getheader("location", "")).path.rpartition("/")
+        return name if parent == directory else None
+
+    def offer(self, path: str, seqno: int) -> Offer | None:
+        """The file at a path, which ends with this entry; None: the node does not serve it."""
+        response, _ = self._ask("HEAD", path)
+        size = response.getheader("content-length", "")
+        if response.status == HTTPStatus.OK and size.isdecimal():
+            return Offer(self.source, path, int(size), seqno)
+        self.close()  # CCF sends the body of an error after HEAD, too, which would pass for the next answer
+        return None
+
+    def download(self, offer: Offer, target: Path, reading: Reading) -> None:
+        """Write a file to one that must not exist; the caller syncs its directory. Raises OSError, too."""
+        reading.expect(offer.size)
+        reading.enter(offer.name)
+        if (written := copy_stream_unsynced(_Pieces(self, offer.path), offer.size, target, reading.reach)) < offer.size:
+            raise NotToBeHad(f"it ends after {written:,} of {offer.size:,} bytes")
+        sync_file(target)
+
+    def piece(self, path: str, start: int, size: int) -> bytes:
+        """At most so many bytes of a file, from `start` on."""
+        # The end of a range is exclusive in some releases and inclusive in others.
+        response, body = self._ask("GET", path, {"range": f"bytes={start}-{start + size}"}, size + 1)
+        if response.status != HTTPStatus.PARTIAL_CONTENT:
+            raise NotToBeHad(f"{response.status} {body[:100].decode(errors='replace')}".strip())
+        return body[:size]
+
+    def _ask(
+        self, method: str, path: str, headers: dict[str, str] | None = None, limit: int = _SAID
+    ) -> tuple[http.client.HTTPResponse, bytes]:
+        connection = self._connection
+        try:
+            if connection.sock is None:
+                # Apart from the handshake: the kernel accepts at once, also for a node that is busy.
+                connection.connect()
+                connection.sock.settimeout(self._patience.answer)
+                connection.sock = self._context.wrap_socket(connection.sock)
+            connection.request(method, path, headers=headers or {})
+            with connection.getresponse() as response:
+                body = response.read(limit)
+                if response.length:
+                    self.close()
+                return response, body
+        except (http.client.HTTPException, OSError) as error:
+            self.close()
+            raise NotToBeHad(str(error) or type(error).__name__) from error
+
+
+@dataclass
+class _Pieces:
+    """A file of a node, asked for piece by piece: the node holds what it answers in memory."""
+
+    node: NodeFiles
+    path: str
+    at: int = 0
+
+    def read(self, size: int, /) -> bytes:
+        piece = self.node.piece(self.path, self.at, size) if size else b""
+        self.at += len(piece)
+        return piece
+
+
+def gather_offers(
+    sources: Sequence[str], ask: Callable[[NodeFiles], Sequence[Offer]], patience: Patience, say: Say
+) -> Iterator[Offer]:
+    """What nodes offer that are asked side by side: what ends latest first, of equals that of the first source.
+
+    One that is dead or silent holds up nobody who has an offer for longer than `patience.better`.
+    """
+    answers: SimpleQueue[Sequence[Offer] | NotToBeHad] = SimpleQueue()
+
+    def ask_one(source: str) -> None:
+        answer: Sequence[Offer] | NotToBeHad = ()
+        try:
+            with closing(NodeFiles(source, patience)) as node:
+                answer = ask(node)
+        except NotToBeHad as error:
+            answer = NotToBeHad(f"{source}: {error}")
+        finally:
+            answers.put(answer)
+
+    for source in sources:  # not in a pool, whose threads the process would wait for at its end
+        threading.Thread(target=ask_one, args=(source,), daemon=True).start()
+    offers: list[Offer] = []
+    unanswered = len(sources)
+    while unanswered or offers:
+        try:
+            answer = answers.get(block=unanswered > 0, timeout=patience.better if offers else None)
+        except Empty:
+            offers.sort(key=lambda one: (-one.seqno, sources.index(one.source)))
+            yield offers.pop(0)
+            continue
+        unanswered -= 1
+        if isinstance(answer, NotToBeHad):
+            say("not-answered", error=str(answer))
+        else:
+            offers += answer

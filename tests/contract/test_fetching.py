@@ -1,0 +1,138 @@
+"""What `stage` fetches from nodes that run, before it asks for a sender (CCF facts §1.1, §14.3)."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import shutil
+import socket
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from ccf_operator.ccf.ledger.survey import survey
+from ccf_operator.contract.stage_plan import StagePlan
+from ccf_operator.stage import node_files
+from ccf_operator.stage.history import held_up_to
+from ccf_operator.stage.joining import HistoryRequest, Part
+from ccf_operator.stage.staging import stage
+from contract.sandbox import RunningNode, Sandbox
+from contract.services import newest_snapshot, snapshots_of, write
+from contract.test_versions import DEV5, LATEST, LTS, service_with_snapshots
+from members import generate_member
+from simulator.versions import Build
+from unit.stage.transfers import Carried
+from unit.stage.volumes import names, plan, plan_json, silent
+
+
+@pytest.fixture(autouse=True)
+def _nodes_may_be_slow(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Longer than any test may take: whoever waits for a silent node fails."""
+    monkeypatch.setattr(node_files, "BRIEF", node_files.Patience(connection=3600, answer=3600, better=0.1))
+
+
+@pytest.fixture
+def mute() -> Iterator[str]:
+    """The address of one that accepts connections and says nothing."""
+    with socket.create_server(("127.0.0.1", 0)) as listening:
+        yield f"127.0.0.1:{listening.getsockname()[1]}"
+
+
+DEAD = "127.0.0.1:1"
+
+
+@dataclass
+class Service:
+    """A node that serves files, its newest snapshot, and what a sender beside it was asked for."""
+
+    node: RunningNode
+    seqno: int
+    snapshot: Path
+    root: Path
+    asked: list[HistoryRequest] = field(default_factory=list)
+
+    @property
+    def address(self) -> str:
+        return self.node.node.address("primary")
+
+    def volume(self, name: str) -> Path:
+        """One with its ledger, and no snapshot."""
+        shutil.copytree(self.node.ledger, self.root / name / "gen-0" / "ledger")
+        (self.root / name / "gen-0" / "manifest.json").write_text(json.dumps(plan_json(0, "Start")))
+        return self.root / name
+
+    def joiner(self, generation: int, certificate: str | None = None, **history: Any) -> StagePlan:
+        found = survey([self.root / "source" / "gen-0" / "ledger"])
+        own = {"lineage": [0], "service": found.service_key} if generation else {"backfill": True, "ledgerBytes": 1}
+        known = {"leastSnapshot": 1, "joins": found.service_key, "snapshotSources": [self.address], **own}
+        certificate = certificate or found.service_certificate
+        return plan(generation, "Join", serviceCertificate=certificate, history={**known, **history})
+
+    def send(self, request: HistoryRequest, generation: Path) -> bool:
+        self.asked.append(request)
+        return Carried(self.root / "source")(request, generation)
+
+    async def staged(self, volume: Path, joiner: StagePlan) -> int | None:
+        await asyncio.to_thread(volume.mkdir, exist_ok=True)
+        return (await asyncio.to_thread(stage, volume, joiner, silent, None, self.send)).snapshot
+
+
+async def serving(sandbox: Sandbox, *features: str) -> Service:
+    node = await service_with_snapshots(sandbox, "SnapshotRead", *features)
+    service = Service(node, *await newest_snapshot(node, after=50), sandbox.root)
+    await write(sandbox, node, 1)
+    shutil.copytree(node.directory / "snapshots", service.volume("source") / "gen-0" / "snapshots")
+    return service
+
+
+def damage(path: Path) -> None:
+    content = bytearray(path.read_bytes())
+    content[len(content) // 2] ^= 1
+    path.write_bytes(content)
+
+
+@pytest.mark.parametrize("version", [LTS, DEV5, LATEST])
+async def test_joiners_fetch_a_snapshot_whoever_else_is_dead_or_silent(
+    sandbox: Sandbox, version: str, mute: str
+) -> None:
+    sandbox.build = Build.of(version)
+    service = await serving(sandbox)
+    sources = [mute, DEAD, service.node.node.address("operator"), service.address]
+    used, new = service.volume("used"), sandbox.root / "new"
+
+    assert await service.staged(used, service.joiner(1, snapshotSources=sources)) == service.seqno
+    assert names(used / "gen-1" / "snapshots") == {service.snapshot.name}
+    assert held_up_to(used / "gen-1" / "history") == service.seqno
+    assert await service.staged(new, service.joiner(0, snapshotSources=sources)) == service.seqno
+    assert (new / "gen-0" / "snapshots" / service.snapshot.name).read_bytes() == service.snapshot.read_bytes()
+    assert (names(new / "gen-0" / "history"), service.asked) == (set(), [])
+
+
+async def test_a_used_volume_takes_only_what_its_ledger_proves_and_is_recent(sandbox: Sandbox) -> None:
+    service = await serving(sandbox)
+    before, _ = snapshots_of(service.node)[-2]
+    damage(service.snapshot)
+    assert await service.staged(used := service.volume("a"), service.joiner(1)) == before
+    assert (held_up_to(used / "gen-1" / "history"), service.asked) == (before, [])
+    for bound in ("recentSnapshot", "leastSnapshot"):
+        joiner = service.joiner(1, None, **{bound: before + 1})
+        assert await service.staged(service.volume(bound), joiner) == service.seqno
+        assert service.asked.pop().part is Part.ALL
+
+
+async def test_a_new_volume_asks_a_sender_where_a_fetched_snapshot_will_not_do(sandbox: Sandbox) -> None:
+    service = await serving(sandbox)
+    cases = {
+        "nobody answers": service.joiner(0, snapshotSources=[DEAD]),
+        "too old": service.joiner(0, leastSnapshot=service.seqno + 1),
+        "another service's": service.joiner(0, generate_member("another").certificate_pem),
+        "the ledger may not fit": service.joiner(0, ledgerBytes=1 << 60),
+        "nobody knows its size": service.joiner(0, ledgerBytes=None),
+    }
+    for why, joiner in cases.items():
+        service.asked.clear()
+        await service.staged(sandbox.root / why, joiner)
+        assert [request.part for request in service.asked[:1]] == [Part.SNAPSHOT], why

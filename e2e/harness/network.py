@@ -322,6 +322,13 @@ class Network:
                 raise
         return lost[-1]
 
+    def check_every_node_gives_receipts(self) -> None:
+        """Of the oldest transaction that `write` has committed, of the newest, and of one in the middle."""
+        written = self.client.committed
+        for node in self.serving():
+            for entry in (written[0], written[len(written) // 2], written[-1]):
+                self.client.wait_for_receipt(self.interface(node), entry.tx_id)
+
     def write(self, number: int = 3) -> None:
         """A client writes and waits for the commit."""
         patiently("the client's entries are committed", lambda: self.client.write(self.interface(), number))

@@ -115,6 +115,7 @@ def test_a_damaged_ledger_is_never_chosen(network: NewNetwork, operator: Operato
     status = bank.wait_for_recovered()
     told = status["history"][0]["candidates"][volume]
     assert any(told.startswith(result) for result in damage.results)
+    bank.check_every_node_gives_receipts()
     bank.check_nothing_is_missing()
 
 
@@ -137,6 +138,7 @@ def test_a_volume_of_an_earlier_service_is_never_chosen(
     _was_not_chosen(attempt, joiner["volume"], frozenset({"WrongService", "Damaged"}))
     bank.accept_recovery()
     bank.wait_for_recovered(2)
+    bank.check_every_node_gives_receipts()
     bank.check_nothing_is_missing()
 
 

@@ -21,6 +21,7 @@ def _on_small_disks(network: NewNetwork, setting: Setting, size: str) -> Network
 @pytest.mark.alone
 def test_the_disk_of_one_node_is_full(network: NewNetwork, setting: Setting) -> None:
     bank = _on_small_disks(network, setting, "32m").busy()
+    bank.write()
     victim = bank.primary()
     volume, others = bank.volume_of(victim), [node for node in bank.trusted() if node != victim]
     setting.faults.fill(bank.kubectl, volume)
@@ -35,6 +36,7 @@ def test_the_disk_of_one_node_is_full(network: NewNetwork, setting: Setting) -> 
     assert attempt["winner"]["volume"] != volume
     setting.faults.drain(bank.kubectl, volume)
     bank.let_members_recover()
+    bank.check_every_node_gives_receipts()
     bank.check_nothing_is_missing()
 
 
@@ -42,6 +44,7 @@ def test_the_disk_of_one_node_is_full(network: NewNetwork, setting: Setting) -> 
 @pytest.mark.alone
 def test_all_disks_are_full(network: NewNetwork, setting: Setting) -> None:
     bank = _on_small_disks(network, setting, "32m").busy()
+    bank.write()
     volumes = [bank.volume_of(node) for node in bank.trusted()]
     for volume in volumes:
         setting.faults.fill(bank.kubectl, volume)
@@ -52,6 +55,7 @@ def test_all_disks_are_full(network: NewNetwork, setting: Setting) -> None:
         setting.faults.resize(bank.kubectl, volume, "64m")
     bank.wait_for_winner(within=180)
     bank.let_members_recover()
+    bank.check_every_node_gives_receipts()
     bank.check_nothing_is_missing()
 
 
@@ -73,6 +77,7 @@ def test_a_disk_that_fills_in_a_recovery(
 ) -> None:
     """Right after the choice, or while members are asked: the others go on, with another winner if need be."""
     bank = _on_small_disks(network, setting, "32m").busy()
+    bank.write()
     bank.kill(*bank.trusted())
     attempt = bank.wait_for_winner()
     if reason is not None:
@@ -82,6 +87,7 @@ def test_a_disk_that_fills_in_a_recovery(
     bank.let_members_act_until("people read that a disk is full", lambda _: "space" in bank.words())
     setting.faults.drain(bank.kubectl, volume)
     bank.let_members_recover(within=180)
+    bank.check_every_node_gives_receipts()
     bank.check_nothing_is_missing()
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+import re
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -33,13 +35,13 @@ def test_a_long_ledger_is_recovered_from_a_snapshot_and_new_volumes_get_all_of_i
     assert max(one.get("snapshot") or 0 for one in awaiting["attempt"]["candidates"]) >= EVERY
     bank.let_members_recover()
     _every_node_is_spared_the_beginning(bank)
-    _every_node_has_it(bank)
+    bank.check_every_node_gives_receipts()
 
     bank.nodes = 4
     bank.kubectl.apply(bank.manifest())
     bank.let_members_recover()
     _every_node_is_spared_the_beginning(bank)
-    _every_node_has_it(bank)
+    bank.check_every_node_gives_receipts()
     assert [record["history"].get("backfill") for record in bank.records() if record["generation"] == 0] == [True]
     bank.check_nothing_is_missing()
 
@@ -56,14 +58,6 @@ def _wait_for_snapshots_on_every_volume(bank: Network) -> None:
 def _every_node_is_spared_the_beginning(bank: Network) -> None:
     for node in bank.serving():
         assert bank.interface(node).ask(lambda client: client.get("/node/state"))["startup_seqno"] >= EVERY
-
-
-def _every_node_has_it(bank: Network) -> None:
-    """The oldest, the newest and a transaction in the middle are proven by every node."""
-    written = bank.client.committed
-    for node in bank.serving():
-        for entry in (written[0], written[len(written) // 2], written[-1]):
-            bank.client.wait_for_receipt(bank.interface(node), entry.tx_id)
 
 
 @pytest.mark.extended
@@ -85,7 +79,7 @@ def test_the_same_is_recovered_with_a_snapshot_and_without(network: NewNetwork, 
     attempt = bank.status()["attempt"]
     assert {one["txID"] for one in attempt["candidates"]} == {attempt["winner"]["txID"]}
     bank.let_members_recover()
-    _every_node_has_it(bank)
+    bank.check_every_node_gives_receipts()
     assert bank.missing() == []
 
 
@@ -111,7 +105,7 @@ def test_the_volume_of_the_node_that_made_the_snapshots_is_lost(network: NewNetw
     assert all((one.get("snapshot") or 0) >= EVERY for one in attempt["candidates"] if one["volume"] != lost)
     bank.let_members_recover()
     _every_node_is_spared_the_beginning(bank)
-    _every_node_has_it(bank)
+    bank.check_every_node_gives_receipts()
     bank.check_nothing_is_missing()
 
 
@@ -168,6 +162,15 @@ def _remove_a_file_after_the_snapshot(bank: Network, volume: str) -> None:
         path.unlink()
 
 
+def _cut_the_ledger_before_the_newest_snapshot(bank: Network, volume: str) -> None:
+    """What is left is of the service that runs. A joiner that started from that snapshot would never replicate."""
+    *_, before, newest = _snapshots_of_the_present_service(bank, volume)
+    assert _seqno(before) < _seqno(newest)
+    for path in _files(bank, volume, "ledger_*"):
+        if int(re.findall(r"\d+", path.name)[0]) > _seqno(before):
+            path.unlink()
+
+
 def _remove_all_after_the_first_file(bank: Network, volume: str) -> None:
     """So that the snapshots are of what the ledger does not hold any more."""
     for path in _files(bank, volume, "ledger_*"):
@@ -181,6 +184,7 @@ DAMAGES = {
     _leave_snapshots_of_earlier_services_only: WHOLE,
     # CCF drops the hundred entries around a hole, and with them maybe the last recovery (CCF facts §14.1).
     _remove_a_file_after_the_snapshot: frozenset({"Damaged", "WrongService"}),
+    _cut_the_ledger_before_the_newest_snapshot: WHOLE,
     _remove_all_after_the_first_file: frozenset({"WrongService"}),
 }
 
@@ -206,7 +210,7 @@ def test_whatever_becomes_of_the_volume_with_the_snapshots_the_same_is_recovered
         assert {one["result"] for one in others} <= WHOLE, damage.__name__
         assert tx_id(attempt["winner"]["txID"]) >= max(tx_id(one["txID"]) for one in others)
         bank.let_members_recover(number)
-        _every_node_has_it(bank)
+        bank.check_every_node_gives_receipts()
     bank.check_nothing_is_missing()
 
 
@@ -245,7 +249,7 @@ def test_files_of_a_lost_branch_stay_out_of_later_recoveries(network: NewNetwork
 
 def _recover_from_one_alone(bank: Network, operator: Operator, left: str, recoveries: int = 1) -> None:
     """All other volumes are lost: the one that is left has everything that was committed up to its end."""
-    _every_node_has_it(bank)
+    bank.check_every_node_gives_receipts()
     with operator.away():
         bank.lose_all_volumes_but(left)
     bank.wait_for_phase("Blocked")
@@ -253,7 +257,7 @@ def _recover_from_one_alone(bank: Network, operator: Operator, left: str, recove
     bank.approve_as_told()
     past = bank.let_members_recover(recoveries)["history"][0]
     assert past["winnerVolume"] == left
-    _every_node_has_it(bank)
+    bank.check_every_node_gives_receipts()
     bank.check_only_the_told_is_missing(before, past["txID"])
 
 
@@ -304,7 +308,7 @@ def test_five_recoveries_on_volumes_that_could_not_hold_the_ledger_twice(network
     for number in range(1, 6):
         bank.kill(*bank.trusted())
         bank.let_members_recover(number)
-        _every_node_has_it(bank)
+        bank.check_every_node_gives_receipts()
     bank.check_nothing_is_missing()
 
 
@@ -325,25 +329,98 @@ def test_a_new_volume_without_room_for_the_ledger(network: NewNetwork, setting: 
     (new,) = bank.volumes() - before
     setting.faults.resize(bank.kubectl, new, "64m")
     bank.let_members_recover(recoveries=0, within=180)
-    _every_node_has_it(bank)
+    bank.check_every_node_gives_receipts()
     bank.check_nothing_is_missing()
+
+
+# In the middle of a copy
+
+
+LARGE = 60_000
+"""Bytes of an entry, for a ledger of 300 MB: its copy takes longer than stopping a process does."""
+
+
+def _freeze_while_it_receives(bank: Network, role: str, container: str, volume: str) -> str:
+    """Stop the pod that receives a ledger onto a volume, when it has some of it and not all; the pod's name."""
+
+    def receiver() -> str | None:
+        pods = bank.kubectl.list("pods", f"ccf.dev/role={role}")
+        pods = [pod for pod in pods if pod["status"]["phase"] in ("Pending", "Running")]
+        return next((pod["metadata"]["name"] for pod in pods if volume in json.dumps(pod["spec"]["volumes"])), None)
+
+    pod = eventually("a pod is to receive the ledger", receiver, within=120)
+    root = bank.setting.faults.volume_path(bank.kubectl, volume)
+
+    def received() -> int:
+        return sum(path.stat().st_size for path in root.glob("gen-*/history/**/ledger_*.committed"))
+
+    eventually("it has received a file", received, within=60, every=0.01)
+    bank.setting.faults.freeze(bank.kubectl, pod, container)
+    assert received() < ENTRIES * LARGE, "the copy was over"
+    return pod
+
+
+def _grown_by_a_node(bank: Network) -> tuple[str, str]:
+    """Write a ledger and add a node; its volume, and the pod that stands still in the middle of backfilling that."""
+    bank.busy().write()
+    lengthen_ledger(bank.interface(bank.primary()), ENTRIES, LARGE)
+    bank.write()
+    before = bank.volumes()
+    bank.nodes = 4
+    bank.kubectl.apply(bank.manifest())
+    (new,) = eventually("a volume is added", lambda: bank.volumes() - before, within=60)
+    return new, _freeze_while_it_receives(bank, "backfill", "scanner", new)
 
 
 @pytest.mark.extended
 def test_a_primary_killed_while_a_new_volume_is_filled(network: NewNetwork) -> None:
     """Its joiner has not been trusted, and makes way for another, which takes over what was received."""
-    bank = network(spec=LONG)
-    bank.busy().write()
-    lengthen_ledger(bank.interface(bank.primary()), ENTRIES, SIZE)
-    bank.write()
-    bank.nodes = 4
-    bank.kubectl.apply(bank.manifest())
-
-    def is_filled() -> bool:
-        return bool(bank.kubectl.names("pods", "ccf.dev/role=backfill"))
-
-    eventually("the new volume is filled", is_filled, within=60, every=0.1)
+    bank = network(spec={**LONG, "snapshots": {"txCount": 1000}})
+    _grown_by_a_node(bank)
     bank.kill(bank.primary())
-    bank.let_members_recover(0)
-    _every_node_has_it(bank)
+    bank.let_members_recover(0, within=180)
+    bank.check_every_node_gives_receipts()
     bank.check_nothing_is_missing()
+
+
+@pytest.mark.extended
+@pytest.mark.alone
+def test_a_disk_that_fills_while_it_is_backfilled(network: NewNetwork, setting: Setting) -> None:
+    storage = {"storageClassName": setting.faults.small_volumes("512m")}
+    bank = network(spec={**LONG, "snapshots": {"txCount": 1000}, "storage": storage})
+    volume, receiver = _grown_by_a_node(bank)
+    _fill_and_drain(bank, volume, receiver)
+    bank.let_members_recover(0, within=180)
+    bank.check_every_node_gives_receipts()
+    bank.check_nothing_is_missing()
+
+
+@pytest.mark.extended
+@pytest.mark.alone
+def test_a_disk_that_fills_while_a_joiner_of_a_recovery_is_sent_the_ledger(
+    network: NewNetwork, setting: Setting, operator: Operator
+) -> None:
+    storage = {"storageClassName": setting.faults.small_volumes("512m"), "scrubInterval": "5s"}
+    bank = network(spec={**LONG, "snapshots": {"txCount": 1000}, "storage": storage})
+    bank.busy().write()
+    lengthen_ledger(bank.interface(bank.primary()), ENTRIES, LARGE)
+    bank.write()
+    _wait_for_snapshots_on_every_volume(bank)
+    volume = min(bank.volumes())
+    with operator.away():
+        bank.kill(*bank.trusted())
+        setting.faults.wipe(bank.kubectl, volume)
+    bank.wait_for_winner()
+    _fill_and_drain(bank, volume, _freeze_while_it_receives(bank, "node", "stage", volume))
+    bank.let_members_recover(within=180)
+    bank.check_every_node_gives_receipts()
+    bank.check_nothing_is_missing()
+
+
+def _fill_and_drain(bank: Network, volume: str, frozen: str) -> None:
+    """A frozen pod goes on with a disk that is full, until people read of that."""
+    faults = bank.setting.faults
+    faults.fill(bank.kubectl, volume)
+    faults.thaw(bank.kubectl, frozen)
+    eventually("people read that the disk is full", lambda: "ENOSPC" in bank.words(), within=90)
+    faults.drain(bank.kubectl, volume)

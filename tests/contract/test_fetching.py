@@ -9,15 +9,20 @@ import socket
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
+from ccf_operator.ccf.ledger.files import read_lineage
 from ccf_operator.ccf.ledger.survey import survey
+from ccf_operator.contract.layout import INCOMING
 from ccf_operator.contract.stage_plan import StagePlan
 from ccf_operator.stage import node_files
+from ccf_operator.stage.backfill import backfill
 from ccf_operator.stage.history import held_up_to
 from ccf_operator.stage.joining import HistoryRequest, Part
+from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.staging import stage
 from contract.sandbox import RunningNode, Sandbox
 from contract.services import newest_snapshot, snapshots_of, write
@@ -79,6 +84,26 @@ class Service:
         await asyncio.to_thread(volume.mkdir, exist_ok=True)
         return (await asyncio.to_thread(stage, volume, joiner, silent, None, self.send)).snapshot
 
+    async def started(self, name: str) -> Path:
+        """A new volume whose node has started from the snapshot, and has not been trusted."""
+        assert await self.staged(self.root / name, self.joiner(0)) == self.seqno
+        return self.root / name
+
+    def trust(self, volume: Path) -> None:
+        """Its node writes what follows the snapshot."""
+        for path in (self.root / "source" / "gen-0" / "ledger").glob(f"ledger_{self.seqno + 1}*"):
+            shutil.copy(path, volume / "gen-0" / "ledger")
+
+    async def backfilled(self, volume: Path, *sources: str) -> list[int]:
+        """After which entries a sender was asked to go on; the volume has the very files of the ledger afterwards."""
+        self.asked.clear()
+        joiner = self.joiner(0, chunkSources=list(sources or [self.address]))
+        await asyncio.to_thread(backfill, volume, volume, joiner, silent, Reading(), self.send)
+        sent = read_lineage([self.root / "source" / "gen-0" / "ledger"]).committed
+        expected = {file.path.name: file.path.read_bytes() for file in sent if file.first <= self.seqno}
+        assert {path.name: path.read_bytes() for path in (volume / "gen-0" / "history").iterdir()} == expected
+        return [request.after for request in self.asked]
+
 
 async def serving(sandbox: Sandbox, *features: str) -> Service:
     node = await service_with_snapshots(sandbox, "SnapshotRead", *features)
@@ -136,3 +161,46 @@ async def test_a_new_volume_asks_a_sender_where_a_fetched_snapshot_will_not_do(s
         service.asked.clear()
         await service.staged(sandbox.root / why, joiner)
         assert [request.part for request in service.asked[:1]] == [Part.SNAPSHOT], why
+
+
+async def test_a_backfill_fetches_the_chunks_and_needs_no_sender_once_the_evidence_is_to_be_had(
+    sandbox: Sandbox,
+) -> None:
+    sandbox.build = Build.of(LATEST)
+    service = await serving(sandbox, "LedgerChunkRead")
+    early, trusted, late = [await service.started(name) for name in ("early", "trusted", "late")]
+    assert await service.backfilled(early) == [service.seqno], "the evidence alone is sent"
+    service.trust(trusted)
+    assert await service.backfilled(trusted, DEAD, service.node.node.address("operator"), service.address) == []
+    await write(sandbox, service.node, 50)
+    await newest_snapshot(service.node, after=service.seqno)
+    assert await service.backfilled(late) == [], "the file with the evidence is closed"
+
+
+async def test_a_sender_goes_on_where_nodes_serve_no_more_and_replaces_what_is_damaged(
+    sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    sandbox.build = Build.of(LATEST)
+    service = await serving(sandbox, "LedgerChunkRead")
+    volumes = {name: await service.started(name) for name in ("off", "full", "killed", "damaged", "lacking")}
+    for volume in volumes.values():
+        service.trust(volume)
+    first, second, *_ = read_lineage([service.node.ledger]).committed
+    assert await service.backfilled(volumes["off"], service.node.node.address("operator")) == [0]
+
+    with monkeypatch.context() as patched:
+        patched.setattr(shutil, "disk_usage", lambda _path: SimpleNamespace(free=first.path.stat().st_size))
+        with pytest.raises(OSError, match="are to be fetched"):
+            await service.backfilled(volumes["full"])
+    assert names(volumes["full"] / "gen-0" / "history" / INCOMING / "history") == set()
+
+    (left := volumes["killed"] / "gen-0" / "history" / INCOMING / "history").mkdir(parents=True)
+    shutil.copy(first.path, left)
+    (left / f"{second.path.name}.part").write_bytes(b"cut off")
+    damage(first.path)
+    assert await service.backfilled(volumes["killed"]) == [], "what is whole is not fetched again"
+    assert await service.backfilled(volumes["damaged"]) == [service.seqno, 0]
+
+    shutil.copy(sandbox.root / "source" / "gen-0" / "ledger" / first.path.name, first.path)
+    second.path.unlink()
+    assert await service.backfilled(volumes["lacking"]) == [first.last]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import shutil
 
 from ccf_operator.model import labels
+from integration.test_scrubbing import verified
 from integration.world.api import Raw
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
@@ -70,6 +71,11 @@ async def add_node_whose_backfill_waits(world: World) -> Raw:
     for _ in range(12):
         await world.write()
     await world.at_rest()
+    return await add_node(world)
+
+
+async def add_node(world: World) -> Raw:
+    """To a service that has a snapshot; the pod of its backfill is held."""
     world.kubelet.trouble.held_roles.add(labels.Role.BACKFILL.value)
     await world.api.patch(world.path, {"spec": {"nodes": 4}})
     await world.watch.until("it asks to be trusted", lambda s: "node_to_trusted" in s.status.get("nextStep", ""))
@@ -77,6 +83,19 @@ async def add_node_whose_backfill_waits(world: World) -> Raw:
     await world.consortium.trust(world.node(world.majority()[0]), world.certificate(), new["nodeId"])
     await world.watch.until("it has caught up", lambda s: s.nodes(name=new["name"], serving=True))
     return new
+
+
+async def test_a_new_volume_that_the_ledger_is_known_to_fit_on_is_joined_without_a_sender(world: World) -> None:
+    await world.operator()
+    await world.open(snapshots=EVERY_10, pods={"hostSpread": "Preferred"}, storage={"scrubInterval": "1s"})
+    for _ in range(12):
+        last = await world.write()
+    most = int(last.tx_id.partition(".")[2]) * 2 // 3
+    await world.watch.until("most of it is measured", lambda s: max(verified(s).values(), default=0) >= most)
+    await world.api.patch(world.path, {"spec": {"storage": {"scrubInterval": "24h"}}})
+    world.kubelet.trouble.held_roles.add(labels.Role.SENDER.value)
+    new = await add_node(world)
+    assert world.node(new["name"]).startup_seqno >= 10
 
 
 def recoverable(watch: NetworkWatch) -> str:

@@ -56,6 +56,8 @@ class HistoryPlan:
     """Of a joiner: it may start with a snapshot alone, for what came before is copied while it runs."""
     snapshot_sources: tuple[str, ...] = ()
     """Of a joiner: `host:port` of the nodes that may serve a snapshot; first whom it joins through."""
+    chunk_sources: tuple[str, ...] = ()
+    """Of a joiner that is backfilled: those of them that may serve files of the ledger, in the order to ask them."""
     ledger_bytes: int | None = None
     """Of a joiner that is backfilled: about how large the ledger is; None: nobody knows."""
 
@@ -72,6 +74,7 @@ class HistoryPlan:
             "token": self.token or None,
             "backfill": self.backfill or None,
             "snapshotSources": list(self.snapshot_sources) or None,
+            "chunkSources": list(self.chunk_sources) or None,
             "ledgerBytes": self.ledger_bytes,
         }
         return {key: value for key, value in every.items() if value is not None}
@@ -197,6 +200,7 @@ def _history(found: dict[str, Any], generation: int) -> HistoryPlan:
             token=str(found.get("token") or ""),
             backfill=bool(found.get("backfill")),
             snapshot_sources=_addresses(found, "snapshotSources"),
+            chunk_sources=_addresses(found, "chunkSources"),
             ledger_bytes=None if size is None else _number(size, "history.ledgerBytes"),
         )
     except (ValueError, TypeError) as error:

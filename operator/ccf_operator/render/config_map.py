@@ -76,6 +76,7 @@ def _history(order: NodeOrder, history: LedgerHistory) -> HistoryPlan:
         token=order.history_token if order.record.command is Command.JOIN else "",
         backfill=bool(history.backfill),
         snapshot_sources=order.snapshot_sources,
+        chunk_sources=order.chunk_sources,
         ledger_bytes=order.ledger_bytes,
     )
 

@@ -56,6 +56,8 @@ class NodeOrder:
     """What a joiner and whoever sends it the history of the ledger know each other by."""
     snapshot_sources: tuple[str, ...] = ()
     """`host:port` of the nodes that a joiner may fetch a snapshot from."""
+    chunk_sources: tuple[str, ...] = ()
+    """Those of them that its volume may be backfilled from; last whom it joins through, which has most to do."""
     ledger_bytes: int | None = None
     """About how large the ledger is that a joiner's volume is backfilled with; None if nobody knows."""
 
@@ -130,6 +132,7 @@ def order(
     version = version_or_none(record.image_version or planned.ccf_version)
     _check_version(planned, version)
     sources = file_sources(status, record) if record.command is Command.JOIN else []
+    with_chunks = [one for one in reversed(sources) if supports(_reported_version(one), Capability.LEDGER_CHUNKS)]
     return NodeOrder(
         platform=platform,
         network=network,
@@ -143,6 +146,7 @@ def order(
         former=former,
         history_token=history_token,
         snapshot_sources=tuple(_serves_files_at(one) for one in sources),
+        chunk_sources=tuple(_serves_files_at(one) for one in with_chunks if record.backfill is not None),
         ledger_bytes=expected_ledger_bytes(status) if record.backfill is not None else None,
         ccf_version=version,
         peer_versions=frozenset(

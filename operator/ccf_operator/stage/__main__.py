@@ -75,9 +75,7 @@ def _scan(arguments: Sequence[str]) -> int:
         with _told(reading := Reading(), options.progress):
             found = scan_volume(options.volume, _say, reading)
     except OSError as error:
-        _say("failed", error=str(error))
-        options.termination_log.write_text(str(error))
-        return ExitCode.FAILED
+        return _fail(error, options.termination_log)
     _say("scanned", **found.to_json())
     options.termination_log.write_text(scan_report.dump_report(found))
     return ExitCode.STAGED
@@ -106,8 +104,7 @@ def _scrub(arguments: Sequence[str]) -> int:
     try:
         report = scrub(options.volume, options.writable, order, _say)
     except OSError as error:
-        options.termination_log.write_text(f"{type(error).__name__}: {error}")
-        return ExitCode.FAILED
+        return _fail(error, options.termination_log)
     options.termination_log.write_text(dump_report(report))
     return ExitCode.STAGED
 

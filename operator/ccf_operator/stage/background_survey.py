@@ -22,8 +22,8 @@ from ccf_operator.stage.surveying import Say, survey_on_volume
 
 AT_A_TIME = 8
 """Files of one step. The end of a step is waited for, and that is not told as progress."""
-_PAUSE = 0.1
-"""Seconds until it looks again whether files have come."""
+_FIRST_PAUSE, _LONGEST_PAUSE = 0.1, 1.0
+"""Seconds until it looks again whether files have come: doubled for as long as none do."""
 
 
 @contextmanager
@@ -45,10 +45,13 @@ def _follow(volume: Path, directory: Path, read: int, over: threading.Event, say
     """What was found whole, once there are more files than `read`; it stops at the first that is not."""
     verified: VerifiedLedger | None = None
     files: Sequence[LedgerFile] = ()
+    pause = _FIRST_PAUSE
     while not over.is_set():
         if len(files) <= read and len(files := _committed(directory)) <= read:
-            over.wait(_PAUSE)
+            over.wait(pause)
+            pause = min(2 * pause, _LONGEST_PAUSE)
             continue
+        pause = _FIRST_PAUSE
         read = min(read + AT_A_TIME, len(files))
         lineage = Lineage(tuple(files[:read]), ())
         if verified is None:

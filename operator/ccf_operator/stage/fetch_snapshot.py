@@ -80,6 +80,7 @@ class SnapshotFetcher:
         try:
             if (free := shutil.disk_usage(self.directory).free) < ROOM * offer.size:
                 raise NotToBeHad(f"it has {offer.size:,} bytes, and only {free:,} are free")
+            self.reading.expect(offer.size)
             with closing(NodeFiles(offer.source, AMPLE)) as node:
                 node.download(offer, partial.path, self.reading)
             if not holds(partial):

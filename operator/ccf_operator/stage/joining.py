@@ -83,6 +83,18 @@ Receive = Callable[[HistoryRequest, Path], bool]
 """Receives files into the directories of a generation, from whoever has them; whether anybody had."""
 
 
+def files_with_evidence(ledger: Lineage, request: HistoryRequest) -> list[LedgerFile]:
+    """Those from the snapshot whose chunks are asked for up to the entry that proves it."""
+    return [file for file in (*ledger.committed, *ledger.tail) if request.least < file.first <= request.evidence]
+
+
+def remove_what_is_replaced(generation: Path) -> None:
+    """Remove what a connection has left that broke, or that brought what proved nothing: it takes room."""
+    for name in (SNAPSHOTS, EVIDENCE):
+        clear(generation / name)
+    keep_files(generation / HISTORY, chain(read_lineage([generation / HISTORY]).committed))
+
+
 def receive_snapshot(
     generation: Path, history: HistoryPlan, service_certificate: str, say: Say, reading: Reading, receive: Receive
 ) -> int | None:

@@ -91,7 +91,6 @@ class NodeFiles:
 
     def download(self, offer: Offer, target: Path, reading: Reading) -> None:
         """Write a file to one that must not exist; the caller syncs its directory. Raises OSError, too."""
-        reading.expect(offer.size)
         reading.enter(offer.name)
         if (written := copy_stream_unsynced(_Pieces(self, offer.path), offer.size, target, reading.reach)) < offer.size:
             raise NotToBeHad(f"it ends after {written:,} of {offer.size:,} bytes")

@@ -18,18 +18,25 @@ import socket
 import ssl
 import time
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import asdict, dataclass, field, replace
 from io import BufferedIOBase, BufferedReader
 from pathlib import Path
 
-from ccf_operator.ccf.ledger.files import Lineage, chain, ledger_file, read_lineage
+from ccf_operator.ccf.ledger.files import LedgerFile, chain, ledger_file, read_lineage
 from ccf_operator.contract.layout import HISTORY, SNAPSHOTS
 from ccf_operator.stage.durable_files import PIECE, copy_stream_unsynced, sync_directory, sync_file
 from ccf_operator.stage.generations import recorded_lineage
-from ccf_operator.stage.history import clear, held_up_to, keep_files, ledger_directories, snapshot_directories
-from ccf_operator.stage.joining import EVIDENCE, PARTIAL, HistoryRequest, Part
+from ccf_operator.stage.history import held_up_to, ledger_directories, snapshot_directories
+from ccf_operator.stage.joining import (
+    EVIDENCE,
+    PARTIAL,
+    HistoryRequest,
+    Part,
+    files_with_evidence,
+    remove_what_is_replaced,
+)
 from ccf_operator.stage.listening import listen
 from ccf_operator.stage.ownership import refuse_files_of_another
 from ccf_operator.stage.reading import Reading
@@ -49,45 +56,42 @@ class TransferFailed(Exception):
     """The other end is not who it should be, or says what cannot be understood."""
 
 
-def offer(volume: Path, generation: int, request: HistoryRequest) -> list[tuple[str, Path]]:
+@dataclass(frozen=True)
+class _Offered:
+    """Files, each with the directory of the joiner's generation that it is for, and the bytes that will follow them."""
+
+    files: Sequence[tuple[str, Path]] = ()
+    backfilled: int = 0
+
+
+def _offer(volume: Path, generation: int, request: HistoryRequest) -> _Offered:
     """The newest snapshot that fits, what is missing before it, and what proves it, or the part that is asked for.
 
-    Nothing where it is not all there. Each file comes with the directory of the joiner's generation that it is for.
-    Raises OSError.
+    Nothing where it is not all there. Raises OSError.
     """
     from ccf_operator.ccf.ledger.snapshots import chunks_up_to, complete_snapshots
 
     lineage = recorded_lineage(volume, generation)
     ledger = read_lineage(ledger_directories(volume, lineage))
+
+    def lacking(chunks: Sequence[LedgerFile], proving: Iterable[LedgerFile]) -> list[tuple[str, Path]]:
+        before = [(HISTORY, file.path) for file in chunks if (file.last or 0) > request.after]
+        return [*before, *((EVIDENCE, file.path) for file in proving)]
+
     if request.part is Part.CHUNKS:
-        return _offer_chunks(ledger, request)
+        chunks = chunks_up_to(ledger.committed, request.least)
+        return _Offered(lacking(chunks, files_with_evidence(ledger, request)) if chunks is not None else ())
     for snapshot in complete_snapshots(snapshot_directories(volume, lineage)):
         chunks = chunks_up_to(ledger.committed, snapshot.seqno)
         if snapshot.seqno < request.least:
             break
         if chunks is not None and (request.before == 0 or snapshot.seqno < request.before):
-            if request.part is Part.SNAPSHOT:
-                return [(SNAPSHOTS, snapshot.path)]
+            if request.part is Part.SNAPSHOT:  # no node starts on a volume that the rest will not fit on
+                rest = sum(file.path.stat().st_size for file in chain(ledger.committed))
+                return _Offered([(SNAPSHOTS, snapshot.path)], rest)
             later = [file for file in ledger.committed if (file.last or 0) > snapshot.seqno]
-            return [
-                (SNAPSHOTS, snapshot.path),
-                *((HISTORY, file.path) for file in chunks if (file.last or 0) > request.after),
-                *((EVIDENCE, file.path) for file in [*later, *ledger.tail]),
-            ]
-    return []
-
-
-def _offer_chunks(ledger: Lineage, request: HistoryRequest) -> list[tuple[str, Path]]:
-    from ccf_operator.ccf.ledger.snapshots import chunks_up_to
-
-    chunks = chunks_up_to(ledger.committed, request.least)
-    if chunks is None:
-        return []
-    proving = [file for file in (*ledger.committed, *ledger.tail) if request.least < file.first <= request.evidence]
-    return [
-        *((HISTORY, file.path) for file in chunks if (file.last or 0) > request.after),
-        *((EVIDENCE, file.path) for file in proving),
-    ]
+            return _Offered([(SNAPSHOTS, snapshot.path), *lacking(chunks, [*later, *ledger.tail])])
+    return _Offered()
 
 
 def send(volume: Path, generation: int, token: str, address: tuple[str, int], say: Say) -> None:
@@ -106,10 +110,7 @@ def send(volume: Path, generation: int, token: str, address: tuple[str, int], sa
             raise TransferFailed("whoever listens there does not know the token")
         request = _request(said)
         with contextlib.ExitStack() as opened:
-            found = _open(volume, generation, request, opened)
-            size = sum(os.stat(path if file is None else file.fileno()).st_size for _, path, file in found)
-            if found and request.part is Part.SNAPSHOT:  # no node starts on a volume that the rest will not fit on
-                size += _committed_bytes(volume, generation)
+            found, size = _open(volume, generation, request, opened)
             _write_line(stream, {"mac": _mac(token, _SENDER, certificate), "files": len(found), "bytes": size})
             for directory, path, file in found:
                 _send_file(stream, directory, path, file, say)
@@ -125,24 +126,21 @@ def _request(said: dict[str, object]) -> HistoryRequest:
     return HistoryRequest(after, least, before, Part(str(part)), evidence)
 
 
-def _committed_bytes(volume: Path, generation: int) -> int:
-    ledger = read_lineage(ledger_directories(volume, recorded_lineage(volume, generation)))
-    return sum(file.path.stat().st_size for file in chain(ledger.committed))
-
-
 def _open(
     volume: Path, generation: int, request: HistoryRequest, opened: contextlib.ExitStack
-) -> list[tuple[str, Path, BufferedReader | None]]:
-    """What is offered, with the files opened that the node may give another name meanwhile."""
+) -> tuple[list[tuple[str, Path, BufferedReader | None]], int]:
+    """What is offered, with the files opened that the node may give another name meanwhile, and the room it takes."""
     while True:
-        found = offer(volume, generation, request)
+        offered = _offer(volume, generation, request)
         try:
-            return [
+            found = [
                 (directory, path, None if directory == HISTORY else opened.enter_context(path.open("rb")))
-                for directory, path in found
+                for directory, path in offered.files
             ]
         except FileNotFoundError:
             continue  # it had another name by then
+        size = sum(os.stat(path if file is None else file.fileno()).st_size for _, path, file in found)
+        return found, size + offered.backfilled
 
 
 def _send_file(stream: BufferedIOBase, directory: str, path: Path, opened: BufferedReader | None, say: Say) -> None:
@@ -206,7 +204,7 @@ class Receiver:
             if not _is_mac(said.get("mac"), self.token, _SENDER, context.certificate):
                 raise TransferFailed("whoever connected does not know the token")
             files, size = _number(said, "files"), _number(said, "bytes")
-            _remove_what_is_replaced(generation)
+            remove_what_is_replaced(generation)
             if (free := shutil.disk_usage(generation).free) < size:
                 raise OSError(errno.ENOSPC, f"{size:,} bytes of the ledger are to be received, and {free:,} are free")
             self._receive_files(stream, files, generation)
@@ -249,13 +247,6 @@ def _sync_and_rename(partial: Path, target: Path) -> None:
         partial.replace(target)
     finally:
         partial.unlink(missing_ok=True)
-
-
-def _remove_what_is_replaced(generation: Path) -> None:
-    """Remove what a connection has left that broke, or that brought what proved nothing: it takes room."""
-    for name in (SNAPSHOTS, EVIDENCE):
-        clear(generation / name)
-    keep_files(generation / HISTORY, chain(read_lineage([generation / HISTORY]).committed))
 
 
 def _target(generation: Path, described: dict[str, object]) -> Path:

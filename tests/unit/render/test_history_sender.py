@@ -104,3 +104,16 @@ def test_a_joiner_is_told_who_may_serve_a_snapshot_which_changes_no_digest() -> 
     assert history is not None
     assert history.snapshot_sources == ("10.0.0.3:8083", "10.0.0.1:8083", f"[fd00::2]:{names.OPERATOR_PORT}")
     assert pod == node_objects(alone)[1]
+
+
+def test_a_backfill_asks_the_nodes_whose_version_serves_chunks_and_the_primary_last() -> None:
+    node = orders.status(Command.JOIN)
+    joiner = node.nodes[0]
+    joiner.history, joiner.backfill, joiner.join_target = LedgerHistory(backfill=True), Backfill(), "n1"
+    for number, version in enumerate(("7.0.22", "7.0.22", "6.0.28", "7.0.0-dev7")):
+        known = {"pod_ip": f"10.0.0.{number}", "join_port": 8083, "joined_at": orders.NOW, "image_version": version}
+        node.nodes.append(record(f"n{number}", **known))
+    files = config_map(order(orders.PLATFORM, orders.NETWORK, orders.spec(), node, orders.INPUTS, orders.NODE))
+    history = parse_plan(files["data"]["stage.json"]).history
+    assert history is not None
+    assert history.chunk_sources == ("10.0.0.0:8083", "10.0.0.1:8083")

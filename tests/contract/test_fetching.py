@@ -14,6 +14,7 @@ from typing import Any
 
 import pytest
 
+from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.ledger.files import read_lineage
 from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.contract.layout import INCOMING
@@ -26,7 +27,7 @@ from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.staging import stage
 from contract.sandbox import RunningNode, Sandbox
 from contract.services import newest_snapshot, snapshots_of, write
-from contract.test_versions import DEV5, LATEST, LTS, service_with_snapshots
+from contract.test_versions import DEV5, LATEST, LTS, interfaces
 from members import generate_member
 from simulator.versions import Build
 from unit.stage.transfers import Carried
@@ -105,10 +106,23 @@ class Service:
         return [request.after for request in self.asked]
 
 
-async def serving(sandbox: Sandbox, *features: str) -> Service:
-    node = await service_with_snapshots(sandbox, "SnapshotRead", *features)
-    service = Service(node, *await newest_snapshot(node, after=50), sandbox.root)
+async def another_snapshot(sandbox: Sandbox, node: RunningNode) -> tuple[int, Path]:
+    """One that is made now, with its evidence committed."""
+    before = node.node.store.current.seqno
+    await sandbox.propose(node, gov_api.trigger_snapshot())
+    made = await newest_snapshot(node, after=before)
     await write(sandbox, node, 1)
+    return made
+
+
+async def serving(sandbox: Sandbox, *features: str) -> Service:
+    """With the snapshot of its opening and one more; it makes no other by itself."""
+    host = sandbox.new_host()
+    node = await sandbox.start(host=host, network=interfaces(host, "SnapshotRead", *features))
+    await sandbox.activate(node)
+    await sandbox.open(node)
+    await newest_snapshot(node)
+    service = Service(node, *await another_snapshot(sandbox, node), sandbox.root)
     shutil.copytree(node.directory / "snapshots", service.volume("source") / "gen-0" / "snapshots")
     return service
 
@@ -172,8 +186,7 @@ async def test_a_backfill_fetches_the_chunks_and_needs_no_sender_once_the_eviden
     assert await service.backfilled(early) == [service.seqno], "the evidence alone is sent"
     service.trust(trusted)
     assert await service.backfilled(trusted, DEAD, service.node.node.address("operator"), service.address) == []
-    await write(sandbox, service.node, 50)
-    await newest_snapshot(service.node, after=service.seqno)
+    await another_snapshot(sandbox, service.node)
     assert await service.backfilled(late) == [], "the file with the evidence is closed"
 
 

@@ -6,6 +6,7 @@ No certificate is checked, for it proves nothing that the ledger does not: whoev
 from __future__ import annotations
 
 import http.client  # a joiner waits for this, and httpx takes several times as long to import
+import socket
 import ssl
 import threading
 from collections.abc import Callable, Iterator, Sequence
@@ -66,7 +67,7 @@ class NodeFiles:
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
         context.set_alpn_protocols(["http/1.1"])
         self.source, self._context, self._patience = source, context, patience
-        self._connection = http.client.HTTPConnection(source, timeout=patience.connection)
+        self._connection = http.client.HTTPConnection(source)
 
     def close(self) -> None:
         """End the connection."""
@@ -111,9 +112,10 @@ class NodeFiles:
         try:
             if connection.sock is None:
                 # Apart from the handshake: the kernel accepts at once, also for a node that is busy.
-                connection.connect()
-                connection.sock.settimeout(self._patience.answer)
-                connection.sock = self._context.wrap_socket(connection.sock)
+                with socket.create_connection((connection.host, connection.port), self._patience.connection) as plain:
+                    plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                    plain.settimeout(self._patience.answer)
+                    connection.sock = self._context.wrap_socket(plain)
             connection.request(method, path, headers=headers or {})
             with connection.getresponse() as response:
                 body = response.read(limit)

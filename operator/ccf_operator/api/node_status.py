@@ -355,3 +355,8 @@ class NodeRecord(StatusModel):
     )
     released: bool = Field(default=False, description="Its end is recorded and the pod's finalizer has been removed.")
     note: str | None = Field(default=None, description="What a person should know about it.")
+
+    @property
+    def serves_whole_ledger(self) -> bool:
+        """Whether it serves, and its volume awaits no backfill."""
+        return self.serving and self.backfill is None

@@ -161,7 +161,7 @@ def _state(record: NodeRecord, answers: NodeAnswers | None, now: datetime) -> Te
     if answers is not None and not answers.reached:
         return Text("no answer", style="warn")
     if record.serving:
-        return Text("serving", style="good") if record.backfill is None else Text("backfilling", style="busy")
+        return Text("serving", style="good") if record.serves_whole_ledger else Text("backfilling", style="busy")
     if answers is not None and answers.state is not None and record.joined_at is None:
         return Text(answers.state.state, style="busy")
     if record.joined_at is not None:

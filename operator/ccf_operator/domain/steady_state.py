@@ -134,9 +134,9 @@ def _steady_node(context: ReadOnlyContext, record: NodeRecord) -> SteadyNode | N
     pod, answers = context.pod(record), context.answers(record)
     if pod is None or pod.ip is None or pod.deleting or not (pod.ready and pod.ccf.running):
         return None
-    if record.node_id is None or record.stop is not None or not record.serving or record.silence is not None:
+    if record.node_id is None or record.stop is not None or not record.serves_whole_ledger:
         return None
-    if answers is None or answers.consensus is None or answers.problem or record.backfill is not None:
+    if answers is None or answers.consensus is None or answers.problem or record.silence is not None:
         return None
     return SteadyNode(pod.ip, record.node_id, opinion(answers.consensus))
 

@@ -52,8 +52,8 @@ def choose_node(network: NetworkStatus, failed: str | None = None) -> NodeRecord
     def burden(record: NodeRecord) -> tuple[bool, bool, bool, str]:
         return is_known_as_damaged(network, record.volume), record.name == failed, record is primary, record.name
 
-    serving = [it for it in network.nodes if it.serving and it.stop is None and it.ended is None and it.machine]
-    return min((it for it in serving if it.backfill is None), key=burden, default=None)
+    staying = (it for it in network.nodes if it.stop is None and it.ended is None and it.machine)
+    return min((it for it in staying if it.serves_whole_ledger), key=burden, default=None)
 
 
 def primary_of(network: NetworkStatus) -> NodeRecord | None:

@@ -13,7 +13,7 @@ from ccf_operator.api.node_status import Backfill, NodeRecord
 from ccf_operator.domain.backoff import wait_after
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import BackfillVolume, DeletePod, Effect
-from ccf_operator.domain.nodes.pod_progress import update_read_progress
+from ccf_operator.domain.nodes.pod_progress import has_missed_start_deadline, update_read_progress
 from ccf_operator.domain.nodes.scrubbing import damaged_volumes
 from ccf_operator.domain.observation import PodView, is_backfill
 from ccf_operator.domain.pending_events import Event
@@ -50,7 +50,7 @@ def updated_backfill(context: ReadOnlyContext, record: NodeRecord) -> Backfill |
         why = ended.message[-300:] or f"exit code {ended.exit_code}"
     elif pod.phase == "Failed":
         why = "its pod was rejected or evicted"
-    elif not pod.scanner.running and context.now - pod.created_at > context.spec.recovery.start_deadline:
+    elif has_missed_start_deadline(pod, context.spec.recovery, context.now):
         why = "its pod did not start"
     else:
         said = context.observation.read.get(pod.name)
@@ -107,9 +107,9 @@ def backfill_source(context: ReadOnlyContext, record: NodeRecord, sender: PodVie
 def _sources(context: ReadOnlyContext) -> list[NodeRecord]:
     """The nodes of the service that have the whole ledger, as far as is known."""
     damaged = damaged_volumes(context)
-    serving = (it for it in context.live_nodes() if it.serving and it.stop is None and it.machine is not None)
+    serving = (it for it in context.live_nodes() if it.serves_whole_ledger and it.stop is None and it.machine)
     mountable = (it for it in serving if (claim := context.claim(it.volume)) is not None and not claim.deleting)
-    return [it for it in mountable if it.backfill is None and it.volume not in damaged]
+    return [it for it in mountable if it.volume not in damaged]
 
 
 def _can_be_filled(context: ReadOnlyContext, record: NodeRecord) -> bool:

@@ -148,6 +148,11 @@ def has_waited_too_long(record: NodeRecord, recovery: Recovery, now: datetime) -
     return now - since > min(doubled, max(limit, LONGEST))
 
 
+def has_missed_start_deadline(pod: PodView, recovery: Recovery, now: datetime) -> bool:
+    """Whether a pod that reads or fills a volume does not run, and is not waited for any longer."""
+    return not pod.scanner.running and now - pod.created_at > recovery.start_deadline
+
+
 def reads_no_further(since: datetime, read: StageProgress | None, recovery: Recovery, now: datetime) -> bool:
     """Whether a reading that began at `since` is not waited for any longer; `read` None: it was never heard of."""
     progress = recovery.candidate_deadline

@@ -302,7 +302,7 @@ def label_changes(context: ReadOnlyContext) -> Iterator[LabelPod]:
             continue
         wanted: dict[str, str | None] = {
             **_lasting_labels(context, record, pod),
-            labels.TRAFFIC: "true" if record.serving and record.stop is None and record.backfill is None else None,
+            labels.TRAFFIC: "true" if record.serves_whole_ledger and record.stop is None else None,
             labels.BACKFILL: "true" if record.backfill is not None else None,
             labels.TRUSTED: "true" if record.node_id in trusted else None,
         }

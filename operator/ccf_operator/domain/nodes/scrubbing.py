@@ -20,7 +20,7 @@ from ccf_operator.domain.context import Context, ReadOnlyContext
 from ccf_operator.domain.effects import DeletePod, Effect, ScrubVolume
 from ccf_operator.domain.image_versions import least_snapshot_of_joiners
 from ccf_operator.domain.nodes.clock_skew import clock_skew
-from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES
+from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES, has_missed_start_deadline
 from ccf_operator.domain.nodes.volume_use import has_grown_since, transactions_left
 from ccf_operator.domain.observation import PodView, is_copier, is_scrubber
 from ccf_operator.model import names
@@ -103,10 +103,8 @@ def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
     committed = mark.tx_id.seqno
     for record in context.live_nodes():
         claim, there = context.claim(record.volume), names.scrubber(record.name) in context.observation.pods
-        if not record.serving or record.stop is not None or record.machine is None or there:
+        if not record.serves_whole_ledger or record.stop is not None or record.machine is None or there:
             continue
-        if record.backfill is not None:
-            continue  # it is known to lack its beginning
         if claim is None or claim.deleting:
             continue  # no pod is placed on it any more
         check, since = present_check(context, record), record.joined_at or record.planned_at
@@ -202,9 +200,7 @@ def _is_at_rest(context: ReadOnlyContext) -> bool:
 
 def _is_over(context: ReadOnlyContext, pod: PodView) -> bool:
     """Whether a scrubber has ended, or is not waited for any longer."""
-    if pod.phase in FINAL_PHASES:
-        return True
-    return not pod.scanner.running and context.now - pod.created_at > context.spec.recovery.start_deadline
+    return pod.phase in FINAL_PHASES or has_missed_start_deadline(pod, context.spec.recovery, context.now)
 
 
 def _scrubbers(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, PodView]]:

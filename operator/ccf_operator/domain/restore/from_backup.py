@@ -15,6 +15,7 @@ from ccf_operator.contract.scan_report import ScanReport, parse_report
 from ccf_operator.contract.volume_annotation import write_annotation
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import DeletePod, Effect, FillVolume, ShowVolume
+from ccf_operator.domain.nodes.pod_progress import has_missed_start_deadline
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.restore.orphaned_volumes import has_begun, orphaned_claims
 from ccf_operator.model import names
@@ -52,7 +53,7 @@ def restore_changes(context: ReadOnlyContext) -> Iterator[Effect]:
         return
     ended = pod.scanner.terminated
     over = ended is not None and context.now - (ended.finished_at or pod.created_at) > AGAIN_AFTER
-    stuck = not pod.scanner.running and context.now - pod.created_at > context.spec.recovery.start_deadline
+    stuck = has_missed_start_deadline(pod, context.spec.recovery, context.now)
     if (over or stuck) and not pod.deleting:
         yield DeletePod(pod=pod.name, uid=pod.uid)
 

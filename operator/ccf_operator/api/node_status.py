@@ -284,6 +284,11 @@ class NodeRecord(StatusModel):
         description="After how many milliseconds it makes a snapshot by itself when it leads, fixed when it was "
         "planned. Absent: it makes them by number of transactions only.",
     )
+    least_ledger_bytes: int | None = Field(
+        default=None,
+        description="Of a joiner: how large the ledger was known to be when it was planned. It does not start on a "
+        "volume without room for what it lacks of that.",
+    )
     certificate_expires_at: Moment | None = Field(default=None, description="When the certificate it shows runs out.")
     joined_at: Moment | None = Field(
         default=None, description="When it was first seen as a caught-up, trusted part of its service."

@@ -85,4 +85,7 @@ class Obstacle(StatusModel):
     reason: str = Field(description="One CamelCase word that says what is in the way.")
     message: str = Field(default="", description="The words of the source, shortened.")
     culprit: str | None = Field(default=None, description="The machine or container in the way, where it is one.")
+    missing_bytes: int | None = Field(
+        default=None, description="Of a volume that is too full: how many bytes more must be free, where that is known."
+    )
     since: Moment = Field(description="Since when it stands.")

@@ -13,7 +13,9 @@ from ccf_operator.api.references import ObjectName
 DEFAULT_REQUESTS: dict[str, int | str] = {"cpu": "100m", "memory": "256Mi"}
 """What a CCF container asks for where the spec says nothing; never zero, so that nodes are not the first evicted.
 
-A recovered node holds 240 to 300 MB after a gigabyte of ledger (CCF facts §14.5), and much less before.
+It covers a recovery of a gigabyte from snapshots: 173 MB with entries of 20 KB (docs/performance.md), 235 MB with
+entries of 8 KB (CCF facts §14.5). It does not cover one without: 294 MB, and up to the ledger's size more while a
+joiner copies it. The API server writes it into each spec, so another default would replace the nodes of every network.
 """
 
 SELINUX_LEVEL_PATTERN = r"^s[0-9]+(:c[0-9]+([,.]c[0-9]+)*)?$"
@@ -90,7 +92,8 @@ class Pods(ApiModel):
 
     resources: dict[str, dict[str, int | str]] = Field(
         default_factory=lambda: {"requests": dict(DEFAULT_REQUESTS)},
-        description="Requests and limits of the container that runs CCF.",
+        description="Requests and limits of the container that runs CCF. The default is enough for a gigabyte of "
+        "ledger with snapshots; a primary from which a joiner copies all of the ledger needs up to its size more.",
         json_schema_extra=_resources_schema,
     )
     node_selector: dict[str, str] = Field(

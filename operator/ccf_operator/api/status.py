@@ -78,6 +78,7 @@ class JoinFailures(StatusModel):
     full_volume: str | None = Field(
         default=None, description="The volume that had no room for what the last one was to write, if that was it."
     )
+    missing_bytes: int | None = Field(default=None, description="How many bytes more it needed, where that is known.")
     spec_digest: str | None = Field(
         default=None,
         description="Digest of all of the spec that its objects were made of: when that changes, the next is not "

@@ -45,6 +45,18 @@ class LedgerCheck(StatusModel):
     capacity: str | None = Field(default=None, description="Size that its claim had then, in Kubernetes' words.")
 
 
+class StagedRoom(StatusModel):
+    """The room on a volume when its last node was about to start, as the node's init container has found it."""
+
+    at: Moment = Field(description="When that was seen.")
+    generation: int = Field(description="The generation of that node.")
+    ledger_bytes: int = Field(description="Size of the ledger that the node began with.")
+    free_bytes: int | None = Field(
+        default=None, description="Room that was left; absent where the volume does not tell."
+    )
+    capacity: str | None = Field(default=None, description="Size that its claim had then, in Kubernetes' words.")
+
+
 class UnusedClaims(StatusModel):
     """Claims without a ledger that nobody uses any more."""
 
@@ -85,6 +97,7 @@ class VolumeRecord(StatusModel):
     storage: str | None = Field(default=None, description="Digest of the spec's storage that its claim is made of.")
     machine: str | None = Field(default=None, description="The Kubernetes Node on which it was last used.")
     check: LedgerCheck | None = Field(default=None, description="What its last scrubbing has found.")
+    room: StagedRoom | None = Field(default=None, description="The room that its last node found on it.")
     note: str | None = Field(default=None, description="What a person should know about it.")
     persistent_volume: str | None = Field(
         default=None, description="Name of the PersistentVolume that the claim is or was bound to."

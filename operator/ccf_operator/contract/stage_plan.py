@@ -106,6 +106,8 @@ class StagePlan:
     former: tuple[Former, ...] = ()
     history: HistoryPlan | None = None
     """None: the node has nothing but what it writes, and a candidate its older generations as they are."""
+    least_ledger_bytes: int | None = None
+    """Of a joiner: how large the ledger that it joins is known to be at least. None: its room is not checked."""
 
     @property
     def recovers(self) -> bool:
@@ -136,7 +138,8 @@ class StagePlan:
 def dump_plan(plan: StagePlan) -> str:
     """The plan as JSON, which `parse_plan` reads."""
     history = {"history": plan.history.to_json()} if plan.history is not None else {}
-    return json.dumps({**plan.recorded, **history}, indent=2) + "\n"
+    size = {"leastLedgerBytes": plan.least_ledger_bytes} if plan.least_ledger_bytes is not None else {}
+    return json.dumps({**plan.recorded, **history, **size}, indent=2) + "\n"
 
 
 def parse_plan(text: str) -> StagePlan:
@@ -180,6 +183,7 @@ def parse_plan(text: str) -> StagePlan:
         configuration=tuple(plan.get("configuration") or ()),
         former=tuple(_former(it) for it in plan.get("former") or ()),
         history=_history(_need(plan, "history", dict), generation) if "history" in plan else None,
+        least_ledger_bytes=_need(plan, "leastLedgerBytes", int) if "leastLedgerBytes" in plan else None,
     )
 
 

@@ -104,6 +104,15 @@ class GenerationClaim:
 
 
 @dataclass(frozen=True)
+class RoomReport:
+    """Bytes that are free on the volume (None: its file system does not tell), and that the ledger has which the node
+    begins with."""
+
+    free_bytes: int | None
+    ledger_bytes: int
+
+
+@dataclass(frozen=True)
 class Report:
     """`survey` is None if there was none. `error` says why, if not Staged.
 
@@ -122,6 +131,8 @@ class Report:
     """Seqno of the snapshot that the node starts from; None: it reads or copies the ledger from its first entry."""
     missing_bytes: int | None = None
     """How much more of the volume would have to be free, where that is too little and is known."""
+    room: RoomReport | None = None
+    """Of a generation that is staged."""
 
     @property
     def exit_code(self) -> ExitCode:
@@ -143,6 +154,8 @@ class Report:
             report["snapshot"] = self.snapshot
         if self.missing_bytes is not None:
             report["missingBytes"] = self.missing_bytes
+        if self.room is not None:
+            report["room"] = {"freeBytes": self.room.free_bytes, "ledgerBytes": self.room.ledger_bytes}
         return {**report, "survey": self.survey.to_json() if self.survey is not None else None}
 
 
@@ -153,7 +166,7 @@ def parse_report(text: str) -> Report | None:
     """
     try:
         found = json.loads(text)
-        outcome, survey = found.get("outcome"), found.get("survey")
+        outcome, survey, room = found.get("outcome"), found.get("survey"), found.get("room")
         return Report(
             outcome=Outcome(outcome) if outcome in list(Outcome) else Outcome.FAILED,
             generation=_number(found.get("generation")),
@@ -164,6 +177,7 @@ def parse_report(text: str) -> Report | None:
             alive=_texts(found.get("alive")),
             snapshot=_number(found.get("snapshot")),
             missing_bytes=_number(found.get("missingBytes")),
+            room=RoomReport(_number(room.get("freeBytes")), int(room.get("ledgerBytes") or 0)) if room else None,
         )
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
         return None

@@ -58,6 +58,7 @@ _PLANNED = {
     "history",
     "image_version",
     "snapshot_interval_ms",
+    "least_ledger_bytes",
 }
 """Fields of a node's record that are set when it is planned and never after, and that its ConfigMap is made of."""
 

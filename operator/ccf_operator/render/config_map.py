@@ -59,6 +59,7 @@ def stage_plan(order: NodeOrder) -> StagePlan:
         service_certificate=record.service_certificate,
         recovery_count=order.recovery_count,
         configuration=order.configuration,
+        least_ledger_bytes=record.least_ledger_bytes,
         former=tuple(place for node in order.former for place in _former(node)),
         history=_history(order, record.history) if record.history is not None else None,
     )

@@ -14,7 +14,6 @@ from ccf_operator.contract.stage_plan import StagePlan
 from ccf_operator.contract.stage_report import Outcome, Report
 from ccf_operator.stage import generations
 from ccf_operator.stage.active_writers import StillWritten, record_files, refuse_what_lives
-from ccf_operator.stage.candidate_room import NoRoom, refuse_full_volume
 from ccf_operator.stage.durable_files import create_file
 from ccf_operator.stage.generations import Claimed, Missing, Outdated
 from ccf_operator.stage.history import find_starting_point, link_by_path, link_files, snapshot_directories, start_from
@@ -22,6 +21,7 @@ from ccf_operator.stage.joining import NoSnapshot, Receive, lay_out_history, rec
 from ccf_operator.stage.later_services import possible_openings
 from ccf_operator.stage.ownership import BelongsToAnother, refuse_files_of_another
 from ccf_operator.stage.reading import Reading
+from ccf_operator.stage.room import NoRoom, measure_room, refuse_full_volume, require_room_for_ledger
 from ccf_operator.stage.surveying import Say, report_survey, survey_and_remember, survey_on_volume
 
 if TYPE_CHECKING:
@@ -53,12 +53,12 @@ def stage(
         if plan.recovers:
             return _recover(volume, plan, directory, say, reading)
         if plan.history is None:
-            return Report(Outcome.STAGED, plan.generation)
+            return Report(Outcome.STAGED, plan.generation, room=require_room_for_ledger(directory, plan))
         snapshot = None
         if plan.history.backfill and plan.service_certificate is not None:
             snapshot = receive_snapshot(directory, plan.history, plan.service_certificate, say, reading, receive)
         snapshot = snapshot or lay_out_history(volume, directory, plan.history, say, reading, receive)
-        return Report(Outcome.STAGED, plan.generation, snapshot=snapshot)
+        return Report(Outcome.STAGED, plan.generation, snapshot=snapshot, room=require_room_for_ledger(directory, plan))
     except Outdated as outdated:
         return Report(Outcome.OUTDATED, plan.generation, error=str(outdated), claims=tuple(outdated.claims))
     except Claimed as claimed:
@@ -93,7 +93,8 @@ def _recover(volume: Path, plan: StagePlan, directory: Path, say: Say, reading: 
     copied = generations.copy_tail(lineage, directory)
     snapshot = _spare_what_came_before(volume, plan, lineage, survey, directory)
     refuse_what_lives(volume, plan, first)
-    report = Report(Outcome.STAGED, plan.generation, survey=found, copied=tuple(copied), snapshot=snapshot)
+    room = measure_room(volume, lineage)
+    report = Report(Outcome.STAGED, plan.generation, survey=found, copied=tuple(copied), snapshot=snapshot, room=room)
     create_file(directory / generations.SURVEY, json.dumps(report.to_json(), indent=1).encode())
     return report
 

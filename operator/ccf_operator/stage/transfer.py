@@ -8,7 +8,6 @@ connection has at its receiving end: so each knows the other, and nobody stands 
 from __future__ import annotations
 
 import contextlib
-import errno
 import hashlib
 import hmac
 import json
@@ -40,6 +39,7 @@ from ccf_operator.stage.joining import (
 from ccf_operator.stage.listening import listen
 from ccf_operator.stage.ownership import refuse_files_of_another
 from ccf_operator.stage.reading import Reading
+from ccf_operator.stage.room import NoRoom
 from ccf_operator.stage.surveying import Say
 
 PATIENCE = 120.0
@@ -206,7 +206,7 @@ class Receiver:
             files, size = _number(said, "files"), _number(said, "bytes")
             remove_what_is_replaced(generation)
             if (free := shutil.disk_usage(generation).free) < size:
-                raise OSError(errno.ENOSPC, f"{size:,} bytes of the ledger are to be received, and {free:,} are free")
+                raise NoRoom(size, free)
             self._receive_files(stream, files, generation)
             for name in (HISTORY, SNAPSHOTS, EVIDENCE):
                 sync_directory(generation / name)

@@ -60,6 +60,14 @@ def test_stage_understands_its_plan(command: Command) -> None:
     assert plan.lineage == ((0, 3) if command is Command.RECOVER else ())
 
 
+def test_stage_is_told_the_size_of_the_ledger_where_it_was_planned_with_one() -> None:
+    """The files of a node that an earlier operator has planned stay as they are."""
+    order = order_of(Command.JOIN)
+    assert "leastLedgerBytes" not in config_map(order)["data"]["stage.json"]
+    sized = replace(order, record=order.record.model_copy(update={"least_ledger_bytes": 0}))
+    assert parse_plan(config_map(sized)["data"]["stage.json"]).least_ledger_bytes == 0
+
+
 def test_only_the_first_node_holds_the_members_and_the_constitution() -> None:
     first, joiner = (set(config_map(order_of(c))["data"]) for c in (Command.START, Command.JOIN))
 

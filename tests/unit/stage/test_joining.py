@@ -360,6 +360,7 @@ def test_a_disk_without_room_for_it_is_told_before_it_is_full(
     report = joined(target, 0, EMPTY, Carried(source))
     assert report.outcome is Outcome.NO_ROOM
     assert "1,000 are free" in (report.error or "")
+    assert (report.missing_bytes or 0) > 0
     assert names(target / "gen-0" / "history") == set()
 
 

@@ -11,12 +11,12 @@ from typing import Any
 import pytest
 
 from ccf_operator.ccf.ledger.survey import survey
-from ccf_operator.contract.stage_report import GenerationClaim, Outcome, termination_message
+from ccf_operator.contract.stage_report import GenerationClaim, Outcome, RoomReport, parse_report, termination_message
 from ccf_operator.model.txid import TxID
-from ccf_operator.stage.candidate_room import WRITTEN_BY_CCF
+from ccf_operator.stage.room import WRITTEN_BY_CCF
 from ccf_operator.stage.staging import stage
 from ccf_operator.stage.surveying import report_survey
-from unit.stage.volumes import fingerprints, plan, put_ledger, silent
+from unit.stage.volumes import COMMITTED, fingerprints, plan, put_ledger, silent, with_snapshots
 
 TAILS = ["damaged/intact", "damaged/tail-truncated", "damaged/committed-chunk-bits-flipped", "divergent/n1"]
 
@@ -72,10 +72,45 @@ def test_a_candidate_without_room_is_refused_with_how_much_it_lacks(
     assert not (tmp_path / "gen-1").exists()
 
 
+@pytest.mark.parametrize(
+    ("history", "spared"),
+    [
+        pytest.param(None, False, id="it copies from the first entry"),
+        pytest.param({"leastSnapshot": 168, "lineage": [0]}, False, id="it finds no snapshot"),
+        pytest.param({"leastSnapshot": 1, "lineage": [0]}, True, id="it has all before a snapshot"),
+    ],
+)
+def test_a_joiner_needs_room_for_what_it_lacks_of_the_ledger(
+    tmp_path: Path, history: dict[str, Any] | None, spared: bool
+) -> None:
+    ledger = with_snapshots(tmp_path) / "ledger"
+    held = sum((ledger / name).stat().st_size for name in COMMITTED) if spared else 0
+    given = {"history": {**history, "service": survey([ledger]).service_key}} if history is not None else {}
+    needed = 10**9 - held + WRITTEN_BY_CCF
+
+    def staged(generation: int, free: int) -> tuple[Outcome, int | None, RoomReport | None]:
+        with pytest.MonkeyPatch.context() as disk:
+            disk.setattr(shutil, "disk_usage", lambda _path: SimpleNamespace(total=1 << 31, free=free))
+            report = stage(tmp_path, plan(generation, "Join", leastLedgerBytes=10**9, **given), silent)
+        return report.outcome, report.missing_bytes, report.room
+
+    assert staged(1, needed - 7) == (Outcome.NO_ROOM, 7, None)
+    assert staged(2, needed) == (Outcome.STAGED, None, RoomReport(needed, held))
+
+
+def test_a_candidate_tells_the_room_and_the_size_of_its_ledger(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    ledger = put_ledger(tmp_path, 0, "damaged/intact") / "ledger"
+    monkeypatch.setattr(shutil, "disk_usage", lambda _path: SimpleNamespace(total=1 << 30, free=10**8))
+    told = parse_report(termination_message(stage(tmp_path, plan(1), silent)))
+    assert told is not None
+    assert told.room == RoomReport(10**8, sum(path.stat().st_size for path in ledger.iterdir()))
+
+
 def test_a_volume_that_does_not_tell_its_room_is_not_refused(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
     monkeypatch.setattr(shutil, "disk_usage", lambda _path: SimpleNamespace(total=0, free=0))
     assert stage(tmp_path, plan(1), silent).outcome is Outcome.STAGED
+    assert stage(tmp_path, plan(2, "Join", leastLedgerBytes=10**9), silent).outcome is Outcome.STAGED
 
 
 def test_the_full_report_stays_in_the_generation(tmp_path: Path) -> None:

@@ -20,6 +20,7 @@ from ccf_operator.domain.nodes.image_refusals import may_start_joiner
 from ccf_operator.domain.nodes.join_interface import port_to_join_through
 from ccf_operator.domain.nodes.outdated_pods import is_claim_unbound
 from ccf_operator.domain.nodes.scrubbing import lacks_snapshot_for_upgrade
+from ccf_operator.domain.nodes.volume_use import known_ledger_bytes
 from ccf_operator.domain.spec_digests import pod_spec_digest, storage_digest
 from ccf_operator.model import names
 
@@ -155,6 +156,7 @@ def plan_joiners(
             service_certificate=certificate,
             spec=spec,
         )
+        record.least_ledger_bytes = known_ledger_bytes(context)
         record.history = history_for_joiner(context, volume, target, spec)
         if record.history is not None and may_backfill(context, record):
             record.history.backfill, record.backfill = True, Backfill()

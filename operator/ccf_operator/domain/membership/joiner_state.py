@@ -28,7 +28,12 @@ from ccf_operator.domain.nodes.pod_progress import (
     has_waited_too_long,
     may_have_started,
 )
-from ccf_operator.domain.nodes.termination import describe_ccf_failure, describe_termination, found_no_room
+from ccf_operator.domain.nodes.termination import (
+    describe_ccf_failure,
+    describe_termination,
+    found_no_room,
+    missing_bytes,
+)
 from ccf_operator.domain.nodes.unreported import unreported_end
 from ccf_operator.domain.quorum.service import ServiceView
 
@@ -286,6 +291,7 @@ def _count_failure(context: ReadOnlyContext, record: NodeRecord, why: str) -> Jo
         said=describe_ccf_failure(record.ended) if record.ended is not None else None,
         out_of_memory=record.ended is not None and record.ended.out_of_memory,
         full_volume=record.volume if record.ended is not None and found_no_room(record.ended) else None,
+        missing_bytes=missing_bytes(record.ended) if record.ended is not None else None,
         spec_digest=record.spec_digest,
     )
 

@@ -20,11 +20,16 @@ from ccf_operator.domain.effects import DeletePod, Effect, SendHistory
 from ccf_operator.domain.image_versions import least_snapshot_of_joiners
 from ccf_operator.domain.membership.backfill import backfill_source, receiving_pod
 from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES
+from ccf_operator.domain.nodes.volume_use import known_ledger_bytes
 from ccf_operator.domain.observation import is_history_sender
 from ccf_operator.model import names
 
 UNHEARD = timedelta(minutes=1)
 """How long a joiner that is not heard yet passes for one that will copy the ledger."""
+
+LARGE_LEDGER = 64 << 20
+"""Bytes from which a ledger is long, however few its transactions: of a smaller one the primary can hold a copy for
+each of two joiners within the default request of memory."""
 
 
 def least_snapshot(spec: CCFNetworkSpec) -> int | None:
@@ -98,7 +103,9 @@ def is_copying_long_ledger(context: ReadOnlyContext, target: NodeRecord) -> bool
     The primary holds in memory what slow joiners have not taken yet (CCF facts §14.5).
     """
     said = context.answers(target)
-    if said is None or said.state is None or said.state.last_signed_seqno < context.spec.snapshots.tx_count:
+    if said is None or said.state is None:
+        return False
+    if said.state.last_signed_seqno < context.spec.snapshots.tx_count and known_ledger_bytes(context) < LARGE_LEDGER:
         return False
     return any(_copies(context, record) for record in context.live_nodes() if record.join_target == target.name)
 

@@ -1,13 +1,13 @@
-"""Whether there is room on a volume for what a new node would write, as far as scrubbing has told of it."""
+"""Whether there is room on a volume for what a new node would write, as far as its pods have told of it."""
 
 from __future__ import annotations
 
-from datetime import timedelta
+from datetime import datetime, timedelta
 
-from ccf_operator.api.volume_status import LedgerCheck, VolumeRecord
+from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.ledger_history import least_snapshot
-from ccf_operator.domain.nodes.volume_use import has_grown_since
+from ccf_operator.domain.nodes.volume_use import has_grown_since, known_ledger_bytes, last_measurement
 
 REMEMBERED = timedelta(hours=1)
 """How long a volume that was too full is avoided after its node has ended."""
@@ -18,21 +18,24 @@ SPARED = 10
 
 def missing_room(context: ReadOnlyContext, volume: VolumeRecord) -> int:
     """How many bytes more a node on this volume would write than are free; 0: there is room, or nobody knows."""
-    if volume.check is None or volume.check.free_bytes is None or not _is_known(context, volume, volume.check):
+    measured = last_measurement(volume)
+    if measured is None or measured.free_bytes is None or not _is_known(context, volume, measured.at):
         return 0
-    if has_grown_since(context, volume, volume.check):
+    if has_grown_since(context, volume, measured):
         return 0
-    ledger = max((it.check.ledger_bytes or 0 for it in context.status.volumes if it.check is not None), default=0)
-    has_it = volume.lineage and volume.service == context.status.service.public_key and volume.check.damage is None
+    scrubbed = (it.check.ledger_bytes or 0 for it in context.status.volumes if it.check is not None)
+    ledger = max([known_ledger_bytes(context), *scrubbed])
+    damaged = volume.check is not None and volume.check.damage is not None
+    has_it = volume.lineage and volume.service == context.status.service.public_key and not damaged
     least, mark = least_snapshot(context.spec), context.status.high_water_mark
     spared = has_it and least is not None and mark is not None and mark.tx_id.seqno >= least
-    return max(0, (ledger // SPARED if spared else ledger) - volume.check.free_bytes)
+    return max(0, (ledger // SPARED if spared else ledger) - measured.free_bytes)
 
 
-def _is_known(context: ReadOnlyContext, volume: VolumeRecord, check: LedgerCheck) -> bool:
+def _is_known(context: ReadOnlyContext, volume: VolumeRecord, measured_at: datetime) -> bool:
     """Whether it is as it was: nobody looks at a volume any more whose node has ended, and somebody may make room."""
     ends = (record.ended.at for record in context.nodes_on_volume(volume.name) if record.ended is not None)
-    return context.now - max([check.at, *ends]) < REMEMBERED
+    return context.now - max([measured_at, *ends]) < REMEMBERED
 
 
 def lacks_room(context: ReadOnlyContext, volume: VolumeRecord) -> bool:

@@ -44,6 +44,7 @@ from ccf_operator.domain.nodes.termination import (
 )
 from ccf_operator.domain.nodes.unreported import describe_unreported, unreported_state
 from ccf_operator.domain.nodes.unresponsive import describe_unresponsive, is_unresponsive, updated_silence
+from ccf_operator.domain.nodes.volume_use import updated_room
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.spec_digests import spec_of_node
 from ccf_operator.model import labels, names
@@ -58,6 +59,7 @@ def update_records(context: Context) -> None:
         claim = context.observation.claims.get(volume.name)
         if claim is not None and volume.uid is None:
             volume.uid = claim.uid
+        volume.room = updated_room(context, volume)
     for record in context.status.nodes:
         _update_pod(context, record)
         used = context.status.volume(record.volume)

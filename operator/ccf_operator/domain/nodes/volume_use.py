@@ -1,4 +1,5 @@
-"""How full the volumes of the nodes are, as the file systems themselves said when their ledgers were last read.
+"""How full the volumes of the nodes are, as the file systems themselves said when their ledgers were last read,
+or their nodes were staged.
 
 A node whose volume is full ends (CCF facts §14.6), so people are told while a fifth is left.
 """
@@ -7,7 +8,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from ccf_operator.api.volume_status import LedgerCheck, VolumeRecord
+from ccf_operator.api.volume_status import LedgerCheck, StagedRoom, VolumeRecord
+from ccf_operator.contract.stage_report import parse_report
 from ccf_operator.domain.context import ReadOnlyContext
 
 FILLING = 5
@@ -49,12 +51,53 @@ def volume_use(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeUse | No
     return VolumeUse(volume.name, check.free_bytes, check.size_bytes)
 
 
-def has_grown_since(context: ReadOnlyContext, volume: VolumeRecord, check: LedgerCheck) -> bool:
-    """Whether the claim of a volume has got another size since its ledger was read."""
+def has_grown_since(context: ReadOnlyContext, volume: VolumeRecord, check: LedgerCheck | StagedRoom) -> bool:
+    """Whether the claim of a volume has got another size since it was measured."""
     claim = context.claim(volume.name)
     return (
         claim is not None and check.capacity is not None and bool(claim.capacity) and claim.capacity != check.capacity
     )
+
+
+def updated_room(context: ReadOnlyContext, volume: VolumeRecord) -> StagedRoom | None:
+    """The room that the last node on a volume has found whose `stage` has ended well."""
+    known, claim = volume.room, context.claim(volume.name)
+    for record in context.nodes_on_volume(volume.name):
+        pod = context.pod(record)
+        if pod is None or pod.stage.terminated is None or (known is not None and known.generation >= record.generation):
+            continue
+        report = parse_report(pod.stage.terminated.message)
+        if report is not None and report.room is not None:
+            known = StagedRoom(
+                at=context.now,
+                generation=record.generation,
+                ledger_bytes=report.room.ledger_bytes,
+                free_bytes=report.room.free_bytes,
+                capacity=(claim.capacity or None) if claim is not None else None,
+            )
+    return known
+
+
+def last_measurement(volume: VolumeRecord) -> LedgerCheck | StagedRoom | None:
+    """What is known last of the room on a volume and the size of its ledger: a node is staged, and then scrubbed."""
+    check, room = volume.check, volume.room
+    if check is None or check.free_bytes is None:
+        return room
+    return room if room is not None and room.generation > check.generation else check
+
+
+def known_ledger_bytes(context: ReadOnlyContext) -> int:
+    """How large the ledger is at least that joiners are given, by the volumes of the nodes that stay; 0: nobody knows.
+
+    Other volumes may hold a longer one that was not chosen.
+    """
+    sizes = [0]
+    for record in context.live_nodes():
+        volume = context.status.volume(record.volume)
+        measured = last_measurement(volume) if volume is not None and record.stop is None else None
+        if measured is not None and measured.generation == record.generation:
+            sizes.append(measured.ledger_bytes or 0)
+    return max(sizes)
 
 
 def volumes_in_use(context: ReadOnlyContext) -> dict[str, VolumeUse | None]:

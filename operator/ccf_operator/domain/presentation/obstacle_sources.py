@@ -207,9 +207,8 @@ def _full_candidates(context: ReadOnlyContext) -> Iterator[Obstacle]:
     attempt = context.status.attempt
     for candidate in attempt.candidates if attempt is not None and attempt.winner is None else ():
         if candidate.missing_bytes is not None:
-            about = f"PersistentVolumeClaim {candidate.volume}"
             words = f"{_TOO_FULL}: to recover its ledger, {candidate.missing_bytes:,} bytes more must be free"
-            yield _obstacle(context, ObstacleSource.STORAGE, about, ObstacleReason.VOLUME_TOO_FULL, words)
+            yield _too_full(context, candidate.volume, words, candidate.missing_bytes)
 
 
 def _full_volumes(context: ReadOnlyContext) -> Iterator[Obstacle]:
@@ -219,19 +218,18 @@ def _full_volumes(context: ReadOnlyContext) -> Iterator[Obstacle]:
         return
     failures = context.status.join_failures
     if failures is not None and failures.full_volume is not None:
-        about = f"PersistentVolumeClaim {failures.full_volume}"
         words = f"no space left on it (ENOSPC): {failures.message}"
-        yield _obstacle(context, ObstacleSource.STORAGE, about, ObstacleReason.VOLUME_TOO_FULL, words)
+        yield _too_full(context, failures.full_volume, words, failures.missing_bytes)
     for volume in unused_volumes(context):
         if (missing := missing_room(context, volume)) > 0:
             words = f"{_TOO_FULL}: a node on it would need {missing:,} bytes more than are free"
-            yield _obstacle(
-                context,
-                ObstacleSource.STORAGE,
-                f"PersistentVolumeClaim {volume.name}",
-                ObstacleReason.VOLUME_TOO_FULL,
-                words,
-            )
+            yield _too_full(context, volume.name, words, missing)
+
+
+def _too_full(context: ReadOnlyContext, volume: str, words: str, missing_bytes: int | None) -> Obstacle:
+    about = f"PersistentVolumeClaim {volume}"
+    found = _obstacle(context, ObstacleSource.STORAGE, about, ObstacleReason.VOLUME_TOO_FULL, words)
+    return found.model_copy(update={"missing_bytes": missing_bytes})
 
 
 def _nodes_without_room(context: ReadOnlyContext) -> Iterator[Obstacle]:

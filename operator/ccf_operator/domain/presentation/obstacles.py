@@ -11,8 +11,8 @@ from datetime import datetime
 
 from ccf_operator.api.attempt_status import Attempt
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleSource
-from ccf_operator.api.required_action import ActionKind
-from ccf_operator.domain.presentation.next_step import NextStep, for_person
+from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
+from ccf_operator.domain.presentation.next_step import NextStep
 from ccf_operator.domain.presentation.obstacle_advice import advice
 
 KEPT = 20
@@ -97,4 +97,8 @@ def advise_on_obstacles(obstacles: Sequence[Obstacle], namespace: str) -> NextSt
     """What a person can do about the first of these; None where there is none."""
     if not obstacles:
         return None
-    return for_person(advice(obstacles, namespace), ActionKind.REMOVE_OBSTACLE, [obstacles[0].object])
+    first = obstacles[0]
+    required = RequiredAction(
+        actor=Actor.PERSON, kind=ActionKind.REMOVE_OBSTACLE, targets=[first.object], missing_bytes=first.missing_bytes
+    )
+    return NextStep(advice(obstacles, namespace), required)

@@ -138,13 +138,13 @@ def test_of_one_that_ended_it_is_told_how_and_the_next_waits_since_then() -> Non
 
 
 def test_of_a_volume_without_room_it_is_told_how_much_is_missing() -> None:
-    said = json.dumps({"outcome": "NoRoom", "error": "9 bytes are to be received, and 5 are free"})
+    said = json.dumps({"outcome": "NoRoom", "error": "9 bytes are to be received, and 5 are free", "missingBytes": 4})
     full = Ended(
         evidence=EndEvidence.NEVER_STARTED, at=START, never_ran=NeverRan.STAGE_FAILED, exit_code=8, message=said
     )
     failures = stopped(joiner(ended=full)).status.join_failures
     assert failures is not None
-    assert failures.full_volume == "v-j"
+    assert (failures.full_volume, failures.missing_bytes) == ("v-j", 4)
     assert "9 bytes are to be received, and 5 are free" in failures.message
 
 

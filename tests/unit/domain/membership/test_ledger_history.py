@@ -7,10 +7,11 @@ import pytest
 
 from ccf_operator.api.node_status import LedgerHistory, StopReason
 from ccf_operator.api.service_status import HighWaterMark, LedgerVersions
-from ccf_operator.api.volume_status import LedgerCheck
+from ccf_operator.api.volume_status import LedgerCheck, StagedRoom
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.effects import DeletePod, Effect, SendHistory
 from ccf_operator.domain.membership.ledger_history import (
+    LARGE_LEDGER,
     expected_ledger_bytes,
     history_for_joiner,
     is_copying_long_ledger,
@@ -233,6 +234,13 @@ def test_joiners_that_will_find_a_snapshot_start_side_by_side(known: dict[str, A
     assert is_copying_long_ledger(context(status(LEADER, coming, **known), answers=led(100), spec=SMALL), LEADER) is (
         expected
     )
+
+
+@pytest.mark.parametrize(("size", "expected"), [(LARGE_LEDGER - 1, False), (LARGE_LEDGER, True)])
+def test_a_ledger_of_few_large_entries_is_long_too(size: int, expected: bool) -> None:
+    measured = volume("v-a", room=StagedRoom(at=START, generation=0, ledger_bytes=size))
+    work = context(status(LEADER, record("j", join_target="a"), volumes=[measured]), answers=led(9), spec=SMALL)
+    assert is_copying_long_ledger(work, LEADER) is expected
 
 
 def test_one_that_has_started_from_a_snapshot_copies_nothing() -> None:

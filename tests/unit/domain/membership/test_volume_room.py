@@ -4,17 +4,43 @@ from typing import Any
 
 import pytest
 
+from ccf_operator.api.node_status import StopReason
 from ccf_operator.api.service_status import HighWaterMark
-from ccf_operator.api.volume_status import LedgerCheck
-from ccf_operator.domain.membership.joiner_planning import free_volumes
+from ccf_operator.api.status import JoinFailures
+from ccf_operator.api.volume_status import LedgerCheck, StagedRoom
+from ccf_operator.contract.stage_report import Outcome, Report, RoomReport, termination_message
+from ccf_operator.domain.membership.joiner_planning import free_volumes, plan_joiners
 from ccf_operator.domain.membership.volume_room import missing_room
-from unit.domain.given import NEW, OLD, START, claim, context, end, record, spec, status, volume
+from ccf_operator.domain.nodes.records import update_records
+from ccf_operator.domain.presentation.obstacle_sources import find_obstacles
+from ccf_operator.domain.presentation.obstacles import advise_on_obstacles
+from unit.domain.given import (
+    NEW,
+    OLD,
+    START,
+    at,
+    attempt,
+    candidate,
+    claim,
+    context,
+    end,
+    ended_container,
+    pod,
+    record,
+    spec,
+    status,
+    volume,
+)
 
 GIGABYTE = 10**9
 
 
 def scrubbed(free: int, ledger: int = GIGABYTE, **fields: Any) -> LedgerCheck:
     return LedgerCheck(at=START, generation=0, ledger_bytes=ledger, free_bytes=free, **fields)
+
+
+def staged(free: int, ledger: int = 0, generation: int = 0) -> StagedRoom:
+    return StagedRoom(at=START, generation=generation, ledger_bytes=ledger, free_bytes=free)
 
 
 def mark(committed: int) -> HighWaterMark:
@@ -40,6 +66,10 @@ def missing(
         ({"check": scrubbed(GIGABYTE - 5), "service": NEW}, 5),
         ({"check": scrubbed(0, ledger=0), "lineage": ()}, GIGABYTE),
         ({"check": scrubbed(0), "storage": {"accessMode": "ReadWriteOncePod"}}, GIGABYTE),
+        ({"check": None, "room": staged(GIGABYTE // 10 - 7)}, 7),
+        ({"check": scrubbed(GIGABYTE // 10 - 7), "room": staged(GIGABYTE)}, 7),
+        ({"check": scrubbed(0), "room": staged(GIGABYTE, generation=1)}, 0),
+        ({"check": LedgerCheck(at=START, generation=0, problem="…"), "room": staged(GIGABYTE // 10 - 7)}, 7),
     ],
     ids=[
         "never scrubbed",
@@ -50,6 +80,10 @@ def missing(
         "it holds another service's",
         "it holds none",
         "no snapshot may be used",
+        "never scrubbed, but its node has told",
+        "scrubbed since its node has told",
+        "a later node has told",
+        "scrubbed in vain",
     ],
 )
 def test_how_much_room_is_missing_for_a_node(known: dict[str, Any], expected: int) -> None:
@@ -67,3 +101,45 @@ def test_a_joiner_goes_where_there_is_room() -> None:
     volumes = [volume("v-a", check=scrubbed(5)), volume("v-b", check=scrubbed(GIGABYTE))]
     work = context(status(volumes=volumes), claims={name: claim(name) for name in ("v-a", "v-b")})
     assert [it.name for it in free_volumes(work)] == ["v-b"]
+
+
+def test_the_room_that_a_node_has_found_is_on_record_from_when_it_was_first_seen() -> None:
+    said = termination_message(Report(Outcome.STAGED, 1, room=RoomReport(free_bytes=5, ledger_bytes=9)))
+    of = status(record("a", generation=1), volumes=[volume("v-a", room=staged(GIGABYTE))])
+    seen = {
+        "pods": {"a": pod("a", stage=ended_container(0, message=said))},
+        "claims": {"v-a": claim("v-a", capacity="1Gi")},
+    }
+    for after in (3, 60):
+        update_records(work := context(of, after=after, **seen))
+        of = work.status
+    assert of.volumes[0].room == StagedRoom(at=at(3), generation=1, ledger_bytes=9, free_bytes=5, capacity="1Gi")
+
+
+@pytest.mark.parametrize(
+    ("other", "expected"),
+    [({}, 900), ({"stop": StopReason.LOSER}, 500), ({"ended": end()}, 500), ({"generation": 1}, 500)],
+    ids=["the longest", "not that of a loser", "nor of a node that has ended", "nor of one before it on its volume"],
+)
+def test_a_joiner_is_told_the_size_of_the_ledger(other: dict[str, Any], expected: int) -> None:
+    volumes = [volume("v-a", room=staged(GIGABYTE, 500)), volume("v-b", check=scrubbed(GIGABYTE, 900))]
+    work = context(status(record("a"), record("b", **other), volumes=volumes))
+    plan_joiners(work, 1, work.status.nodes[0], "PEM", None)
+    assert [it.least_ledger_bytes for it in work.status.nodes[2:]] == [expected]
+
+
+@pytest.mark.parametrize(
+    "known",
+    [
+        {"attempt": attempt(candidate("b", missing_bytes=7))},
+        {"join_failures": JoinFailures(count=1, last_at=START, full_volume="v-b", missing_bytes=7)},
+        {"volumes": [volume("v-a", room=staged(0, 500)), volume("v-b", room=staged(493))]},
+    ],
+    ids=["for a candidate", "for the last joiner", "for the next joiner"],
+)
+def test_programs_are_told_how_many_bytes_are_missing(known: dict[str, Any]) -> None:
+    work = context(status(record("a"), **known), claims={name: claim(name) for name in ("v-a", "v-b")})
+    step = advise_on_obstacles(find_obstacles(work), "bank")
+    assert step is not None
+    assert step.required is not None
+    assert (step.required.targets, step.required.missing_bytes) == (["PersistentVolumeClaim v-b"], 7)

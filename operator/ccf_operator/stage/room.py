@@ -1,0 +1,67 @@
+"""Whether a volume has room for what its next node will write.
+
+CCF says no word of space when it ends for the want of it (CCF facts §14.6): a candidate would pass for one with a
+damaged ledger, and a joiner may count in the quorum by then.
+"""
+
+from __future__ import annotations
+
+import errno
+import shutil
+from collections.abc import Iterable
+from pathlib import Path
+
+from ccf_operator.ccf.ledger.files import LedgerFile, Lineage, chain, read_lineage
+from ccf_operator.contract.layout import HISTORY
+from ccf_operator.contract.stage_plan import StagePlan
+from ccf_operator.contract.stage_report import RoomReport
+from ccf_operator.stage.history import ledger_directories
+
+WRITTEN_BY_CCF = 256 << 10
+"""Bytes that a node writes at least until its service is open."""
+
+
+class NoRoom(OSError):
+    """A volume is too full; `missing` is the number of bytes that would have to be free besides."""
+
+    def __init__(self, needed: int, free: int) -> None:
+        super().__init__(f"{needed:,} bytes would be written, and {free:,} are free")
+        self.errno, self.missing = errno.ENOSPC, needed - free
+
+
+def refuse_full_volume(volume: Path, plan: StagePlan) -> None:
+    """Raise NoRoom where a candidate would not even find room for what it copies. Raises OSError."""
+    if not plan.recovers or (free := _free_bytes(volume)) is None:
+        return
+    directories = [path for path in ledger_directories(volume, plan.lineage) if path.is_dir()]
+    needed = _size(read_lineage(directories).tail) + WRITTEN_BY_CCF
+    if free < needed:
+        raise NoRoom(needed, free)
+
+
+def measure_room(volume: Path, ledger: Lineage) -> RoomReport:
+    """What is free on a volume, beside the ledger that its next node begins with. Raises OSError."""
+    return RoomReport(_free_bytes(volume), _size([*chain(ledger.committed), *ledger.tail]))
+
+
+def require_room_for_ledger(generation: Path, plan: StagePlan) -> RoomReport:
+    """The room of a joiner or a first node whose generation is laid out. Raises NoRoom, OSError.
+
+    What its history lacks of the ledger is still to be written, by the node or by a backfill.
+    """
+    room = measure_room(generation, read_lineage([generation / HISTORY] if plan.history is not None else []))
+    if plan.least_ledger_bytes is not None and room.free_bytes is not None:
+        needed = max(0, plan.least_ledger_bytes - room.ledger_bytes) + WRITTEN_BY_CCF
+        if room.free_bytes < needed:
+            raise NoRoom(needed, room.free_bytes)
+    return room
+
+
+def _free_bytes(path: Path) -> int | None:
+    """None: its file system is one of those that do not tell."""
+    usage = shutil.disk_usage(path)
+    return usage.free if usage.free or usage.total else None
+
+
+def _size(files: Iterable[LedgerFile]) -> int:
+    return sum(file.path.stat().st_size for file in files)

@@ -1269,7 +1269,9 @@ spec:
                   zoneSpread: Preferred
                 properties:
                   resources:
-                    description: Requests and limits of the container that runs CCF.
+                    description: Requests and limits of the container that runs CCF. The default is enough for a gigabyte
+                      of ledger with snapshots; a primary from which a joiner copies all of the ledger needs up to its size
+                      more.
                     type: object
                     default:
                       requests:
@@ -1578,6 +1580,10 @@ spec:
                     items:
                       type: string
                     x-kubernetes-list-type: atomic
+                  missingBytes:
+                    description: 'With RemoveObstacle, of a volume that is too full: how many bytes more must be free.'
+                    type: integer
+                    format: int64
                   decision:
                     description: 'With Decide: what `command` decides.'
                     type: string
@@ -1671,6 +1677,10 @@ spec:
                     culprit:
                       description: The machine or container in the way, where it is one.
                       type: string
+                    missingBytes:
+                      description: 'Of a volume that is too full: how many bytes more must be free, where that is known.'
+                      type: integer
+                      format: int64
                     since:
                       description: Since when it stands.
                       type: string
@@ -2121,6 +2131,11 @@ spec:
                         was planned. Absent: it makes them by number of transactions only.'
                       type: integer
                       format: int64
+                    ledgerBytes:
+                      description: 'Of a joiner: how large the ledger was known to be when it was planned. It does not start
+                        on a volume without room for what it lacks of that.'
+                      type: integer
+                      format: int64
                     certificateExpiresAt:
                       description: When the certificate it shows runs out.
                       type: string
@@ -2471,6 +2486,13 @@ spec:
                         type: integer
                         format: int64
                       x-kubernetes-list-type: atomic
+                    removed:
+                      description: Generations whose files were removed, by `spec.storage.retention`.
+                      type: array
+                      items:
+                        type: integer
+                        format: int64
+                      x-kubernetes-list-type: atomic
                     claimed:
                       description: Generations that `stage` has found to be claimed by nodes that this status knows nothing
                         of.
@@ -2546,6 +2568,21 @@ spec:
                           description: Seqno of the newest snapshot that the ledger proves.
                           type: integer
                           format: int64
+                        provenSnapshots:
+                          description: Seqnos of the snapshots that the ledger proves, the newest eight at most.
+                          type: array
+                          items:
+                            type: integer
+                            format: int64
+                          x-kubernetes-list-type: atomic
+                        unprovenSnapshots:
+                          description: 'The same of those that its committed files do not prove: damaged, of another branch,
+                            or too new.'
+                          type: array
+                          items:
+                            type: integer
+                            format: int64
+                          x-kubernetes-list-type: atomic
                         clockSkewSeconds:
                           description: How far the clock of its machine was ahead, or behind; absent below five minutes.
                           type: integer
@@ -2568,6 +2605,33 @@ spec:
                       required:
                       - at
                       - generation
+                    room:
+                      description: The room that its last node found on it.
+                      type: object
+                      properties:
+                        at:
+                          description: When that was seen.
+                          type: string
+                          format: date-time
+                        generation:
+                          description: The generation of that node.
+                          type: integer
+                          format: int64
+                        ledgerBytes:
+                          description: Size of the ledger that the node began with.
+                          type: integer
+                          format: int64
+                        freeBytes:
+                          description: Room that was left; absent where the volume does not tell.
+                          type: integer
+                          format: int64
+                        capacity:
+                          description: Size that its claim had then, in Kubernetes' words.
+                          type: string
+                      required:
+                      - at
+                      - generation
+                      - ledgerBytes
                     note:
                       description: What a person should know about it.
                       type: string
@@ -3381,6 +3445,10 @@ spec:
                   fullVolume:
                     description: The volume that had no room for what the last one was to write, if that was it.
                     type: string
+                  missingBytes:
+                    description: How many bytes more it needed, where that is known.
+                    type: integer
+                    format: int64
                   specDigest:
                     description: 'Digest of all of the spec that its objects were made of: when that changes, the next is
                       not waited for.'

@@ -36,6 +36,13 @@ class LedgerCheck(StatusModel):
     newest_snapshot: int | None = Field(
         default=None, description="Seqno of the newest snapshot that the ledger proves."
     )
+    proven_snapshots: list[int] = Field(
+        default_factory=list, description="Seqnos of the snapshots that the ledger proves, the newest eight at most."
+    )
+    unproven_snapshots: list[int] = Field(
+        default_factory=list,
+        description="The same of those that its committed files do not prove: damaged, of another branch, or too new.",
+    )
     clock_skew_seconds: int | None = Field(
         default=None, description="How far the clock of its machine was ahead, or behind; absent below five minutes."
     )
@@ -84,6 +91,9 @@ class VolumeRecord(StatusModel):
         default_factory=list,
         alias="doubtful",
         description="Generations of failed attempts whose service members may have opened without having been asked.",
+    )
+    removed: list[int] = Field(
+        default_factory=list, description="Generations whose files were removed, by `spec.storage.retention`."
     )
     claimed: list[ClaimedGeneration] = Field(
         default_factory=list,

@@ -207,8 +207,11 @@ def _verified(check: LedgerCheck | None) -> Cell:
 
 
 def _snapshot(check: LedgerCheck | None) -> str:
-    """Seqno of the newest snapshot from which the next node on a volume can start."""
-    return str(check.newest_snapshot) if check is not None and check.newest_snapshot is not None else "–"
+    """Seqno of the newest snapshot from which the next node on a volume can start, and of those that are not proven."""
+    if check is None:
+        return "–"
+    unproven = f" (unproven: {', '.join(map(str, check.unproven_snapshots))})" if check.unproven_snapshots else ""
+    return f"{check.newest_snapshot or '–'}{unproven}"
 
 
 def _free(check: LedgerCheck | None) -> str:

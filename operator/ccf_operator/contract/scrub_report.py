@@ -15,8 +15,9 @@ class ScrubReport:
     """`up_to` is the TxID up to which the ledger was found whole, `damage` what is wrong with it, if anything; `whole`:
     it was read from its first entry on.
 
-    `newest_snapshot` is the seqno of the newest of the `snapshots` that the ledger proves; `removed` are generations
-    whose files have gone. Sizes are in bytes.
+    `newest_snapshot` is the seqno of the newest of the `snapshots` that the ledger proves; `proven_snapshots` and
+    `unproven_snapshots` are the seqnos of the newest few of each kind, the newest first. `removed` are all generations
+    of the volume that scrubbers have emptied, or begun to: one that was killed has told nobody. Sizes are in bytes.
     """
 
     whole: bool
@@ -28,6 +29,8 @@ class ScrubReport:
     free_bytes: int
     size_bytes: int
     removed: tuple[int, ...] = ()
+    proven_snapshots: tuple[int, ...] = ()
+    unproven_snapshots: tuple[int, ...] = ()
 
 
 def dump_report(report: ScrubReport) -> str:
@@ -42,6 +45,7 @@ def parse_report(text: str) -> ScrubReport | None:
     try:
         found = json.loads(text)
         up_to = TxID.parse(found["up_to"]) if found["up_to"] is not None else None
-        return ScrubReport(**{**found, "up_to": up_to, "removed": tuple(found["removed"])})
+        lists = {key: tuple(found.get(key, ())) for key in ("removed", "proven_snapshots", "unproven_snapshots")}
+        return ScrubReport(**{**found, "up_to": up_to, **lists})
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
         return None

@@ -7,7 +7,7 @@ paths.
 from __future__ import annotations
 
 import shutil
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -20,12 +20,19 @@ from ccf_operator.contract.layout import HISTORY, LEDGER, SNAPSHOTS, VERIFIED
 from ccf_operator.contract.layout import generation as directory_name
 from ccf_operator.contract.scrub_report import ScrubReport
 from ccf_operator.stage.checkpoint_file import write_verified
+from ccf_operator.stage.durable_files import create_file
 from ccf_operator.stage.fetch_snapshot import SnapshotFetcher
-from ccf_operator.stage.generations import recorded_lineage
+from ccf_operator.stage.generations import generation_numbers, recorded_lineage
 from ccf_operator.stage.history import ledger_directories, snapshot_directories
 from ccf_operator.stage.ownership import refuse_files_of_another
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.surveying import Say, survey_on_volume, survey_whole
+
+REMOVED = "removed"
+"""Empty file of a generation: it is made before anything of that is removed, so that every later scrubber tells."""
+
+NAMED_SNAPSHOTS = 8
+"""How many snapshots that are proven a report names, and how many that are not."""
 
 
 @dataclass(frozen=True)
@@ -68,20 +75,39 @@ def scrub(volume: Path, writable: Path, order: ScrubOrder, say: Say) -> ScrubRep
         proven = fetched.seqno if fetched is not None else proven
     if proven is not None:
         _remove_old_snapshots(snapshot_directories(writable, lineage), order.keep_snapshots, proven, say)
-    does_without = found.damage is None and order.whole and survey.last_signed is not None
-    removed = [number for number in order.remove if does_without and _empty(writable / directory_name(number))]
+    if is_complete_copy(order, survey, found.damage):
+        for number in order.remove:
+            _empty(writable / directory_name(number))
+    left = complete_snapshots(snapshot_directories(volume, lineage))
+    good = {one.seqno for one in left if one.seqno == proven or is_proven(one, survey)}
     room = shutil.disk_usage(volume)
     return ScrubReport(
         whole=order.whole,
         up_to=survey.last_signed,
         damage=found.damage,
-        snapshots=len(complete_snapshots(snapshot_directories(volume, lineage))),
+        snapshots=len(left),
         newest_snapshot=proven,
         ledger_bytes=found.size,
         free_bytes=room.free,
         size_bytes=room.total,
-        removed=tuple(removed),
+        removed=removed_generations(volume),
+        proven_snapshots=_newest(good),
+        unproven_snapshots=_newest({one.seqno for one in left} - good),
     )
+
+
+def is_complete_copy(order: ScrubOrder, survey: Survey, damage: str | None) -> bool:
+    """Whether a ledger was just read from its first entry on and found whole: only then does it need no other."""
+    return order.whole and damage is None and survey.last_signed is not None
+
+
+def removed_generations(volume: Path) -> tuple[int, ...]:
+    """Those of a volume that scrubbers have emptied, or begun to, the oldest first. Raises OSError."""
+    return tuple(it for it in sorted(generation_numbers(volume)) if (volume / directory_name(it) / REMOVED).exists())
+
+
+def _newest(seqnos: Iterable[int]) -> tuple[int, ...]:
+    return tuple(sorted(seqnos, reverse=True)[:NAMED_SNAPSHOTS])
 
 
 class _Verified(NamedTuple):
@@ -118,9 +144,10 @@ def _remove_old_snapshots(directories: Sequence[Path], kept: int, proven: int, s
         path.unlink(missing_ok=True)
 
 
-def _empty(generation: Path) -> bool:
-    """Remove what a node wrote, but not that it did: nobody may claim the generation again. Whether there was any."""
+def _empty(generation: Path) -> None:
+    """Remove what a node wrote, but not that it did: nobody may claim the generation again."""
     held = [generation / name for name in (LEDGER, HISTORY, SNAPSHOTS) if (generation / name).is_dir()]
+    if held and not (generation / REMOVED).exists():
+        create_file(generation / REMOVED, b"")
     for directory in held:
         shutil.rmtree(directory)
-    return bool(held)

@@ -102,15 +102,21 @@ def _recover(volume: Path, plan: StagePlan, directory: Path, say: Say, reading: 
 def _spare_what_came_before(
     volume: Path, plan: StagePlan, lineage: Lineage, survey: Survey, directory: Path
 ) -> int | None:
-    """Lay out the committed files for a candidate, and the newest snapshot of the very service that is recovered.
-
-    One of a service before that ends it (CCF facts §14.1). Returns the snapshot's seqno; None: there is none to use.
-    """
+    """Lay out the committed files for a candidate, and the newest snapshot that it can start from; its seqno."""
     if plan.history is None:
         return None
     link_files(lineage.committed, directory / HISTORY, link_by_path)
-    if plan.history.least_snapshot is None or survey.opened_at is None or not survey.sound:
+    if (least := least_snapshot_to_recover_from(plan.history.least_snapshot, survey)) is None:
         return None
-    least = max(plan.history.least_snapshot, survey.opened_at)
     start = find_starting_point(snapshot_directories(volume, plan.lineage), lineage, survey, least)
     return start_from(start.snapshot, directory) if start is not None else None
+
+
+def least_snapshot_to_recover_from(planned: int | None, survey: Survey) -> int | None:
+    """The seqno from which on snapshots are wanted, and of the very service that is recovered; None: none is.
+
+    One of a service before that ends a candidate (CCF facts §14.1).
+    """
+    if planned is None or survey.opened_at is None or not survey.sound:
+        return None
+    return max(planned, survey.opened_at)

@@ -67,10 +67,10 @@ def test_what_scrubbing_has_found_stands_beside_each_volume() -> None:
     seen = scene(phases.degraded())
     one, other, *_ = seen.network.status.volumes
     known = {"at": seen.now, "generation": 0, "free_bytes": 60, "size_bytes": 80}
-    one.check = LedgerCheck(**known, up_to=TxID(2, 480), newest_snapshot=400)
+    one.check = LedgerCheck(**known, up_to=TxID(2, 480), newest_snapshot=400, unproven_snapshots=[500, 90])
     other.check = LedgerCheck(**known, up_to=TxID(2, 480), damage="ledger_1-42.committed: torn")
     text = shown(seen, 160)
-    assert re.search(rf"{one.name} .* 2\.480 +400 +75 %", text)
+    assert re.search(rf"{one.name} .* 2\.480 +400 \(unproven: 500, 90\) +75 %", text)
     assert re.search(rf"{other.name} .* damaged +– +75 %", text)
 
 

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import os
+import shutil
 from pathlib import Path
 
 import pytest
 
 from ccf_operator.ccf.ledger.checkpoints import SAMPLE, SAMPLES
-from ccf_operator.contract.scrub_report import parse_report
+from ccf_operator.contract.scrub_report import dump_report, parse_report
 from ccf_operator.model.txid import TxID
 from ccf_operator.stage.__main__ import main
 from ccf_operator.stage.reading import Reading
@@ -29,6 +30,14 @@ def test_a_whole_ledger_is_verified_up_to_its_last_committed_file(volume: Path) 
     assert (found.up_to, found.damage, found.snapshots, found.newest_snapshot) == (TxID(2, 167), None, 2, 42)
     assert 0 < found.free_bytes < found.size_bytes
     assert fingerprints(volume / "gen-0") == before
+
+
+def test_snapshots_are_told_whether_they_are_proven_or_not(volume: Path) -> None:
+    """The evidence of the newest is in what is not committed yet."""
+    (volume / "gen-0" / "snapshots" / "snapshot_115_120.committed").write_bytes(b"damaged")
+    found = parse_report(dump_report(scrub(volume, volume, ScrubOrder(0, keep_snapshots=3), silent)))
+    assert found is not None
+    assert (found.proven_snapshots, found.unproven_snapshots) == ((42,), (167, 115))
 
 
 def test_a_recovery_reads_only_what_came_after(volume: Path) -> None:
@@ -108,8 +117,39 @@ def test_generations_that_are_not_needed_are_emptied_and_stay_claimed(tmp_path: 
         put_ledger(tmp_path, number, "damaged/intact")
     order = ScrubOrder(1, keep_snapshots=1, whole=True, remove=[0])
     assert scrub(tmp_path, tmp_path, order, silent).removed == (0,)
-    assert names(tmp_path / "gen-0") == {"manifest.json"}
-    assert scrub(tmp_path, tmp_path, order, silent).removed == ()
+    assert names(tmp_path / "gen-0") == {"manifest.json", "removed"}
+    assert scrub(tmp_path, tmp_path, order, silent).removed == (0,)
+
+
+@pytest.mark.parametrize("removals", [0, 1], ids=["before the first directory", "after it"])
+def test_what_a_scrubber_has_removed_before_it_was_killed_is_told_by_the_next(tmp_path: Path, removals: int) -> None:
+    for number in (0, 1, 2):
+        put_ledger(tmp_path, number, "damaged/intact")
+    left, remove = iter(range(removals)), shutil.rmtree
+
+    def remove_or_die(directory: Path) -> None:
+        if next(left, None) is None:
+            raise SystemExit
+        remove(directory)
+
+    with pytest.MonkeyPatch.context() as disk:
+        disk.setattr(shutil, "rmtree", remove_or_die)
+        with pytest.raises(SystemExit):
+            scrub(tmp_path, tmp_path, ScrubOrder(2, keep_snapshots=1, whole=True, remove=[0, 1]), silent)
+    assert scrub(tmp_path, tmp_path, ScrubOrder(2, keep_snapshots=1), silent).removed == (0,)
+
+
+@pytest.mark.parametrize(
+    ("whole", "lost", "removed"),
+    [(True, "nothing", (0,)), (False, "nothing", ()), (True, "ledger_1-*", ()), (True, "ledger_*", ())],
+    ids=["the newer one is complete", "not all of it was read", "it lacks its beginning", "it is empty"],
+)
+def test_the_last_complete_copy_stays(tmp_path: Path, whole: bool, lost: str, removed: tuple[int, ...]) -> None:
+    old, new = (put_ledger(tmp_path, number, "damaged/intact") / "ledger" for number in (0, 1))
+    for path in new.glob(lost):
+        path.unlink()
+    found = scrub(tmp_path, tmp_path, ScrubOrder(1, keep_snapshots=1, whole=whole, remove=[0]), silent)
+    assert (found.removed, old.exists()) == (removed, not removed)
 
 
 def test_nothing_is_removed_beside_a_damaged_ledger(tmp_path: Path) -> None:

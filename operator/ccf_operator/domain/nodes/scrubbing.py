@@ -51,8 +51,9 @@ def update_ledger_checks(context: Context) -> None:
         volume.check = _updated_check(context, record, pod, report, at)
         if finished_at is not None:
             volume.check.clock_skew_seconds = skew
-        if report is not None and report.removed:
-            gone = ", ".join(f"gen-{number}" for number in report.removed)
+        if report is not None and (untold := sorted({*report.removed} - {*volume.removed})):
+            volume.removed = sorted([*volume.removed, *untold])
+            gone = ", ".join(f"gen-{number}" for number in untold)
             context.record_event("GenerationsRemoved", f"{volume.name}: {gone}, which its ledger does not need")
     for record, at, damage in _damage_found_by_copiers(context):
         if (volume := context.status.volume(record.volume)) is not None:
@@ -80,11 +81,11 @@ def scrub_changes(context: ReadOnlyContext) -> Iterator[Effect]:
     wanted = {names.scrubber(record.name) for record in context.live_nodes() if record.stop is None}
     serving = [pod for pod in pods if pod.name in wanted and not pod.deleting and not _is_over(context, pod)]
     for pod in pods:
-        serves = pod in serving and _is_at_rest(context)
+        serves = pod in serving and is_at_rest(context)
         holds = pod.machine is not None and claim_held_by(context.observation, pod) is not None
         if not serves and not pod.deleting and not holds:
             yield DeletePod(pod=pod.name, uid=pod.uid)
-    if not serving and _is_at_rest(context):
+    if not serving and is_at_rest(context):
         yield from sorted(_due(context), key=lambda effect: _last_check(context, effect.node))[:1]
 
 
@@ -124,7 +125,9 @@ def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
             # Damage that a copier has found may lie in what was verified before, too.
             whole = whole or (check is not None and check.damage is not None)
             # Right after a recovery nothing is removed: somebody may still regret it.
-            yield ScrubVolume(node=record.name, whole=whole, remove=_superseded(context, record) if due else ())
+            yield ScrubVolume(
+                node=record.name, whole=whole, remove=superseded_generations(context, record) if due else ()
+            )
 
 
 def _gives_way_to_rollout(context: ReadOnlyContext, joined_at: datetime) -> bool:
@@ -172,7 +175,7 @@ def _last_check(context: ReadOnlyContext, node: str) -> tuple[float, str]:
     return check.at.timestamp() if check is not None else 0.0, node
 
 
-def _superseded(context: ReadOnlyContext, record: NodeRecord) -> tuple[int, ...]:
+def superseded_generations(context: ReadOnlyContext, record: NodeRecord) -> tuple[int, ...]:
     """Generations before that of a node which its ledger does not need, and no other decision either."""
     volume = context.status.volume(record.volume)
     keeps_all = context.spec.storage.retention is Retention.KEEP_ALL
@@ -191,7 +194,7 @@ def present_check(context: ReadOnlyContext, record: NodeRecord) -> LedgerCheck |
     return check if check is not None and check.generation == record.generation else None
 
 
-def _is_at_rest(context: ReadOnlyContext) -> bool:
+def is_at_rest(context: ReadOnlyContext) -> bool:
     """Whether nobody waits for anything: a recovery needs processors and disks for itself."""
     status = context.status
     idle = status.attempt is None and status.start is None and status.quorum.unseen_since is None
@@ -245,6 +248,8 @@ def _updated_check(
         damage=report.damage or _describe_shrinking(before, report) or unread_damage,
         snapshots=report.snapshots,
         newest_snapshot=report.newest_snapshot,
+        proven_snapshots=list(report.proven_snapshots),
+        unproven_snapshots=list(report.unproven_snapshots),
         ledger_bytes=report.ledger_bytes,
         free_bytes=report.free_bytes,
         size_bytes=report.size_bytes,

@@ -157,16 +157,22 @@ def _plan_candidate(context: Context, candidate: Candidate) -> None:
     record = context.plan_node(
         volume, Command.RECOVER, attempt=attempt.number, service_certificate=attempt.base_certificate
     )
-    checks = (it.check for it in context.status.volumes if it.name in {one.volume for one in attempt.candidates})
-    record.history = LedgerHistory(
-        least_snapshot=least_snapshot_of_candidates(context.spec, checks) if candidate.failed_snapshot is None else None
-    )
+    record.history = history_for_candidate(context, candidate)
     candidate.node, candidate.generation, candidate.snapshot = record.name, record.generation, None
     candidate.created_at, candidate.retry_at = context.now, None
     candidate.stage, candidate.read = CandidateStage.NOT_CREATED, None
     candidate.spec_digest, record.tries = record.spec_digest, candidate.unstarted
     if candidate.unstarted == 0 and not is_spent(candidate):  # else the others do not wait for it once more
         candidate.result, candidate.detail = None, None
+
+
+def history_for_candidate(context: ReadOnlyContext, candidate: Candidate) -> LedgerHistory:
+    """What is planned for the next node of a candidate: no snapshot, once one of its nodes has failed with one."""
+    if candidate.failed_snapshot is not None:
+        return LedgerHistory()
+    volumes = {one.volume for one in context.attempt.candidates}
+    checks = (it.check for it in context.status.volumes if it.name in volumes)
+    return LedgerHistory(least_snapshot=least_snapshot_of_candidates(context.spec, checks))
 
 
 def _stop(context: Context, candidate: Candidate, record: NodeRecord, observed: ServiceView) -> None:

@@ -180,10 +180,11 @@ def report(**fields: Any) -> ScrubReport:
 
 
 def test_what_it_has_found_is_on_record_before_it_goes() -> None:
-    work = looked(network(committed=500), ended(report()))
+    work = looked(network(committed=500), ended(report(proven_snapshots=(400,), unproven_snapshots=(490,))))
     update_ledger_checks(work)
     found = work.status.volumes[0].check
     assert found is not None
+    assert (found.proven_snapshots, found.unproven_snapshots) == ([400], [490])
     assert (found.at, found.whole_at, found.up_to, found.committed) == (at(50), at(50), TxID(2, 480), TxID(2, 500))
     assert (found.snapshots, found.newest_snapshot, found.free_bytes, found.size_bytes) == (2, 400, 7, 9)
     assert list(scrub_changes(work)) == [DeletePod(SCRUB, f"uid-{SCRUB}"), ScrubVolume("b")]
@@ -270,6 +271,35 @@ def test_what_was_removed_is_told() -> None:
     assert [event.message for event in work.status.pending_events] == [
         "v-a: gen-0, gen-1, which its ledger does not need"
     ]
+
+
+def test_a_removal_is_told_once_though_every_scrubber_reports_it() -> None:
+    of = network()
+    of.volumes[0].removed = [0]
+    update_ledger_checks(work := looked(of, ended(report(removed=(0, 1)))))
+    assert [event.message for event in work.status.pending_events] == ["v-a: gen-1, which its ledger does not need"]
+    assert work.status.volumes[0].removed == [0, 1]
+
+
+@pytest.mark.parametrize(
+    ("retention", "lineage", "recovering", "removed"),
+    [
+        pytest.param("KeepLineages", (2,), False, [0, 1], id="the spec says so"),
+        pytest.param(None, (2,), False, [], id="it says nothing"),
+        pytest.param("KeepAll", (2,), False, [], id="it says to keep all"),
+        pytest.param("KeepLineages", (2,), True, [], id="an attempt runs"),
+        pytest.param("KeepLineages", (0, 2), False, [1], id="the ledger begins in an older one"),
+        pytest.param("KeepLineages", (1,), False, [], id="the node's own is no complete copy yet"),
+    ],
+)
+def test_which_generations_are_removed(
+    retention: str | None, lineage: tuple[int, ...], recovering: bool, removed: list[int]
+) -> None:
+    nodes = [record("a", serving=True, joined_at=START, generation=2)]
+    of = network(nodes=nodes, attempt=attempt() if recovering else None)
+    of.volumes[0].lineage = list(lineage)
+    asked = changes(of, after=HOUR, storage={**HOURLY, **({"retention": retention} if retention else {})})
+    assert [number for it in asked if isinstance(it, ScrubVolume) for number in it.remove] == removed
 
 
 def test_a_node_without_a_machine_on_record_waits() -> None:

@@ -1,7 +1,7 @@
 # The project's commands. `make demo` and `make test` need a Debian or Ubuntu machine with Python 3.11, Go and root.
 SHELL := bash
 .DELETE_ON_ERROR:
-.PHONY: help test lint types unit tooling contract integration e2e e2e-all bench bench-ledger bench-rollout bench-backup soak demo demo-clean cluster cluster-down plugin release crd docs clean
+.PHONY: help test lint types unit tooling contract integration e2e e2e-all bench bench-ledger bench-reader bench-rollout bench-backup soak demo demo-clean cluster cluster-down plugin release crd docs clean
 
 PYTHON ?= python3
 VENV := .venv
@@ -65,6 +65,9 @@ bench: $(STAMP) ## The operator's recovery against a script that has nothing to 
 
 bench-ledger: $(STAMP) ## The recovery of a long ledger from snapshots, against an empty one and one without them; SIZE=1GB (default 100MB)
 	$(BIN)/python -m e2e.bench.long_ledger $(if $(SIZE),--size $(SIZE))
+
+bench-reader: $(STAMP) ## Our reader of ledgers against that of PyPI's ccf 7, and of the checkout EARLIER_OPERATOR; needs no cluster
+	PYTHONPATH=operator:tests $(BIN)/python -m integration.reader_speed
 
 bench-rollout: $(STAMP) ## A rollout against a script that replaces nodes by members' commands; SIZE=1GB (default: no ledger)
 	$(BIN)/python -m e2e.bench.rollout $(if $(SIZE),--size $(SIZE))

@@ -13,26 +13,17 @@ import pytest
 from ccf_operator.backup.restoring import restore
 from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.contract.backup_order import Location, RestoreOrder
+from contract.ccf_7 import install_ccf_7
 from contract.sandbox import FIXTURES
 from simulator.merkle import SignMode
 from unit.backup.copies import copy, order, store_in
 from unit.ccf.written_service import WrittenService
 from unit.stage.volumes import silent, with_snapshots
 
-PACKAGES = Path(__file__).parents[1] / "ccf_7.lock"
-
 
 @pytest.fixture(scope="module")
 def reader(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A directory with PyPI's `ccf` 7, beside that of 6 which the other tests use.
-
-    It declares Python 3.12, and runs on 3.11; what it needs besides is what the project has.
-    """
-    directory = tmp_path_factory.mktemp("ccf-7")
-    quiet = ["--quiet", "--disable-pip-version-check", "--no-deps", "--ignore-requires-python", "--require-hashes"]
-    pip = [sys.executable, "-m", "pip", "install", *quiet]
-    subprocess.run([*pip, "--target", str(directory), "--requirement", str(PACKAGES)], check=True)
-    return directory
+    return install_ccf_7(tmp_path_factory.mktemp("ccf-7"))
 
 
 def verified(reader: Path, ledger: Path) -> tuple[bool, str]:

@@ -22,13 +22,8 @@ from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.surveying import survey_and_remember
 from integration.bucket import BUCKET, KEYS, rclone_configuration, serving_private_bucket
 from unit.backup.copies import order, written_on
-from unit.ccf.written_service import WrittenService
 from unit.stage.volumes import silent
 
-ENTRY = 20_000
-"""Bytes of a transaction."""
-CHUNK = 5_000_000
-"""Bytes after which CCF closes a file, unless it is told otherwise."""
 NEW = 10_000_000
 """Bytes that are written between the first copy and the second."""
 
@@ -60,7 +55,7 @@ def main(rclone: str, megabytes: int = 1000, rounds: int = 3) -> None:
         for name, content in {**KEYS, AUTHORITIES: store.authority}.items():
             (place / "keys" / name).write_text(content)
         with written_on(volume) as service:
-            _write(service, megabytes * 1_000_000)
+            service.fill(megabytes * 1_000_000)
             _verify_as_scrubbing_does(volume)
             for number in range(rounds):
                 _rclone(rclone, volume, str(number), "first copy").print()
@@ -71,18 +66,11 @@ def main(rclone: str, megabytes: int = 1000, rounds: int = 3) -> None:
                 fetched = f"bucket:{BUCKET}/rclone/{number}", str(place / f"fetched-{number}")
                 _measured("rclone: download", [rclone, "copy", "--config", "", *fetched]).print()
                 _restorer(place, endpoint, str(number)).print()
-            _write(service, NEW)
+            service.fill(NEW)
             for number in range(rounds):
                 _rclone(rclone, volume, str(number), "10 MB more").print()
                 _copier(place, endpoint, str(number), "10 MB more", verify=False).print()
             _copier(place, endpoint, "verified", "10 MB more, read back", base=base).print()
-
-
-def _write(service: WrittenService, size: int) -> None:
-    for _ in range(size // CHUNK):
-        for _ in range(CHUNK // ENTRY):
-            service.write({"app.records": {b"key": os.urandom(ENTRY)}})
-        service.sign(end_chunk=True)
 
 
 def _verify_as_scrubbing_does(volume: Path) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import json
+import os
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -28,6 +29,10 @@ NODES = "public:ccf.gov.nodes.info"
 CERTIFICATES = "public:ccf.gov.nodes.endorsed_certificates"
 SERVICE = "public:ccf.gov.service.info"
 ENDORSEMENTS = "public:ccf.internal.previous_service_identity_endorsement"
+ENTRY = 20_000
+"""Bytes of a transaction."""
+CHUNK = 5_000_000
+"""Bytes after which CCF closes a file, unless it is told otherwise."""
 
 
 def certificate(key: ec.EllipticCurvePrivateKey) -> str:
@@ -133,6 +138,13 @@ class WrittenService:
         """Transactions of the application, private ones."""
         for number in range(count):
             self.write({"app.records": {b"key": b"%d" % number}})
+
+    def fill(self, size: int) -> None:
+        """So many bytes of large transactions, in committed files."""
+        for _ in range(size // CHUNK):
+            for _ in range(CHUNK // ENTRY):
+                self.write({"app.records": {b"key": os.urandom(ENTRY)}})
+            self.sign(end_chunk=True)
 
     def sign(self, *, end_chunk: bool = False, commit: bool = True) -> None:
         flags = EntryFlags.FORCE_CHUNK_AFTER if end_chunk else EntryFlags.NONE

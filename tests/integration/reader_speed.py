@@ -1,0 +1,106 @@
+"""How fast ledgers are read: `python -m integration.reader_speed [ENTRIES [MEGABYTES [ROUNDS]]]`.
+
+One file of so many small entries is read by our reader, by that of the checkout which `EARLIER_OPERATOR` names, and by
+that of PyPI's `ccf` 7: each in a process of its own on one core, in turn. What counts is the least processor time of
+the rounds, less that for a ledger of a few entries, which is the start of the program. Then a ledger of so many
+megabytes is surveyed twice. Not a test: its numbers are for docs/performance.md.
+"""
+
+from __future__ import annotations
+
+import os
+import resource
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+from ccf_operator.ccf.ledger.files import read_lineage
+from ccf_operator.contract.layout import VERIFIED
+from ccf_operator.stage.reading import Reading
+from ccf_operator.stage.surveying import survey_and_remember
+from contract.ccf_7 import install_ccf_7
+from unit.ccf.written_service import WrittenService
+from unit.stage.volumes import silent
+
+SIGNED_EVERY = 1000
+"""Small entries between two signatures."""
+
+
+@dataclass(frozen=True)
+class Reader:
+    """A module that is run with these arguments and a ledger's directory, and where it is imported from."""
+
+    name: str
+    packages: Path
+    arguments: tuple[str, ...]
+
+    def processor_seconds(self, ledger: Path) -> float:
+        """Raises CalledProcessError unless it finds the ledger whole."""
+        before = resource.getrusage(resource.RUSAGE_CHILDREN)
+        command, path = [sys.executable, "-m", *self.arguments, str(ledger)], {"PYTHONPATH": str(self.packages)}
+        subprocess.run(command, env={**os.environ, **path}, stdout=subprocess.DEVNULL, check=True)
+        after = resource.getrusage(resource.RUSAGE_CHILDREN)
+        return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+
+
+def main(entries: int = 200_000, megabytes: int = 1000, rounds: int = 3) -> None:
+    """Measure and print."""
+    os.sched_setaffinity(0, {min(os.sched_getaffinity(0))})
+    with tempfile.TemporaryDirectory() as scratch:
+        _compare_readers(Path(scratch), entries, rounds)
+        _survey_twice(Path(scratch) / "volume", megabytes)
+
+
+def _readers(place: Path) -> Iterator[Reader]:
+    survey = ("ccf_operator.stage", "survey")
+    yield Reader("stage", Path(__file__).parents[2] / "operator", survey)
+    if earlier := os.environ.get("EARLIER_OPERATOR"):
+        packages = Path(earlier).resolve() / "operator"
+        if not (packages / "ccf_operator").is_dir():  # ours might be imported in its place
+            sys.exit(f"EARLIER_OPERATOR names no checkout: {earlier}")
+        yield Reader("stage of the earlier operator", packages, survey)
+    yield Reader("read_ledger.py of ccf 7", install_ccf_7(place / "ccf-7"), ("ccf.read_ledger", "-q", "--uncommitted"))
+
+
+def _compare_readers(place: Path, entries: int, rounds: int) -> None:
+    readers, short, long = list(_readers(place)), place / "short", place / "long"
+    _opened(short).close()
+    service = _opened(long)
+    for written in range(0, entries, SIGNED_EVERY):
+        service.business(min(SIGNED_EVERY, entries - written))
+        service.sign()
+    service.close()
+    runs = [{(it, on): it.processor_seconds(on) for it in readers for on in (short, long)} for _ in range(rounds)]
+    for reader in readers:
+        start, whole = (min(run[reader, on] for run in runs) for on in (short, long))
+        rate = entries / (whole - start)
+        print(f"{reader.name:30} {whole:6.2f} s, of which {start:4.2f} s to start: {rate:9,.0f} entries a second")
+
+
+def _survey_twice(volume: Path, megabytes: int) -> None:
+    service = _opened(volume / "ledger")
+    service.fill(megabytes * 1_000_000)
+    service.close()
+    (volume / VERIFIED).mkdir()
+    for what in ("never verified", "verified before"):
+        began, used = time.monotonic(), time.process_time()
+        found = survey_and_remember(volume, read_lineage([volume / "ledger"]), silent, Reading())
+        seconds, processor = time.monotonic() - began, time.process_time() - used
+        assert found.sound, found.problems
+        print(f"{f'{megabytes:,} MB, {what}':30} {seconds:6.2f} s, {processor:4.2f} s of a processor")
+
+
+def _opened(ledger: Path) -> WrittenService:
+    service = WrittenService(ledger)
+    service.create()
+    service.open()
+    service.sign()
+    return service
+
+
+if __name__ == "__main__":
+    main(*map(int, sys.argv[1:4]))

@@ -13,7 +13,7 @@ from ccf_operator.ccf.ledger.snapshots import complete_snapshots, is_proven
 from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.stage.fetch_snapshot import SnapshotFetcher
 from contract.sandbox import RunningNode, Sandbox, until
-from contract.services import give_snapshots, newest_snapshot, open_service, write
+from contract.services import EVERY_50, give_snapshots, newest_snapshot, open_service, write
 from simulator.exits import ABORT, NodeExit
 
 
@@ -175,6 +175,39 @@ async def test_one_of_an_earlier_service_ends_a_recovery(sandbox: Sandbox) -> No
     ended = await recovered.node.wait()
     assert ended.code == 1
     assert "does not endorse" in ended.reason
+
+
+async def test_of_two_read_only_directories_with_the_same_seqnos_the_first_is_recovered(sandbox: Sandbox) -> None:
+    """With the older one first that is a branch that was not chosen, without a word (CCF facts §14.4)."""
+    old = await open_service(sandbox)
+    chosen_up_to, _ = await newest_snapshot(old)
+    await write(sandbox, old, 60)
+    lost_up_to, _ = await newest_snapshot(old, after=chosen_up_to)
+    first = await old.service_certificate()
+    await old.node.stop()
+    new = await sandbox.recover("new", first, read_only=[_history(sandbox, old, chosen_up_to)], snapshots=EVERY_50)
+    await sandbox.serving(new)
+    await sandbox.open(new, previous=first)
+    await sandbox.submit_shares(new)
+
+    async def is_open() -> bool:
+        return await new.status("/node/ready/app") == 204
+
+    await until(is_open)
+    await write(sandbox, new, lost_up_to + 50)
+    new_up_to, _ = await newest_snapshot(new, after=lost_up_to)
+    second = await new.service_certificate()
+    await new.node.stop()
+    older, newer = _history(sandbox, old, lost_up_to), _history(sandbox, new, new_up_to)
+
+    async def recovered(name: str, *directories: Path) -> tuple[str, int]:
+        node = await sandbox.recover(name, second, read_only=directories)
+        await sandbox.serving(node)
+        network = await node.get("/node/network")
+        return network["current_service_create_txid"], network["recovery_count"]
+
+    assert await recovered("newest-first", newer, older) == (f"6.{new_up_to + 1}", 2)
+    assert await recovered("oldest-first", older, newer) == (f"4.{lost_up_to + 1}", 1)
 
 
 async def test_a_snapshot_is_fetched_where_that_is_allowed_and_the_ledger_proves_it(sandbox: Sandbox) -> None:

@@ -20,8 +20,10 @@ from typing import Any, get_args
 import pytest
 
 from ccf_operator.api.attempt_status import CandidateResult
-from ccf_operator.api.node_status import Command, Ended, EndEvidence
+from ccf_operator.api.node_status import Command, Ended, EndEvidence, LedgerHistory
 from ccf_operator.api.service_status import HighWaterMark
+from ccf_operator.ccf.ledger import branches
+from ccf_operator.ccf.ledger.branches import Joined
 from ccf_operator.ccf.ledger.checkpoints import VerifiedLedger
 from ccf_operator.ccf.ledger.snapshots import complete_snapshots
 from ccf_operator.ccf.ledger.survey import Survey
@@ -342,6 +344,13 @@ _claim = claim.claim
 
 def _starts_from_any(directories: Any, lineage: Any, _found: Any, _least: int) -> StartingPoint | None:
     return next((StartingPoint(one, lineage.committed) for one in complete_snapshots(directories)), None)
+
+
+def _all_before(_context: Any, record: Any) -> tuple[int, ...]:
+    return tuple(range(record.generation))
+
+
+_join_generations = branches.join_generations
 
 
 def _with_snapshots(order: Any) -> str:
@@ -1037,6 +1046,149 @@ MUTATIONS = (
         "stage.history.link_files",
         lambda _files, _directory, _otherwise: None,
         UnitTest("stage.test_history", "test_a_candidate_starts_from_the_newest_snapshot_and_has_all_files_before_it"),
+    ),
+    Mutation(
+        19,
+        "a snapshot beyond the end of the ledger will do",
+        "stage.history.find_starting_point",
+        _starts_from_any,
+        UnitTest("stage.test_history", "test_one_beyond_the_end_of_the_ledger_is_not_used"),
+    ),
+    Mutation(
+        19,
+        "a snapshot of an earlier service will do",
+        "stage.staging.least_snapshot_to_recover_from",
+        lambda planned, _survey: planned,
+        UnitTest(
+            "stage.test_history",
+            "test_one_of_an_earlier_service_is_not_used_though_the_ledger_proves_it",
+            {"status": "Open"},
+        ),
+    ),
+    Mutation(
+        19,
+        "the next candidate is given the snapshot again",
+        "domain.recovery.fencing.history_for_candidate",
+        lambda context, _candidate: LedgerHistory(least_snapshot=context.spec.snapshots.tx_count),
+        UnitTest(
+            "domain.recovery.test_attempt_steps",
+            "test_a_candidate_that_fails_with_a_snapshot_is_followed_by_one_without",
+            {"snapshot": 167, "exit_code": 1, "next_ones": [None]},
+        ),
+    ),
+    Mutation(
+        17,
+        "files of a branch that was not chosen are left in",
+        "ccf.ledger.branches.join_generations",
+        lambda newer, older: Joined(list({file.path.name: file for file in (*older, *newer)}.values())),
+        UnitTest(
+            "stage.test_history", "test_a_candidate_is_given_no_file_of_a_branch_that_was_not_chosen", {"ends_at": 14}
+        ),
+    ),
+    Mutation(
+        17,
+        "the oldest generation comes first",
+        "ccf.ledger.branches.join_generations",
+        lambda newer, older: _join_generations(older, newer),
+        UnitTest(
+            "stage.test_history", "test_a_candidate_is_given_no_file_of_a_branch_that_was_not_chosen", {"ends_at": 19}
+        ),
+    ),
+    Mutation(
+        6,
+        "a hole is not noticed",
+        "stage.surveying.survey_whole",
+        _finds_no_damage,
+        UnitTest(
+            "stage.test_history",
+            "test_a_hole_is_found_before_and_after_a_snapshot",
+            {"missing": "ledger_116-167.committed"},
+        ),
+    ),
+    Mutation(
+        26,
+        "a joiner copies the ledger that its volume has",
+        "stage.joining.lay_out_history",
+        _never,
+        UnitTest(
+            "stage.test_staging",
+            "test_a_joiner_needs_room_for_what_it_lacks_of_the_ledger",
+            {"history": {"leastSnapshot": 1, "lineage": [0]}, "spared": True},
+        ),
+    ),
+    Mutation(
+        26,
+        "a joiner starts whatever room it has",
+        "stage.room.require_room_for_ledger",
+        _never,
+        UnitTest(
+            "stage.test_staging",
+            "test_a_joiner_needs_room_for_what_it_lacks_of_the_ledger",
+            {"history": None, "spared": False},
+        ),
+    ),
+    Mutation(
+        24,
+        "a joiner may start before the snapshot of the primary",
+        "domain.membership.ledger_history.history_for_joiner",
+        lambda context, *_: LedgerHistory(least_snapshot=context.spec.snapshots.tx_count),
+        UnitTest(
+            "domain.membership.test_ledger_history",
+            "test_whoever_joins_one_that_has_started_from_a_snapshot_must_start_there_or_later",
+        ),
+    ),
+    Mutation(
+        21,
+        "generations go though the spec does not say so",
+        "domain.nodes.scrubbing.superseded_generations",
+        _all_before,
+        UnitTest(
+            "domain.nodes.test_scrubbing",
+            "test_which_generations_are_removed",
+            {"retention": None, "lineage": (2,), "recovering": False, "removed": []},
+        ),
+    ),
+    Mutation(
+        21,
+        "generations go that the ledger needs",
+        "domain.nodes.scrubbing.superseded_generations",
+        _all_before,
+        UnitTest(
+            "domain.nodes.test_scrubbing",
+            "test_which_generations_are_removed",
+            {"retention": "KeepLineages", "lineage": (0, 2), "recovering": False, "removed": [1]},
+        ),
+    ),
+    Mutation(
+        21,
+        "generations go during an attempt",
+        "domain.nodes.scrubbing.is_at_rest",
+        _yes,
+        UnitTest(
+            "domain.nodes.test_scrubbing",
+            "test_which_generations_are_removed",
+            {"retention": "KeepLineages", "lineage": (2,), "recovering": True, "removed": []},
+        ),
+    ),
+    Mutation(
+        21,
+        "the last complete copy goes",
+        "stage.scrub.is_complete_copy",
+        _yes,
+        UnitTest(
+            "stage.test_scrub", "test_the_last_complete_copy_stays", {"whole": True, "lost": "ledger_*", "removed": ()}
+        ),
+    ),
+    Mutation(
+        21,
+        "what a scrubber that was killed has removed is never told",
+        "stage.scrub.removed_generations",
+        lambda _volume: (),
+        UnitTest(
+            "stage.test_scrub",
+            "test_what_a_scrubber_has_removed_before_it_was_killed_is_told_by_the_next",
+            {"removals": 1},
+        ),
     ),
     Mutation(
         26,

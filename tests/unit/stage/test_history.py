@@ -3,17 +3,26 @@
 from __future__ import annotations
 
 import errno
+import json
 import os
+import shutil
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from ccf_operator.ccf.ledger.snapshots import complete_snapshots, is_proven
 from ccf_operator.ccf.ledger.survey import survey
-from ccf_operator.contract.stage_report import Report
+from ccf_operator.contract.stage_report import Outcome, Report
 from ccf_operator.stage.history import ledger_directories
 from ccf_operator.stage.staging import stage
-from unit.stage.volumes import COMMITTED, names, plan, silent, with_snapshots
+from simulator.kv import Store
+from simulator.ledger_format import SINGLETON_KEY
+from simulator.snapshots import SNAPSHOT_EVIDENCE
+from unit.backup.copies import written_on
+from unit.ccf.two_generations import Volume
+from unit.ccf.written_service import WrittenService
+from unit.stage.volumes import COMMITTED, LEDGERS, names, plan, silent, with_snapshots
 
 
 def staged(volume: Path, generation: int = 1, lineage: tuple[int, ...] = (0,), **history: Any) -> Report:
@@ -57,6 +66,40 @@ def test_one_beyond_the_end_of_the_ledger_is_not_used(tmp_path: Path) -> None:
     assert staged(tmp_path, leastSnapshot=1).snapshot == 42
 
 
+@pytest.mark.parametrize("missing", ["ledger_1-42.committed", "ledger_43-115.committed", "ledger_116-167.committed"])
+def test_a_hole_is_found_before_and_after_a_snapshot(tmp_path: Path, missing: str) -> None:
+    """CCF would recover what comes before it, without a word (CCF facts §14.1)."""
+    (with_snapshots(tmp_path) / "ledger" / missing).unlink()
+    report = staged(tmp_path, leastSnapshot=1)
+    assert report.survey is not None
+    assert (report.survey.sound, report.snapshot) == (False, None)
+
+
+@pytest.mark.parametrize("status", ["Open", "Recovering"])
+def test_one_of_an_earlier_service_is_not_used_though_the_ledger_proves_it(tmp_path: Path, status: str) -> None:
+    """It would end the candidate (CCF facts §14.1)."""
+    real = LEDGERS / "damaged"
+    with written_on(tmp_path) as service:
+        service.business(41 - service.store.current.seqno)
+        service.sign(end_chunk=True)
+        evidence = {"hash": survey([real / "intact" / "ledger"]).snapshots[42], "version": 42}
+        service.write({SNAPSHOT_EVIDENCE: {SINGLETON_KEY: json.dumps(evidence).encode()}})
+        service.sign(end_chunk=True)
+    later = WrittenService(tmp_path / "gen-1" / "ledger", [tmp_path / "gen-0" / "ledger"])
+    later.store = Store(service.store.secrets)
+    later.recover()
+    later.service_status(status)
+    later.sign()
+    later.ledger.complete_recovery()
+    later.close()
+    shutil.copy(real / "snapshots-of-intact" / "snapshot_42_45.committed", tmp_path / "gen-0" / "snapshots")
+    [snapshot] = complete_snapshots([tmp_path / "gen-0" / "snapshots"])
+    found = survey(ledger_directories(tmp_path, (0, 1)))
+    assert (found.sound, found.recovery_count, is_proven(snapshot, found)) == (True, 1, True)
+    report = staged(tmp_path, 2, (0, 1), leastSnapshot=1)
+    assert (report.outcome, report.snapshot) == (Outcome.STAGED, None)
+
+
 def test_files_take_no_room_and_the_old_generation_can_be_read_on(tmp_path: Path) -> None:
     old = with_snapshots(tmp_path)
     staged(tmp_path, leastSnapshot=1)
@@ -89,6 +132,19 @@ def test_one_without_any_links_will_do_too(tmp_path: Path, monkeypatch: pytest.M
     monkeypatch.setattr(os, "symlink", refuse)
     assert staged(tmp_path, leastSnapshot=1).snapshot == 167
     assert survey([tmp_path / "gen-1" / "history"]).committed_end == 167
+
+
+@pytest.mark.parametrize("ends_at", [14, 19], ids=["in files that end elsewhere", "in a file of the same name"])
+def test_a_candidate_is_given_no_file_of_a_branch_that_was_not_chosen(tmp_path: Path, ends_at: int) -> None:
+    """CCF goes by the names of files, and would recover that branch (CCF facts §14.4)."""
+    written = Volume(tmp_path / "written")
+    written.recover(8, closed=True, up_to=ends_at)
+    for number, ledger in enumerate((written.old, written.new)):
+        shutil.copytree(ledger, tmp_path / f"gen-{number}" / "ledger")
+    staged(tmp_path, 2, (0, 1), leastSnapshot=1)
+    given = tmp_path / "gen-2" / "history"
+    assert names(given) == {"ledger_1-8.committed", f"ledger_9-{ends_at}.committed"}
+    assert str(survey([given]).last_signed) == f"4.{ends_at}"
 
 
 def test_a_recovery_after_a_recovery_reads_what_the_one_before_was_spared(tmp_path: Path) -> None:

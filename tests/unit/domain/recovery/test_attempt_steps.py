@@ -3,9 +3,14 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from ccf_operator.api.attempt_status import Attempt, AttemptPhase, CandidateResult
+import pytest
+
+from ccf_operator.api.attempt_status import Attempt, AttemptPhase, CandidateResult, Timeline
+from ccf_operator.api.node_status import Command
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.pipeline import decide
+from ccf_operator.domain.quorum.loss import QuorumLoss
+from ccf_operator.domain.recovery.attempt_steps import reconcile_attempt
 from ccf_operator.domain.recovery.fencing import skip_silent_volumes
 from unit.domain.given import (
     START,
@@ -20,6 +25,7 @@ from unit.domain.given import (
     observation,
     record,
     status,
+    view,
 )
 from unit.domain.world import World
 
@@ -58,6 +64,29 @@ def test_what_is_recovered_from_another_claim_of_the_name_is_no_result() -> None
     found = next(c for c in world.status.attempt.candidates if c.volume == volume)
     assert (found.result, found.tx_id) == (CandidateResult.UNREACHABLE, None)
     assert (found.detail or "").startswith("another claim of its name is there")
+
+
+@pytest.mark.parametrize(
+    ("snapshot", "exit_code", "next_ones"),
+    [
+        pytest.param(167, 1, [None], id="it has failed with one"),
+        pytest.param(167, 137, [10_000], id="it was killed from outside"),
+        pytest.param(None, 1, [], id="it has failed without"),
+    ],
+)
+def test_a_candidate_that_fails_with_a_snapshot_is_followed_by_one_without(
+    snapshot: int | None, exit_code: int, next_ones: list[int | None]
+) -> None:
+    """`next_ones`: the least snapshot that each further node on its volume may start from."""
+    ended = end().model_copy(update={"exit_code": exit_code})
+    failed = record("r-a", volume="v-a", generation=1, command=Command.RECOVER, attempt=1, ended=ended)
+    running = attempt(candidate("a", snapshot=snapshot), timeline=Timeline(proven_at=START))
+    known = status(record("a", ended=end()), failed, attempt=running)
+    for after in (0, 60):
+        work = context(known, after=after)
+        reconcile_attempt(work, view(work), QuorumLoss(True, "lost"))
+        known = work.status
+    assert [it.history.least_snapshot for it in known.nodes if it.history is not None] == next_ones
 
 
 # Who runs is heard before anything begins

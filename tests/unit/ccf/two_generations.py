@@ -1,0 +1,52 @@
+"""Two generations of a volume for tests: a service, and what a later node wrote beside it."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Collection
+from pathlib import Path
+
+from simulator.kv import Store
+from simulator.ledger import MEGABYTE, LedgerDirectory
+from unit.ccf.written_service import WrittenService
+
+SIGNED = (8, 19, 30, 34)
+
+
+class Volume:
+    """`old` has a service in the files 1-8, 9-19, 20-30 and 31, which is open; `new` is what a later node wrote."""
+
+    def __init__(self, root: Path, ends: Collection[int] = SIGNED[:-1], chunk_size: int = MEGABYTE) -> None:
+        self.root, self.old, self.new = root, root / "old", root / "new"
+        self.service = WrittenService(self.old, chunk_size=chunk_size)
+        self.service.create()
+        self.service.service_status("Open")
+        for last in SIGNED:
+            self.service.business(last - self.service.store.current.seqno - 1)
+            self.service.sign(end_chunk=last in ends)
+
+    def recover(self, after: int, *, closed: bool, up_to: int = 0) -> None:
+        """A recovery from the files up to one: it was all that its volume had. The service is opened."""
+        chosen = self.root / "chosen"
+        chosen.mkdir()
+        for path in self.old.glob("*.committed"):
+            if int(path.name.removesuffix(".committed").partition("-")[2]) <= after:
+                shutil.copy(path, chosen)
+        service = WrittenService(self.new, [chosen])
+        service.store = Store(self.service.store.secrets)
+        service.recover()
+        service.service_status("Open")
+        service.business(max(3, up_to - after - 3))
+        service.sign(end_chunk=closed)
+        service.ledger.complete_recovery()
+        service.close()
+
+    def join(self, after: int, up_to: int, chunk_size: int = MEGABYTE) -> None:
+        """A joiner that starts from a snapshot, and is given the entries after that anew."""
+        ledger = LedgerDirectory(self.new, chunk_size=chunk_size)
+        ledger.begin_join(after)
+        for seqno in range(after + 1, up_to + 1):
+            entry = self.service.ledger.read(seqno)
+            (ledger.append_signature if seqno in SIGNED else ledger.append)(entry)
+        ledger.commit(max((seqno for seqno in SIGNED if seqno <= up_to), default=0))
+        ledger.close()

@@ -2131,7 +2131,7 @@ spec:
                         was planned. Absent: it makes them by number of transactions only.'
                       type: integer
                       format: int64
-                    ledgerBytes:
+                    leastLedgerBytes:
                       description: 'Of a joiner: how large the ledger was known to be when it was planned. It does not start
                         on a volume without room for what it lacks of that.'
                       type: integer

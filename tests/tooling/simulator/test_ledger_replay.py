@@ -11,6 +11,7 @@ from simulator.kv import Store, TxID
 from simulator.ledger import LedgerDirectory, LedgerError
 from simulator.ledger_crypto import LedgerSecrets
 from simulator.ledger_replay import PublicReplay, RecoveredPoint, replay_public
+from unit.ccf.written_service import WrittenService
 
 LEDGERS = Path(__file__).parents[2] / "fixtures" / "ccf" / "ledgers"
 
@@ -61,3 +62,15 @@ def test_a_replay_tells_of_every_entry_batch_by_batch(tmp_path: Path) -> None:
         pass
     assert seen == list(range(1, ledger.last + 1))
     assert replay.finish().last_signed == TxID(2, 128)
+
+
+def test_a_hole_after_the_first_batch_is_silent_and_loses_the_batch_that_holds_it(tmp_path: Path) -> None:
+    """CCF facts §14.1."""
+    service = WrittenService(tmp_path / "ledger")
+    service.create()
+    for last in (90, 172, 222, 260, 320):
+        service.business(last - service.store.current.seqno - 1)
+        service.sign(end_chunk=True)
+    service.close()
+    (tmp_path / "ledger" / "ledger_223-260.committed").unlink()
+    assert recover(tmp_path / "ledger")[0].create == TxID(4, 173)

@@ -85,7 +85,9 @@ def test_a_joiner_needs_room_for_what_it_lacks_of_the_ledger(
 ) -> None:
     ledger = with_snapshots(tmp_path) / "ledger"
     held = sum((ledger / name).stat().st_size for name in COMMITTED) if spared else 0
-    given = {"history": {**history, "service": survey([ledger]).service_key}} if history is not None else {}
+    given: dict[str, Any] = (
+        {"history": {**history, "service": survey([ledger]).service_key}} if history is not None else {}
+    )
     needed = 10**9 - held + WRITTEN_BY_CCF
 
     def staged(generation: int, free: int) -> tuple[Outcome, int | None, RoomReport | None]:

@@ -6,6 +6,7 @@ everybody waits for it (`ccf.ledger.checkpoints`).
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 
@@ -31,6 +32,9 @@ LEAST_INTERVAL = timedelta(minutes=10)
 AFTER_A_PROBLEM = timedelta(hours=1)
 """The same where the last one could not read the volume, or brought it no snapshot: nodes of an earlier operator give
 none."""
+
+_DISK_ERROR = re.compile(r"\[Errno (5|74|117)\]")
+"""EIO, and what file systems answer whose own structures are damaged (EBADMSG, EUCLEAN), as a scrubber tells them."""
 
 
 def update_ledger_checks(context: Context) -> None:
@@ -237,7 +241,9 @@ def _updated_check(
         ended = pod.scanner.terminated
         said = ended.message[-200:] or f"exit code {ended.exit_code}" if ended is not None else "its pod did not start"
         known = before or LedgerCheck(at=at, generation=record.generation)
-        return known.model_copy(update={"at": at, "problem": said})
+        fails_again = _DISK_ERROR.search(said) and _DISK_ERROR.search(known.problem or "")
+        damage = known.damage or (f"its disk fails: {said}" if fails_again else None)
+        return known.model_copy(update={"at": at, "problem": said, "damage": damage})
     unread_damage = before.damage if before is not None and not report.whole else None
     return LedgerCheck(
         at=at,

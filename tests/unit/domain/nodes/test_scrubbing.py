@@ -230,6 +230,19 @@ def test_one_that_cannot_read_is_not_followed_by_another_at_once(over: PodView, 
     assert work.status.volumes[0].check == found, "nothing is new at the next pass"
 
 
+FAILS, DENIED = "OSError: [Errno 5] Input/output error", "PermissionError: [Errno 13] Permission denied"
+
+
+@pytest.mark.parametrize(
+    ("before", "now", "damaged"),
+    [(None, FAILS, False), (FAILS, FAILS, True), (DENIED, FAILS, False), (FAILS, DENIED, False)],
+)
+def test_a_disk_that_fails_twice_in_a_row_holds_a_damaged_ledger(before: str | None, now: str, damaged: bool) -> None:
+    work = looked(network(check(at=at(-5000), problem=before), None), ended(None, now), after=60)
+    update_ledger_checks(work)
+    assert ("v-a" in damaged_volumes(work)) is damaged
+
+
 def test_what_the_ledger_does_not_need_goes_only_if_somebody_says_so_and_all_of_it_is_read() -> None:
     nodes = [record("a", serving=True, joined_at=START, generation=7), NODES[1]]
     prior = PriorNetwork(

@@ -47,3 +47,22 @@ def test_the_operator_is_upgraded_in_the_middle_of_a_recovery(
     assert (only["number"], only["winnerVolume"]) == (chosen["number"], chosen["winner"]["volume"])
     bank.check_nothing_is_missing()
     page.finish()
+
+
+@pytest.mark.extended
+@pytest.mark.alone
+def test_a_network_of_an_earlier_operator_is_taken_over(network: NewNetwork, environment: Environment) -> None:
+    """Its nodes stay, a new one joins through them, and what both kinds have written is recovered."""
+    try:
+        install_checkout(environment, Path(os.environ.get("EARLIER_OPERATOR", ROOT)))
+        bank = network().busy()
+    finally:
+        install(environment)
+    lost, *others = sorted(bank.serving(), key=lambda node: node == bank.primary())
+    bank.kill(lost)
+    bank.wait_for("its end is seen", lambda _: lost not in bank.serving())
+    assert "rollout" not in bank.let_members_recover(recoveries=0)
+    assert set(others) < set(bank.serving())
+    bank.kill(*others)
+    bank.let_members_recover()
+    bank.check_nothing_is_missing()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import shutil
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -15,6 +16,7 @@ from ccf_operator.stage.fetch_snapshot import SnapshotFetcher
 from contract.sandbox import RunningNode, Sandbox, until
 from contract.services import EVERY_50, give_snapshots, newest_snapshot, open_service, write
 from simulator.exits import ABORT, NodeExit
+from simulator.versions import Build
 
 
 def _history(sandbox: Sandbox, node: RunningNode, seqno: int) -> Path:
@@ -248,3 +250,39 @@ async def test_a_snapshot_is_fetched_where_that_is_allowed_and_the_ledger_proves
     assert not list(to.iterdir()), "what the ledger does not prove is kept nowhere"
     older = await fetched(0, "operator")
     assert [path.name for path in to.iterdir()] == [older], "the one before it is better than none"
+
+
+@pytest.mark.parametrize(("attempts", "status"), [(1, 500), (10**9, 200)])
+async def test_inferred_from_7_0_4_on_history_that_comes_late_proves_nothing_of_early_services(
+    sandbox: Sandbox, attempts: int, status: int
+) -> None:
+    build = Build.of("7.0.22")
+    service = await open_service(sandbox, build=build)
+    for name in ("second", "third"):
+        certificate = await service.service_certificate()
+        await service.node.stop()
+        service = await sandbox.recover(name, certificate, ledger=service.ledger, snapshots=EVERY_50, build=build)
+        await sandbox.serving(service)
+        await sandbox.open(service, previous=certificate)
+        await sandbox.submit_shares(service)
+        await until(partial(_is_open, service))
+    opened = service.node.store.current.seqno
+    await write(sandbox, service, 60)
+    seqno, snapshot = await newest_snapshot(service, after=opened)
+    give_snapshots(sandbox, "n1", snapshot)
+    empty = sandbox.root / "empty"
+    empty.mkdir()
+    fetch = {"max_attempts": attempts, "retry_interval": "1ms"}
+    joiner = await sandbox.join(
+        "n1", service, ledger={"read_only_directories": [str(empty)]}, identity_history_fetch=fetch, build=build
+    )
+    await sandbox.trust(service, joiner)
+    await until(lambda: joiner.caught_up_with(service))
+    for chunk in _history(sandbox, service, seqno).iterdir():
+        shutil.copy(chunk, empty)
+    newest = (await joiner.get("/node/commit"))["transaction_id"]
+    assert [await _receipt(joiner, txid) for txid in ("2.1", newest)] == [status, 200]
+
+
+async def _is_open(node: RunningNode) -> bool:
+    return await node.status("/node/ready/app") == 204

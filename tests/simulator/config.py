@@ -82,6 +82,12 @@ class SnapshotFetch:
 
 
 @dataclass(frozen=True)
+class IdentityHistoryFetch:
+    max_attempts: int = 100
+    retry_interval: float = 0.1
+
+
+@dataclass(frozen=True)
 class BackupFetch(SnapshotFetch):
     """As a backup, whenever there is a new one, from the primary's interface of this name."""
 
@@ -144,6 +150,7 @@ class Config:
     node_data: Path | None = None
     service_data: Path | None = None
     ignore_first_sigterm: bool = False
+    identity_history_fetch: IdentityHistoryFetch = IdentityHistoryFetch()
     pending_node_timeout: float = 0.0
     """Seconds; 0 for none."""
     idle_connection_timeout: float | None = 60.0
@@ -222,6 +229,7 @@ def _config(raw: Mapping[str, Any], base: Path, build: Build) -> Config:
         node_data=path(raw.get("node_data_json_file")),
         service_data=path(raw.get("service_data_json_file")),
         ignore_first_sigterm=raw.get("ignore_first_sigterm", False),
+        identity_history_fetch=_identity_history_fetch(raw.get("identity_history_fetch", {})),
         pending_node_timeout=seconds(raw.get("pending_node_timeout", expire)),
         idle_connection_timeout=None if idle is None else seconds(idle),
         client_connection_timeout=seconds(raw.get("client_connection_timeout", "2000ms")),
@@ -283,6 +291,10 @@ def _command(raw: Mapping[str, Any], base: Path) -> StartCommand | JoinCommand |
                 base / recover["previous_service_identity_file"],
                 recover.get("initial_service_certificate_validity_days", 1),
             )
+
+
+def _identity_history_fetch(raw: Mapping[str, Any]) -> IdentityHistoryFetch:
+    return IdentityHistoryFetch(raw.get("max_attempts", 100), seconds(raw.get("retry_interval", "100ms")))
 
 
 def _backup_fetch(raw: Mapping[str, Any]) -> BackupFetch | None:

@@ -20,8 +20,10 @@ from simulator.config import Address, BackupFetch, Config, Interface, JoinComman
 from simulator.exits import BAD_START, NO_SERVICE_CERTIFICATE, PID_FILE_EXISTS, NodeExit, abort
 from simulator.faults import Faults
 from simulator.frontend import Frontend
+from simulator.gov_tables import SERVICE_INFO, read_json
 from simulator.http1 import Request, Response
 from simulator.identity import KeyPair, Validity
+from simulator.identity_history import IdentityHistory
 from simulator.kv import Store, Tx, TxID
 from simulator.ledger import LedgerDirectory, LedgerError, is_empty
 from simulator.links import Links
@@ -57,6 +59,7 @@ class SimulatedNode:
         self.user_frontend_open = False
         self.recovery_progress: tuple[int, int] | None = None
         self.started_from: Snapshot | None = None
+        self.identity_history = IdentityHistory()
         self.consensus: Participation | None = None
         self._listeners: dict[str, Listener] = {}
         self._tasks: set[asyncio.Task[None]] = set()
@@ -290,6 +293,10 @@ class SimulatedNode:
             node_data=None if data is None else startup.read_json_file(data),
         )
         self._write(self.config.node_certificate_file, self.self_signed)
+        if self.config.build.has(Behaviour.ATTESTATION_IS_LOGGED):
+            info = self.applicant.quote_info
+            quote = base64.urlsafe_b64encode(base64.b64decode(info["quote"])).decode()
+            self.log(f'Initial node attestation ("{info["format"]}"): {quote}')
 
     def _sign_self(self, validity: Validity) -> None:
         subject = self.config.node_certificate.subject
@@ -348,6 +355,9 @@ class SimulatedNode:
             self.log(f"Service open at seqno {self.store.current.seqno}")
             self.user_frontend_open = True
             self.replica.ledger.complete_recovery()
+            if self.config.build.has(Behaviour.IDENTITY_HISTORY_IS_GIVEN_UP_INFERRED):
+                service = read_json(self.store.begin(), SERVICE_INFO)
+                self.spawn(self.identity_history.fetch(self.ledger, service, self.config.identity_history_fetch))
 
     def snapshot_proven(self, seqno: int) -> None:
         how, consensus = self.config.backup_fetch, self.consensus

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from typing import Any
 
 from simulator import file_serving, joining, nodes_table, quote, receipts
@@ -259,6 +260,7 @@ def _receipt(call: Call) -> Response:
     txid = _committed_transaction(call)
     if not _has_chain_of_secrets(call):
         return _not_available(txid)
+    _insist_on_identity(call, txid)
     try:
         found = receipts.receipt(call.node.store, call.node.ledger, txid.seqno)
     except LookupError as error:
@@ -268,9 +270,10 @@ def _receipt(call: Call) -> Response:
 
 def _cose_receipt(call: Call) -> Response:
     txid = _committed_transaction(call)
-    found = (
-        receipts.cose_receipt(call.node.store, call.node.ledger, txid.seqno) if _has_chain_of_secrets(call) else None
-    )
+    if not _has_chain_of_secrets(call):
+        return _not_available(txid)
+    _insist_on_identity(call, txid)
+    found = receipts.cose_receipt(call.node.store, call.node.ledger, txid.seqno)
     return _not_available(txid) if found is None else Response(200, found, {"content-type": "application/cose"})
 
 
@@ -282,6 +285,13 @@ def _committed_transaction(call: Call) -> TxID:
     if status != "Committed":
         raise Refused(404, "TransactionPendingOrUnknown", f"Transaction {txid} is not available.")
     return txid
+
+
+def _insist_on_identity(call: Call, txid: TxID) -> None:
+    service = read_json(call.node.store.begin(), SERVICE_INFO)
+    with suppress(LedgerError):  # a hole in the ledger makes receipts wait, as ever
+        if call.node.identity_history.lacks(call.node.ledger, service, txid.seqno):
+            raise Refused(500, "InternalError", f"The identity of the service of {txid} cannot be fetched.")
 
 
 def _not_available(txid: TxID) -> Response:

@@ -93,6 +93,7 @@ class Behaviour(enum.Enum):
         "#7992",
         since="7.0.13",
     )
+    ATTESTATION_IS_LOGGED = _row("a node logs its quote as it starts", "#7256", since="7.0.0-dev3")
 
     # Consensus.
     PRE_VOTE = _row(
@@ -178,6 +179,13 @@ class Behaviour(enum.Enum):
     # Recovery.
     RECOVERY_DELETES_OLD_NODES = _row("the rows of the nodes before; until then, they retire", "#8177", since="7.0.13")
     NEXT_PRIMARY_OPENS = _row("an opening that an election rolls back is done again", "#8450", since="7.0.18")
+
+    IDENTITY_HISTORY_IS_GIVEN_UP_INFERRED = _row(
+        "a node that has not found the identities of earlier services after `identity_history_fetch` answers 500 for "
+        "their receipts from then on; before, it looks for ever",
+        "#7922, which says 'an error'",
+        since="7.0.4",
+    )
 
     # The application.
     COSE_ONLY = _row("an application may choose to sign with COSE alone", "#7772", since="7.0.0-rc2")

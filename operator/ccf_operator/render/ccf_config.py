@@ -137,7 +137,8 @@ def _variables(order: NodeOrder) -> dict[str, Any]:
 def _identity_history_fetch(order: NodeOrder) -> dict[str, Any]:
     """A node that is backfilled must go on looking for the identities of earlier services until its ledger has them.
 
-    From 7.0.4 on it gives up after ten seconds by default, and never proves what those have committed (CCF #7922).
+    From 7.0.4 on it gives up after ten seconds by default, and never proves what was committed before the service
+    that was recovered last (CCF #7922).
     """
     given, history = _with_milliseconds(order.spec.identity_history_fetch, "retry_interval"), order.record.history
     return {**given, "max_attempts": 10**9} if history is not None and history.backfill else given

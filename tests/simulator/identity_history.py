@@ -1,0 +1,56 @@
+"""The search for the identities of earlier services, which receipts of their transactions come with (#7922).
+
+That of the service before the present one is in the node's state; all others are read from the ledger, once.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from simulator.config import IdentityHistoryFetch
+from simulator.gov_tables import SERVICE_INFO, SINGLETON
+from simulator.kv import TxID
+from simulator.ledger import LedgerDirectory, LedgerError
+from simulator.ledger_format import decode_entry, decode_public_domain
+
+Service = Mapping[str, Any]
+"""A row of `SERVICE_INFO`."""
+
+
+@dataclass
+class IdentityHistory:
+    """What one node has found."""
+
+    given_up: bool = False
+
+    async def fetch(self, ledger: LedgerDirectory, service: Service, how: IdentityHistoryFetch) -> None:
+        """Go back from a service to the first one, as long as the attempts last."""
+        earliest: Service | None = service
+        for _ in range(how.max_attempts):
+            try:
+                while earliest is not None:
+                    earliest = _before(ledger, earliest)
+            except LedgerError:
+                await asyncio.sleep(how.retry_interval)
+            else:
+                return
+        self.given_up = True
+
+    def lacks(self, ledger: LedgerDirectory, service: Service, seqno: int) -> bool:
+        """Whether the node will never know who has signed at a seqno. Raises LedgerError."""
+        previous = _before(ledger, service) if self.given_up else None
+        return previous is not None and seqno < TxID.parse(previous["current_service_create_txid"]).seqno
+
+
+def _before(ledger: LedgerDirectory, service: Service) -> Service | None:
+    """None of the first. Raises LedgerError."""
+    seqno = service.get("previous_service_identity_version")
+    if seqno is None:
+        return None
+    tables = decode_public_domain(decode_entry(ledger.read(seqno)).public_domain).tables
+    rows = (value for table in tables if table.name == SERVICE_INFO for key, value in table.writes if key == SINGLETON)
+    return next(map(json.loads, rows), None)

@@ -3439,6 +3439,18 @@ spec:
                   said:
                     description: Last words of CCF, where the last one gave up by itself.
                     type: string
+                  attested:
+                    description: Of the last one whose code the members had not allowed, where its log tells.
+                    type: object
+                    properties:
+                      hostData:
+                        description: Its host data, in hexadecimal.
+                        type: string
+                      snpMeasurement:
+                        description: On SEV-SNP its measurement, in hexadecimal.
+                        type: string
+                    required:
+                    - hostData
                   outOfMemory:
                     description: Whether the last one needed more memory than its limit.
                     type: boolean

@@ -110,6 +110,7 @@ capabilities:
   resources: [pods]
   verbs: [get, list, watch, create, patch, delete]
 # Which version of CCF an image holds is printed by its own program (`--version`), and stands in the pod's log alone.
+# So does what a joiner attests that the service has refused.
 - apiGroups: [""]
   resources: [pods/log]
   verbs: [get]

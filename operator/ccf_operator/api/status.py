@@ -64,6 +64,13 @@ class Condition(StatusModel):
     )
 
 
+class AttestedCode(StatusModel):
+    """What a joiner has logged that it attests. Nobody has verified it."""
+
+    host_data: str = Field(description="Its host data, in hexadecimal.")
+    snp_measurement: str | None = Field(default=None, description="On SEV-SNP its measurement, in hexadecimal.")
+
+
 class JoinFailures(StatusModel):
     """Joiners that ended before they were part of the service, since the last one that became so."""
 
@@ -74,6 +81,9 @@ class JoinFailures(StatusModel):
     message: str = Field(default="", description="What is known of its end.")
     node: str | None = Field(default=None, description="Name of the last one.")
     said: str | None = Field(default=None, description="Last words of CCF, where the last one gave up by itself.")
+    attested: AttestedCode | None = Field(
+        default=None, description="Of the last one whose code the members had not allowed, where its log tells."
+    )
     out_of_memory: bool = Field(default=False, description="Whether the last one needed more memory than its limit.")
     full_volume: str | None = Field(
         default=None, description="The volume that had no room for what the last one was to write, if that was it."

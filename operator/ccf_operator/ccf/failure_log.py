@@ -2,9 +2,14 @@
 
 from __future__ import annotations
 
+import json
 import re
 
+CODE_NOT_ALLOWED = "InvalidQuote"
+"""CCF's word for a joiner whose code the members have not allowed (CCF facts §7.1)."""
+
 _LOG_LINE = re.compile(r"\S+Z [^[]*\[(?P<level>\w+) *\][^|]*\| (?P<text>.*)")
+_REST = re.compile(r'\| |"}$')
 _FAILURES = frozenset({"fail", "fatal"})
 _SAYS_NOTHING = re.compile(r"AdminMessage::fatal_error_msg|instance of 'std::exception'|what\(\): +std::exception$")
 """What follows the reason where a node asks its host to abort, as a joiner does that is refused."""
@@ -15,10 +20,21 @@ def failure_in(output: str) -> str:
 
     `output` is both streams as a kubelet reports them, beginning anywhere. Where it holds neither, all of it.
     """
-    lines = [(line, _LOG_LINE.fullmatch(line)) for line in output.splitlines()]
-    if any(logged for _, logged in lines) and "| " in lines[0][0] and lines[0][1] is None:
+    lines = [(line, _logged(line)) for line in output.splitlines() if line]
+    if any(logged for _, logged in lines) and _REST.search(lines[0][0]) and lines[0][1] is None:
         del lines[0]  # the rest of a line of the log
     failures = [logged["text"] for _, logged in lines if logged is not None and logged["level"] in _FAILURES]
     errors = [line for line, logged in lines if logged is None]
     said = (*(text for text in failures if text not in errors), *errors)
     return "\n".join(text for text in said if not _SAYS_NOTHING.search(text)) or output
+
+
+def _logged(line: str) -> dict[str, str] | None:
+    """`level` and `text` of a line of the log, in either of its formats; None of any other line."""
+    if (found := _LOG_LINE.fullmatch(line)) is not None:
+        return found.groupdict()
+    try:
+        said = json.loads(line)
+        return {"level": str(said["level"]), "text": str(said["msg"]).rstrip()}
+    except (ValueError, KeyError, TypeError):
+        return None

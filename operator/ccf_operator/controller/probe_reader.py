@@ -1,6 +1,7 @@
-"""Reading what images have answered when they were asked for their versions. No pass waits for it.
+"""Reading what images have answered when they were asked, and what refused joiners attest. No pass waits for it.
 
-It is in the log of the pod that asked, and nowhere else: a program that ends well leaves no other message.
+It is in the log of the pod, and nowhere else: a program that ends well leaves no other message, and one that fails only
+its last words.
 """
 
 from __future__ import annotations
@@ -11,7 +12,7 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 
 from ccf_operator.contract.layout import CCF
-from ccf_operator.domain.observation import PodView, ProbeOutput, is_image_probe
+from ccf_operator.domain.observation import PodView, ProbeOutput, is_image_probe, is_refused_for_its_code
 from ccf_operator.kube.errors import KubeError
 
 AGAIN = 5.0
@@ -38,11 +39,13 @@ class ProbeReader:
     _known: dict[str, _Known] = field(default_factory=dict)
 
     def said(self, namespace: str, pods: Iterable[PodView], owner: str) -> Mapping[str, ProbeOutput]:
-        """What is known of each image's answer, by the UID of the pod that asked; each log is read once."""
+        """What is known of each such pod's output, by its UID; each log is read once."""
         ended = {
             pod.uid: pod.name
             for pod in pods
-            if is_image_probe(pod) and pod.owner_uid == owner and pod.ccf.terminated is not None
+            if (is_image_probe(pod) or is_refused_for_its_code(pod))
+            and pod.owner_uid == owner
+            and pod.ccf.terminated is not None
         }
         self._known = {uid: self._known.get(uid) or _Known() for uid in ended}
         for uid, known in self._known.items():

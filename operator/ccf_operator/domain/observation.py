@@ -14,6 +14,7 @@ from ccf_operator.api.reasons import MemberReason
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.ccf.failure_log import CODE_NOT_ALLOWED
 from ccf_operator.ccf.governance.state import GovernanceState
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.contract.volume_annotation import VolumeAnnotation, read_annotation
@@ -58,7 +59,7 @@ class ReadProgress:
 
 @dataclass(frozen=True)
 class ProbeOutput:
-    """What an image has answered when it was asked for its version, or why that could not be read."""
+    """The beginning of what a pod has printed, such as an image's version, or why that could not be read."""
 
     text: str | None = None
     problem: str = ""
@@ -406,7 +407,7 @@ class Observation:
     read: Mapping[str, ReadProgress] = field(default_factory=dict)
     """What each `stage` that runs said of its progress, by pod name, where it was heard."""
     probes: Mapping[str, ProbeOutput] = field(default_factory=dict)
-    """What images have said of their versions, by the UIDs of the pods that asked and have ended."""
+    """What pods that have ended have printed, by their UIDs: those that asked an image, and refused joiners."""
     committed: HighWaterMark | None = None
     """The greatest TxID that nodes have said to be committed between two passes, if they were asked then."""
     operator: OperatorView = OperatorView()
@@ -454,6 +455,11 @@ def is_copier(pod: PodView) -> bool:
 def is_image_probe(pod: PodView) -> bool:
     """Whether a pod asks an image for its version."""
     return pod.labels.get(ROLE) == Role.PROBE.value
+
+
+def is_refused_for_its_code(pod: PodView) -> bool:
+    """Whether a pod's node has ended because the service does not allow what it attests."""
+    return pod.ccf.terminated is not None and CODE_NOT_ALLOWED in pod.ccf.terminated.message
 
 
 def only_reads(pod: PodView) -> bool:

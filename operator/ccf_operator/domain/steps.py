@@ -113,7 +113,7 @@ from ccf_operator.domain.restore.stale_status import (
 from ccf_operator.domain.restore.volume_annotations import annotation_changes
 from ccf_operator.domain.rollout.drained_machines import evictable_nodes
 from ccf_operator.domain.rollout.fallback import update_fallback
-from ccf_operator.domain.rollout.host_data import host_data_probe
+from ccf_operator.domain.rollout.host_data import host_data_probe, with_attested_code
 from ccf_operator.domain.rollout.progress import add_replacement, plan_rollout, suspend_rollout
 from ccf_operator.domain.spec_digests import storage_digest
 from ccf_operator.domain.volume_user import volume_user
@@ -327,6 +327,7 @@ def ensure_kubernetes_objects(context: Context, service: ServiceView, outcome: N
     status.service.previous_certificate = previous_certificate(status.service, service)
     status.service.overlap_ended = is_overlap_over(context)
     status.recovery_token = start_recovery.next_recovery_token(context)
+    status.join_failures = with_attested_code(context)
     context.request(*missing_owner_references(context))
     if not observation.namespace_terminating:
         context.request(*restore_changes(context))

@@ -260,7 +260,7 @@ class Gateway(ApiRequests):
         """The pod, or None."""
         return await self._get("v1", "Pod", namespace, name)
 
-    async def read_log(self, namespace: str, pod: str, container: str, limit: int = 16_384) -> str:
+    async def read_log(self, namespace: str, pod: str, container: str, limit: int = 65_536) -> str:
         """What a container has printed, its first `limit` bytes. Raises Forbidden where logs may not be read."""
         _, content = await self._fetch(
             "GET",

@@ -1,5 +1,7 @@
 from __future__ import annotations
 
+import json
+
 import pytest
 
 from ccf_operator.ccf.failure_log import failure_in
@@ -16,6 +18,11 @@ THROWN = ("terminate called after throwing an instance of 'std::logic_error'", "
 
 def logged(level: str, text: str) -> str:
     return f"2026-12-25T19:13:03.603795Z 1   [{level:5}] CCF/src/node/node_state.h:696        | {text}"
+
+
+def as_json(level: str, text: str) -> str:
+    where = {"h_ts": "2026-12-25T19:13:03.603795Z", "thread_id": "1", "file": "CCF/src/node/node_state.h"}
+    return json.dumps({**where, "level": level, "msg": text}, separators=(",", ":"))
 
 
 CUT = logged("info", "Created join node")[40:]
@@ -42,6 +49,11 @@ TO_HOST = logged("fail", "Exception while processing message <AdminMessage::fata
             (REFUSED, logged("fail", REFUSED), *ABORTED, logged("fail", UNPARSED), TO_HOST),
             (UNPARSED, REFUSED),
             id="the streams in another order",
+        ),
+        pytest.param(
+            (as_json("info", "Ready")[40:], REFUSED, as_json("fail", REFUSED), "", as_json("fail", UNPARSED), *ABORTED),
+            (UNPARSED, REFUSED),
+            id="a log in JSON",
         ),
         pytest.param((CUT, logged("fail", NOT_APPENDED), *ABORTED), (NOT_APPENDED,), id="a full disk"),
         pytest.param((logged("info", "Ready"), *THROWN), THROWN, id="an exception that says why"),

@@ -47,6 +47,11 @@ async def test_the_log_of_a_probe_is_read_once_when_it_has_ended() -> None:
     assert (world.asked, world.heard) == (["p"], 1)
 
 
+async def test_so_is_that_of_a_joiner_whose_code_is_refused() -> None:
+    refused = probe(ended_container(134, message="401 InvalidQuote"), labels.Role.NODE)
+    assert list(await Given().said(refused)) == [refused.uid]
+
+
 async def test_a_log_that_cannot_be_read_is_tried_again_after_a_while() -> None:
     world, ended = Given(), probe(ended_container(0))
     world.forbidden = True

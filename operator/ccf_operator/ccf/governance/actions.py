@@ -82,6 +82,16 @@ def add_virtual_host_data(host_data: str) -> Action:
     return _action("add_virtual_host_data", {"host_data": host_data, "metadata": ""})
 
 
+def add_snp_host_data(host_data: str) -> Action:
+    """Allow a security policy by its SHA-256 alone, in hexadecimal: CCF needs no more to admit a node."""
+    return _action("add_snp_host_data", {"host_data": host_data, "security_policy": ""})
+
+
+def add_snp_measurement(measurement: str) -> Action:
+    """Allow a launch measurement, in hexadecimal."""
+    return _action("add_snp_measurement", {"measurement": measurement})
+
+
 def trigger_ledger_rekey() -> Action:
     return _action("trigger_ledger_rekey", None)
 

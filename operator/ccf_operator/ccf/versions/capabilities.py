@@ -31,6 +31,7 @@ class Capability(StrEnum):
     IPV6 = "IPv6"
     MISSING_FILES_NAMED = "MissingFilesNamed"
     EXTRA_WORKER_THREAD = "ExtraWorkerThread"
+    ATTESTATION_LOGGED = "AttestationLogged"
 
     OPERATOR_FEATURES = "OperatorFeatures"
     SNAPSHOT_CREATION = "SnapshotCreation"
@@ -122,6 +123,11 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
         since("7.0.17"),
         "A node runs one worker thread more than `workerThreads` says, two in all by default: it may use more CPU.",
         "#8404, #8411",
+    ),
+    Capability.ATTESTATION_LOGGED: Row(
+        since("7.0.0-dev3"),
+        "A node logs what it attests as it starts. So members are told the values to allow for one that is refused.",
+        "#7256",
     ),
     # What interfaces serve.
     Capability.OPERATOR_FEATURES: Row(

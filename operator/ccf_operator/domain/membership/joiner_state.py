@@ -289,6 +289,7 @@ def _count_failure(context: ReadOnlyContext, record: NodeRecord, why: str) -> Jo
         message=f"{record.name}: {why}",
         node=record.name,
         said=describe_ccf_failure(record.ended) if record.ended is not None else None,
+        attested=failures.attested if failures is not None and alike else None,
         out_of_memory=record.ended is not None and record.ended.out_of_memory,
         full_volume=record.volume if record.ended is not None and found_no_room(record.ended) else None,
         missing_bytes=missing_bytes(record.ended) if record.ended is not None else None,

@@ -7,6 +7,7 @@ names it. Pods are created once, stopped by UID, and released from our finalizer
 from __future__ import annotations
 
 from collections.abc import Iterator
+from datetime import timedelta
 
 from ccf_operator.api.node_status import (
     Command,
@@ -45,12 +46,15 @@ from ccf_operator.domain.nodes.termination import (
 from ccf_operator.domain.nodes.unreported import describe_unreported, unreported_state
 from ccf_operator.domain.nodes.unresponsive import describe_unresponsive, is_unresponsive, updated_silence
 from ccf_operator.domain.nodes.volume_use import updated_room
-from ccf_operator.domain.observation import PodView
+from ccf_operator.domain.observation import PodView, is_refused_for_its_code
 from ccf_operator.domain.spec_digests import spec_of_node
 from ccf_operator.model import labels, names
 
 _MOUNTS_LATER = frozenset({PodState.UNSCHEDULED, PodState.ATTACHING})
 """States of a pod whose volumes may not be there yet."""
+
+LOG_AWAITED = timedelta(seconds=10)
+"""For how long the pod of a refused joiner is kept at most, so that its log can be read."""
 
 
 def update_records(context: Context) -> None:
@@ -260,6 +264,9 @@ def _cannot_be_made(context: ReadOnlyContext, record: NodeRecord) -> bool:
 def _may_be_released(context: ReadOnlyContext, record: NodeRecord, pod: PodView) -> bool:
     """Of a node that has ended: whether nothing rests on its pod any more, and nothing would go with it."""
     wanted = record.stop is not None or pod.deleting or hinders_recreation(context.observation, pod)
+    unread = is_refused_for_its_code(pod) and pod.uid not in context.observation.probes
+    if unread and record.ended is not None and context.now - record.ended.at < LOG_AWAITED:
+        return False
     return wanted and claim_held_by(context.observation, pod) is None
 
 

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Callable
 
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.rollout_status import RolloutPhase, RolloutStatus
-from ccf_operator.ccf.governance.actions import add_virtual_host_data
+from ccf_operator.ccf.governance.actions import add_snp_host_data, add_snp_measurement, add_virtual_host_data
+from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.image_versions import refused_return
 from ccf_operator.domain.presentation.next_step import NextStep, for_members, for_person
@@ -47,31 +49,40 @@ def advise_on_rollout(context: ReadOnlyContext) -> NextStep | None:
     if rollout.failure is not None or rollout.phase is RolloutPhase.STOPPED:
         return _end(context, rollout)
     if rollout.phase is RolloutPhase.WAITING and awaits_permission(context):
-        words = f"members: allow the code of {rollout.to.image}: propose and vote {_action_that_allows(context)}"
-        return for_members(words, ActionKind.ALLOW_CODE, _command_that_allows(context))
+        described, action = _action_that_allows(context)
+        words = f"members: allow the code of {rollout.to.image}: propose and vote {described}"
+        return for_members(words, ActionKind.ALLOW_CODE, _command_that_proposes(context, action) if action else None)
     return None
 
 
-def _command_that_allows(context: ReadOnlyContext) -> str | None:
-    if (value := probed_host_data(context)) is None:
-        return None
-    proposal = json.dumps({"actions": [add_virtual_host_data(value)]})
+def _command_that_proposes(context: ReadOnlyContext, action: Action) -> str:
+    proposal = json.dumps({"actions": [action]})
     return f"echo '{proposal}' > allow-code.json && {plugin_of(context).does('propose', 'allow-code.json')}"
 
 
-def _action_that_allows(context: ReadOnlyContext) -> str:
-    """By what CCF has refused."""
+def _action_that_allows(context: ReadOnlyContext) -> tuple[str, Action | None]:
+    """By what CCF has refused: in words, and itself where its value is known."""
     spec, failures = context.spec, context.status.join_failures
     said = (failures.said or "").lower() if failures is not None else ""
-    if "measurement" in said:
-        return "add_snp_measurement, with the launch measurement of the machines' utility VM as measurement"
+    attested = failures.attested if failures is not None else None
+    measurement = attested.snp_measurement if attested is not None else None
+    host_data = attested.host_data if attested is not None else probed_host_data(context)
+    allow: Callable[[str], Action]
     if "uvm" in said:
-        return "add_snp_uvm_endorsement, with did, feed and svn of the machines' utility VM"
-    if not is_virtual(spec):
-        return "add_snp_host_data, with the new pods' security_policy, and its SHA-256 as host_data"
-    value = probed_host_data(context)
-    digest = f"the SHA-256 of {application_file(spec) or 'the application'} in the image"
-    return f'add_virtual_host_data, with metadata "" and as host_data {digest}{f": {value}" if value else ""}'
+        return "add_snp_uvm_endorsement, with did, feed and svn of the machines' utility VM", None
+    if "measurement" in said:
+        words = "add_snp_measurement, with the launch measurement of the machines' utility VM as measurement"
+        value, allow = measurement, add_snp_measurement
+    elif measurement is not None or (attested is None and not is_virtual(spec)):
+        words = "add_snp_host_data, with the SHA-256 of the new pods' security policy as host_data"
+        value, allow = host_data, add_snp_host_data
+    else:
+        digest = f"the SHA-256 of {application_file(spec) or 'the application'} in the image"
+        words = f'add_virtual_host_data, with metadata "" and as host_data {digest}'
+        value, allow = host_data, add_virtual_host_data
+    if value is None:
+        return words, None
+    return f"{words}: {value}, if that is the one that you trust", allow(value)
 
 
 def _end(context: ReadOnlyContext, rollout: RolloutStatus) -> NextStep:

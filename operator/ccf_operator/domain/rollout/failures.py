@@ -8,6 +8,7 @@ from datetime import datetime
 from ccf_operator.api.node_status import NodeRecord, UnhealthyReason
 from ccf_operator.api.rollout_status import RolloutFailure
 from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.ccf.failure_log import CODE_NOT_ALLOWED
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long
@@ -15,9 +16,6 @@ from ccf_operator.domain.spec_digests import pod_spec_digest
 
 TRIES = 3
 """How many new nodes in a row may fail to join: one may have had bad luck."""
-
-CODE_NOT_ALLOWED = "InvalidQuote"
-"""CCF's word for a joiner whose code the members have not allowed (CCF facts §7.1)."""
 
 
 def find_failure(context: ReadOnlyContext, since: datetime, trusted: Set[str] = frozenset()) -> RolloutFailure | None:

@@ -1,6 +1,6 @@
-"""The host data that members must allow before nodes of new code can join: the image is asked for it.
+"""The host data that members must allow before nodes of new code can join: a refused joiner has logged it.
 
-Without SEV-SNP it is the SHA-256 of the application (CCF facts §3).
+Where it has not, the image is asked: without SEV-SNP it is the SHA-256 of the application (CCF facts §3).
 """
 
 from __future__ import annotations
@@ -9,6 +9,8 @@ import re
 from pathlib import PurePosixPath
 
 from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.api.status import AttestedCode, JoinFailures
+from ccf_operator.ccf.attestation_log import attested_in
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import ProbeImage
 from ccf_operator.domain.rollout.failures import awaits_permission
@@ -33,6 +35,17 @@ def application_file(spec: CCFNetworkSpec) -> str | None:
         return words[words.index("--enclave-file") + 1]
     program = PurePosixPath(spec.command[0])
     return None if program.name in _LAUNCHERS or program.suffix == ".sh" else spec.command[0]
+
+
+def with_attested_code(context: ReadOnlyContext) -> JoinFailures | None:
+    """The failures to join that are on record, with what the last joiner attests once its log has been read."""
+    failures = context.status.join_failures
+    record = context.status.node(failures.node or "") if failures is not None else None
+    said = context.observation.probes.get(record.pod_uid or "") if record is not None else None
+    if failures is None or said is None or (found := attested_in(said.text or "")) is None:
+        return failures
+    attested = AttestedCode(host_data=found.host_data, snp_measurement=found.snp_measurement)
+    return failures.model_copy(update={"attested": attested})
 
 
 def host_data_probe(context: ReadOnlyContext) -> ProbeImage | None:

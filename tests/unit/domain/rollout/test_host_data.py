@@ -1,9 +1,22 @@
 from __future__ import annotations
 
+import json
+import shlex
+
 import pytest
 
-from ccf_operator.domain.rollout.host_data import application_file
-from unit.domain.given import spec
+from ccf_operator.api.node_status import StopReason
+from ccf_operator.api.rollout_status import Revision, RolloutPhase, RolloutStatus
+from ccf_operator.api.status import JoinFailures
+from ccf_operator.domain.context import Context
+from ccf_operator.domain.effects import ReleasePod
+from ccf_operator.domain.nodes.records import pod_changes
+from ccf_operator.domain.observation import ProbeOutput
+from ccf_operator.domain.presentation.rollout_summary import advise_on_rollout
+from ccf_operator.domain.rollout.host_data import application_file, with_attested_code
+from ccf_operator.domain.spec_digests import pod_spec_digest
+from unit.ccf.test_attestation_log import HOST_DATA, MEASUREMENT, line
+from unit.domain.given import START, context, end, ended_container, pod, record, spec, status
 
 
 @pytest.mark.parametrize(
@@ -19,3 +32,56 @@ from unit.domain.given import spec
 )
 def test_the_application_is_the_program_or_what_that_loads(command: str, application: str | None) -> None:
     assert application_file(spec(command=command.split())) == application
+
+
+def refused(why: str, output: ProbeOutput | None, after: float = 0) -> Context:
+    """A pass that finds the pod of a joiner that was refused, in a rollout."""
+    said, wanted = f"InvalidQuote: {why}", spec(attestation={"snpEndorsementsFile": "/endorsements"})
+    failures = JoinFailures(count=1, last_at=START, node="n", said=said, spec_digest=pod_spec_digest(wanted))
+    made = Revision(image="ccf:7", command=wanted.command)
+    rollout = RolloutStatus(previous=made, to=made, total=3, phase=RolloutPhase.WAITING, started_at=START)
+    known = status(record("n", ended=end(), stop=StopReason.NOT_JOINED), join_failures=failures, rollout=rollout)
+    pods, probes = {"n": pod("n", ccf=ended_container(134, message=said))}, {"uid-n": output} if output else {}
+    return context(known, spec=wanted, pods=pods, probes=probes, after=after)
+
+
+def told(work: Context) -> tuple[str, str | None]:
+    """The next step, and its command."""
+    step = advise_on_rollout(work)
+    assert step is not None
+    assert step.required is not None
+    return step.words, step.required.command
+
+
+@pytest.mark.parametrize(
+    ("why", "action", "args"),
+    [
+        ("Quote host data is not authorised", "add_snp_host_data", {"host_data": HOST_DATA, "security_policy": ""}),
+        ("Quote does not contain known enclave measurement", "add_snp_measurement", {"measurement": MEASUREMENT}),
+    ],
+)
+def test_members_are_told_the_value_that_the_refused_node_has_logged(
+    why: str, action: str, args: dict[str, str]
+) -> None:
+    work = refused(why, ProbeOutput(line()))
+    work.status.join_failures = with_attested_code(work)
+    words, command = told(work)
+    assert action in words
+    assert next(iter(args.values())) in words
+    assert json.loads(shlex.split(command or "")[1]) == {"actions": [{"name": action, "args": args}]}
+
+
+def test_a_log_that_does_not_tell_leaves_them_the_name_of_the_action() -> None:
+    work = refused("Quote host data is not authorised", ProbeOutput(problem="forbidden"))
+    work.status.join_failures = with_attested_code(work)
+    words, command = told(work)
+    assert "add_snp_host_data" in words
+    assert command is None
+
+
+@pytest.mark.parametrize(
+    ("output", "after", "goes"),
+    [(None, 9, False), (None, 10, True), (ProbeOutput(""), 0, True), (ProbeOutput(problem="forbidden"), 0, True)],
+)
+def test_its_pod_stays_until_the_log_has_been_asked_for(output: ProbeOutput | None, after: int, goes: bool) -> None:
+    assert (ReleasePod("n", "uid-n") in pod_changes(refused("", output, after))) is goes

@@ -1,0 +1,37 @@
+from __future__ import annotations
+
+import base64
+import json
+
+import pytest
+
+from ccf_operator.ccf.attestation_log import Attested, attested_in
+
+MEASUREMENT, HOST_DATA = "fb" * 48, "ff" * 32
+REPORT = bytes(0x90) + bytes.fromhex(MEASUREMENT + HOST_DATA) + bytes(0x4A0 - 0xE0)
+
+
+def line(quote: bytes = REPORT, platform: str = "AMD_SEV_SNP_v1") -> str:
+    return f'Initial node attestation ("{platform}"): {base64.urlsafe_b64encode(quote).decode()}'
+
+
+def virtual(host_data: object) -> str:
+    return line(json.dumps({"host_data": host_data}).encode(), "Insecure_Virtual")
+
+
+@pytest.mark.parametrize(
+    ("output", "attested"),
+    [
+        pytest.param(f"[info ] | Ready\n[info ] | {line()}\n", Attested(HOST_DATA, MEASUREMENT), id="SEV-SNP"),
+        pytest.param(json.dumps({"msg": line()}), Attested(HOST_DATA, MEASUREMENT), id="a log in JSON"),
+        pytest.param(virtual(HOST_DATA), Attested(HOST_DATA), id="virtual"),
+        pytest.param(virtual("'; rm -r ~ #".ljust(64)), None, id="no digest"),
+        pytest.param(virtual(7), None, id="no text"),
+        pytest.param(line()[:1001], None, id="cut off"),
+        pytest.param(line(REPORT[:300]), None, id="too short"),
+        pytest.param(line(platform="OE_SGX_v1"), None, id="another platform"),
+        pytest.param("Created join node", None, id="not logged"),
+    ],
+)
+def test_what_a_node_has_logged(output: str, attested: Attested | None) -> None:
+    assert attested_in(output) == attested

@@ -73,12 +73,13 @@ def test_who_decides_is_told(sample: SampleService) -> None:
     [
         ("remove_node(args)", "retire_node(args)", "remove_node", "there is no such action"),
         ("transition_service_to_open(args)", "open(args)", "transition_service_to_open", "there is no such action"),
+        ('table("nodes.virtual.host_data").set', "missing", "add_virtual_host_data", "apply: ReferenceError"),
         ("triggerSnapshot()", "makeSnapshot()", "trigger_snapshot", "untried"),
         ('write("nodes.info", id, node);', "missing();", "remove_node", "apply: ReferenceError"),
         ("const id = ccf.strToBuf(args.node_id);", "const id = args.node_id;", "remove_node", "apply: TypeError"),
         ("unknown.length === 0", '!input.includes("remove_node")', "remove_node", "validate: "),
     ],
-    ids=["missing", "no opening", "unknown to the sample", "broken", "wrong type", "refused"],
+    ids=["missing", "no opening", "no new code", "unknown to the sample", "broken", "wrong type", "refused"],
 )
 def test_an_action_that_would_fail(sample: SampleService, before: str, after: str, action: str, why: str) -> None:
     [found, *_] = [

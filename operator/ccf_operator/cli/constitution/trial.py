@@ -24,7 +24,7 @@ _PARAMETERS = {Function.VALIDATE: (1, 1), Function.RESOLVE: (3, 4), Function.APP
 _DECISIONS = tuple(VotingState)
 _FORMER = ("trust_node", "retire_node", "new_node_code")
 """What CCF's own sample for operators lets them pass: no actions of any version that is still in use."""
-_OPTIONAL = ("set_member", "remove_member", "set_recovery_threshold", "set_constitution")
+_OPTIONAL = ("set_member", "remove_member", "set_recovery_threshold", "set_constitution", "add_snp_host_data")
 """What a consortium may do without, if it wants to stay as it is."""
 _UNKNOWN = "no_such_action"
 _SINCE = actions.certificate_time(1767225600)
@@ -71,7 +71,7 @@ def try_constitution(source: str, version: CCFVersion, sample: SampleService) ->
         trial.check_exports()
     except _Refused as refused:
         return [Finding(refused.verdict, str(refused))]
-    return [*trial.needed(), *trial.refused_while_recovering(), *trial.former_names()]
+    return [*trial.needed(), *trial.allowing_code(), *trial.refused_while_recovering(), *trial.former_names()]
 
 
 class _Trial:
@@ -119,6 +119,15 @@ class _Trial:
             yield self._try(action, Proposer.MEMBERS, Situation.OPEN)
         if supports(self._version, Capability.COSE_ONLY_LEDGERS):
             yield self._try(adding, Proposer.MEMBERS, Situation.COSE_ONLY)
+
+    def allowing_code(self) -> Iterator[Finding]:
+        """Actions that let nodes of new code join. A constitution needs those of its own platform alone."""
+        digest = "ab" * 32
+        of_snp = actions.add_snp_host_data(digest)
+        every = of_snp, actions.add_snp_measurement("ab" * 48), actions.add_virtual_host_data(digest)
+        known = [action for action in every if not self._is_missing(action, Situation.OPEN)]
+        for action in known or [of_snp]:
+            yield self._try(action, Proposer.MEMBERS, Situation.OPEN)
 
     def refused_while_recovering(self) -> Iterator[Finding]:
         """Actions that would change who can recover the service."""

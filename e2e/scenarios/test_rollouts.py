@@ -73,6 +73,8 @@ def test_members_are_told_the_host_data_that_they_must_allow(governed: NewNetwor
     )
     before = _change(bank, workerThreads=1)
     told = bank.wait_for("members are told it", lambda status: allowed in status.get("nextStep", ""))
+    if supports(CCFVersion.parse(told["service"]["versions"]["newest"]), Capability.ATTESTATION_LOGGED):
+        bank.wait_for("its log is read", lambda s: s["joinFailures"].get("attested") == {"hostData": allowed})
     _, proposal, *_ = shlex.split(told["requiredAction"]["command"])
     bank.consortium.pass_actions(bank.interface(), json.loads(proposal)["actions"])
     bank.wait_for("the node is replaced", _is_complete)

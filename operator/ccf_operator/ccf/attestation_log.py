@@ -40,6 +40,6 @@ def attested_in(output: str) -> Attested | None:
             # It becomes part of a command that people paste: nothing but digits may pass.
             digest = bytes.fromhex(json.loads(quote)["host_data"])
             return Attested(digest.hex()) if len(digest) == 32 else None
-    except (ValueError, KeyError, TypeError):
+    except (ValueError, KeyError, TypeError, RecursionError):
         return None
     return None

@@ -36,5 +36,5 @@ def _logged(line: str) -> dict[str, str] | None:
     try:
         said = json.loads(line)
         return {"level": str(said["level"]), "text": str(said["msg"]).rstrip()}
-    except (ValueError, KeyError, TypeError):
+    except (ValueError, KeyError, TypeError, RecursionError):
         return None

@@ -12,11 +12,12 @@ from ccf_operator.domain.context import Context
 from ccf_operator.domain.effects import ReleasePod
 from ccf_operator.domain.nodes.records import pod_changes
 from ccf_operator.domain.observation import ProbeOutput
+from ccf_operator.domain.pipeline import decide
 from ccf_operator.domain.presentation.rollout_summary import advise_on_rollout
 from ccf_operator.domain.rollout.host_data import application_file, with_attested_code
 from ccf_operator.domain.spec_digests import pod_spec_digest
 from unit.ccf.test_attestation_log import HOST_DATA, MEASUREMENT, line
-from unit.domain.given import START, context, end, ended_container, pod, record, spec, status
+from unit.domain.given import START, configuration, context, end, ended_container, pod, record, spec, status
 
 
 @pytest.mark.parametrize(
@@ -40,7 +41,8 @@ def refused(why: str, output: ProbeOutput | None, after: float = 0) -> Context:
     failures = JoinFailures(count=1, last_at=START, node="n", said=said, spec_digest=pod_spec_digest(wanted))
     made = Revision(image="ccf:7", command=wanted.command)
     rollout = RolloutStatus(previous=made, to=made, total=3, phase=RolloutPhase.WAITING, started_at=START)
-    known = status(record("n", ended=end(), stop=StopReason.NOT_JOINED), join_failures=failures, rollout=rollout)
+    joiner = record("n", ended=end(), stop=StopReason.NOT_JOINED)
+    known = status(record("a"), joiner, configuration=configuration("a"), join_failures=failures, rollout=rollout)
     pods, probes = {"n": pod("n", ccf=ended_container(134, message=said))}, {"uid-n": output} if output else {}
     return context(known, spec=wanted, pods=pods, probes=probes, after=after)
 
@@ -64,7 +66,7 @@ def test_members_are_told_the_value_that_the_refused_node_has_logged(
     why: str, action: str, args: dict[str, str]
 ) -> None:
     work = refused(why, ProbeOutput(line()))
-    work.status.join_failures = with_attested_code(work)
+    work.status.join_failures = decide(work.observation).status.join_failures
     words, command = told(work)
     assert action in words
     assert next(iter(args.values())) in words

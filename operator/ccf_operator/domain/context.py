@@ -8,23 +8,19 @@ from datetime import datetime
 from typing import Any, TypeVar, TypeVarTuple
 
 from ccf_operator.api.attempt_status import Attempt, Winner
-from ccf_operator.api.node_status import Command, NodeRecord
+from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.rollout_status import Fallback
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.ccf.versions.capabilities import Capability, supports
-from ccf_operator.ccf.versions.releases import ASSUMED
 from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
 from ccf_operator.contract.layout import CCF
+from ccf_operator.domain.changes import Change, PlannedNode, Stop, Update
 from ccf_operator.domain.effects import Effect, object_names
 from ccf_operator.domain.image_versions import version_of_image
 from ccf_operator.domain.observation import ClaimView, Observation, PodView, RefusedEffect
 from ccf_operator.domain.pending_events import Event, pending_event, publication
-from ccf_operator.domain.spec_digests import pod_spec_digest, revision_digest, storage_digest, with_image, with_settings
-from ccf_operator.model import names
-from ccf_operator.model.durations import milliseconds
+from ccf_operator.domain.spec_digests import revision_digest, with_image, with_settings
 
 _Given = TypeVarTuple("_Given")
 _Result = TypeVar("_Result")
@@ -34,7 +30,7 @@ _Result = TypeVar("_Result")
 class ReadOnlyContext:
     """What was observed of a network in this pass, and what its status says so far.
 
-    Who is given one finds something out, and changes nothing that it is given (`tests/unit/domain/test_context.py`).
+    Who is given one finds something out, and changes nothing that it is given but a record marked `Mutable`.
     """
 
     observation: Observation
@@ -196,7 +192,7 @@ class ReadOnlyContext:
 class Context(ReadOnlyContext):
     """One whose status, a private copy of the persisted one, may be changed, and the effects that this licenses.
 
-    For steps whose very subject is several parts of the status, and for those that tell of what they change by events.
+    Only the steps have one, and the few modules that write for them (`tests/unit/domain/test_context.py`).
     """
 
     effects: list[Effect] = field(default_factory=list)
@@ -206,77 +202,40 @@ class Context(ReadOnlyContext):
         """A context that starts from what was persisted."""
         return cls(observation, NetworkStatus.model_validate(observation.status.model_dump()))
 
-    def request(self, *effects: Effect) -> None:
-        """Ask for effects."""
-        self.effects.extend(effects)
+    def apply(self, *changes: Change) -> None:
+        """Put what was decided on record, and ask for its effects, in this order.
 
-    def record_event(self, reason: str, message: str, *, warning: bool = False) -> None:
-        """Ask for an event on the network; it is kept in the status until it has been published."""
-        self.record_events(Event(reason, message, warning))
+        An event is kept in the status until it has been published.
+        """
+        for change in changes:
+            match change:
+                case Event():
+                    pending = pending_event(self.status.pending_events, change, self.now)
+                    self.status.pending_events.append(pending)
+                    self.effects.append(publication(pending))
+                case Stop(node=record):
+                    record.stop = record.stop or change.reason
+                    record.serving = record.serving and not change.ends_serving
+                case PlannedNode():
+                    self._add_node(change)
+                case _:
+                    self.effects.append(change)
 
-    def record_events(self, *events: Event) -> None:
-        """Ask for events, as `record_event` does."""
-        for event in events:
-            pending = pending_event(self.status.pending_events, event, self.now)
-            self.status.pending_events.append(pending)
-            self.effects.append(publication(pending))
+    def take(self, update: Update[_Result]) -> _Result:
+        """Apply what goes with a new value; returns that, for the caller to write where it belongs."""
+        self.apply(*update.changes)
+        return update.value
 
-    def plan_volume(self) -> VolumeRecord:
-        """A new volume, under a name never used before."""
-        number = self.status.counters.next_volume
-        self.status.counters.next_volume = number + 1
-        volume = VolumeRecord(
-            name=names.volume_name(self.name, self.uid, number),
-            storage=storage_digest(self.spec),
-            storage_class=self.spec.storage.storage_class_name or "",
-        )
-        self.status.volumes.append(volume)
-        return volume
-
-    def plan_node(
-        self,
-        volume: VolumeRecord,
-        command: Command,
-        *,
-        attempt: int | None = None,
-        join_target: str | None = None,
-        join_address: str | None = None,
-        service_certificate: str | None = None,
-        spec: CCFNetworkSpec | None = None,
-    ) -> NodeRecord:
-        """A new node on a volume's next generation, under a name never used before; `spec`: if not `node_spec`."""
-        number = self.status.counters.next_node
-        self.status.counters.next_node = number + 1
-        spec = spec or self.node_spec
-        version = self.version_of(spec)
-        record = NodeRecord(
-            name=names.node_name(self.name, self.uid, number),
-            volume=volume.name,
-            generation=volume.next_generation,
-            command=command,
-            attempt=attempt,
-            join_target=join_target,
-            join_address=join_address,
-            join_port=names.JOIN_PORT,
-            service_certificate=service_certificate,
-            planned_at=self.now,
-            image=spec.image,
-            entrypoint=spec.command,
-            image_version=str(version) if version is not None else None,
-            snapshot_interval_ms=_snapshot_interval_ms(spec, version),
-            spec_digest=pod_spec_digest(spec),
-            revision=revision_digest(spec),
-            stage_image=self.observation.stage_image or None,
-        )
+    def _add_node(self, planned: PlannedNode) -> None:
+        status, volume = self.status, planned.volume
+        if not any(known is volume for known in status.volumes):
+            status.volumes.append(volume)
+            status.counters.next_volume += 1
+        if planned.ends_set_aside:
+            volume.set_aside = None
         volume.next_generation += 1
-        self.status.nodes.append(record)
-        return record
-
-
-def _snapshot_interval_ms(spec: CCFNetworkSpec, version: CCFVersion | None) -> int | None:
-    """After how long nodes of a version make a snapshot by themselves; None where the operator must propose it."""
-    interval = spec.snapshots.time_interval
-    return milliseconds(interval) if interval and supports(version or ASSUMED, Capability.TIMED_SNAPSHOTS) else None
+        status.nodes.append(planned.node)
+        status.counters.next_node += 1
 
 
 def _fallback_spec(

@@ -6,17 +6,13 @@ of this network will ever start on their volumes unless their end is proven anew
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from datetime import datetime
 
-from ccf_operator.api.node_status import StopReason
-from ccf_operator.api.reasons import Reason
-from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
-from ccf_operator.api.status import Phase
-from ccf_operator.domain.cluster.deletions import Deletion, find_deletion
+from ccf_operator.domain.cluster.deletions import Deletion
 from ccf_operator.domain.cluster.pod_release import pods_holding_claims
-from ccf_operator.domain.context import Context, ReadOnlyContext
-from ccf_operator.domain.effects import DeletePod, ReleasePod, RemoveFinalizer
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.effects import DeletePod, Effect, ReleasePod, RemoveFinalizer
 from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES
 from ccf_operator.domain.nodes.termination import prove_pod_termination
 from ccf_operator.domain.observation import MachineView, PodView
@@ -24,37 +20,23 @@ from ccf_operator.domain.restore.volume_annotations import final_annotations
 from ccf_operator.model.labels import POD_FINALIZER
 
 
-def terminate_network(context: Context) -> None:
-    """Ask for the end of every pod of the network, and for the network's own once none is held by us."""
-    status = context.status
-    if status.phase is not Phase.DELETING:
-        status.phase, status.phase_since = Phase.DELETING, context.now
-        context.record_event(Phase.DELETING.value, "ending the nodes; the volumes stay")
-    taken = find_deletion(context)
-    status.reason, status.next_step = Reason.DELETED.value, _volume_commands(context, taken)
-    status.required_action = None
-    if status.next_step:
-        status.required_action = RequiredAction(actor=Actor.PERSON, kind=ActionKind.KEEP_VOLUMES)
-    status.message = f"ending the nodes; {taken.message}" if taken is not None else "ending the nodes; the volumes stay"
-    status.governance = None
-    for record in status.nodes:
-        record.serving = False
-        record.stop = record.stop or StopReason.DELETED
+def termination_changes(context: ReadOnlyContext) -> Iterator[Effect]:
+    """The end of every pod of the network, and the network's own once none is held by us."""
     kept = pods_holding_claims(context.observation)
     held = [
         p for p in context.observation.pods.values() if p.owner_uid == context.uid and POD_FINALIZER in p.finalizers
     ]
     for pod in held:
         if not pod.deleting:
-            context.request(DeletePod(pod=pod.name, uid=pod.uid))
+            yield DeletePod(pod=pod.name, uid=pod.uid)
         if pod.name not in kept and may_release(pod, context.observation.machines, context.now):
-            context.request(ReleasePod(pod=pod.name, uid=pod.uid))
-    context.request(*final_annotations(context))
+            yield ReleasePod(pod=pod.name, uid=pod.uid)
+    yield from final_annotations(context)
     if not held:
-        context.request(RemoveFinalizer())
+        yield RemoveFinalizer()
 
 
-def _volume_commands(context: ReadOnlyContext, taken: Deletion | None) -> str:
+def volume_commands(context: ReadOnlyContext, taken: Deletion | None) -> str:
     """What can be done about ledgers that would go with the last pods: keep them, or say that they may go."""
     kept = sorted(pods_holding_claims(context.observation))
     if taken is None or not kept:

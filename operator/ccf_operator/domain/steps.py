@@ -1,9 +1,9 @@
-"""The steps of a pass, in the order in which `pipeline` takes them.
+"""The steps of a pass, in the order in which `pipeline` takes them, each followed by its parts.
 
-The signature of each names what it rests on and what it finds out. One that only reads is given a `ReadOnlyContext`.
-Whoever decides one part of the status returns it, and it is written here; whoever finds out what to do returns effects,
-which are asked for here. The records of nodes, an attempt and what people have decided are several parts at once: who
-is given the whole `Context` writes them.
+The signature of each names what it rests on and what it finds out. The status is written here, from what the packages
+below decide (`changes`). What changes many parts of it at once has a module that writes for these steps: an attempt
+(`attempt_steps`, `lifecycle`), people's decisions (`apply`), joiners (`joiner_records`), a status that is replaced
+(`reset_status`).
 """
 
 from __future__ import annotations
@@ -11,9 +11,21 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
+from ccf_operator.api.attempt_status import Start
+from ccf_operator.api.decision import DecisionState
 from ccf_operator.api.node_status import StopReason
+from ccf_operator.api.reasons import Reason
+from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
+from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.status import Phase
-from ccf_operator.domain.cluster.claims import claim_changes, update_claims
+from ccf_operator.domain.changes import Stop
+from ccf_operator.domain.cluster.claims import (
+    accept_claim,
+    claim_changes,
+    claims_put_back,
+    update_binding,
+    why_not_accepted,
+)
 from ccf_operator.domain.cluster.deletions import Deletion, deletion_events, find_deletion
 from ccf_operator.domain.cluster.expansion import expansion_changes, grown_volumes
 from ccf_operator.domain.cluster.owner_references import missing_owner_references
@@ -23,15 +35,23 @@ from ccf_operator.domain.decisions import start_recovery
 from ccf_operator.domain.decisions.apply import apply_decisions
 from ccf_operator.domain.effects import ApplyIdentity, ApplyServices, Effect
 from ccf_operator.domain.governance.members import updated_governance
-from ccf_operator.domain.governance.proposals import ensure_proposals
+from ccf_operator.domain.governance.proposals import member_with_refusal, sign_what_is_due, updated_operator_member
 from ccf_operator.domain.membership.backfill import backfill_changes, backfill_events, updated_backfill
 from ccf_operator.domain.membership.first_node import identified_service, plan_first_node, retry_first_node
-from ccf_operator.domain.membership.joiner_planning import service_joiners
-from ccf_operator.domain.membership.joiner_state import stop_failed_joiners
-from ccf_operator.domain.membership.known_to_primary import update_serving, update_unknown_joiners
+from ccf_operator.domain.membership.joiner_planning import WantedJoiners, service_joiners
+from ccf_operator.domain.membership.joiner_records import plan_joiners, stop_failed_joiners, update_joined
+from ccf_operator.domain.membership.known_to_primary import following_nodes, may_serve, update_unknown_joiner
 from ccf_operator.domain.membership.ledger_history import sender_changes
-from ccf_operator.domain.membership.scaling import MembershipChanges, ensure_nodes
-from ccf_operator.domain.network_deletion import terminate_network
+from ccf_operator.domain.membership.scaling import (
+    MembershipChanges,
+    coming_joiners,
+    membership_changes,
+    retire_removable,
+    scale,
+    staying_joiners,
+    stop_ended_nodes,
+)
+from ccf_operator.domain.network_deletion import termination_changes, volume_commands
 from ccf_operator.domain.nodes.image_probe import image_events, probe_changes, probed_images, updated_images
 from ccf_operator.domain.nodes.image_refusals import may_start_first_node
 from ccf_operator.domain.nodes.join_interface import wanted_network_policy
@@ -41,10 +61,20 @@ from ccf_operator.domain.nodes.records import (
     needed_records,
     pod_changes,
     receives_traffic,
-    update_records,
+    unreached_ids,
+    update_identity,
+    update_pod,
+    update_state,
 )
-from ccf_operator.domain.nodes.scrubbing import scrub_changes, update_ledger_checks
-from ccf_operator.domain.pending_events import publication, still_pending
+from ccf_operator.domain.nodes.scrubbing import (
+    damage_events,
+    damaged_volumes,
+    new_ledger_checks,
+    removed_generations,
+    scrub_changes,
+)
+from ccf_operator.domain.nodes.volume_use import updated_room
+from ccf_operator.domain.pending_events import Event, publication, still_pending
 from ccf_operator.domain.plan import Plan
 from ccf_operator.domain.presentation.conditions import updated_conditions
 from ccf_operator.domain.presentation.image_summary import add_fallback, add_image_refusal
@@ -66,6 +96,7 @@ from ccf_operator.domain.quorum.disruption_budgets import budget_changes
 from ccf_operator.domain.quorum.loss import QuorumLoss
 from ccf_operator.domain.quorum.service import (
     ServiceView,
+    raised_high_water_mark,
     updated_configuration,
     updated_high_water_mark,
     updated_service,
@@ -75,19 +106,20 @@ from ccf_operator.domain.quorum.service import (
 from ccf_operator.domain.quorum.verdict import judge_quorum, judge_service_loss, verdict_events
 from ccf_operator.domain.recovery import attempt_steps, lifecycle
 from ccf_operator.domain.recovery.certificate_overlap import is_overlap_over, previous_certificate
+from ccf_operator.domain.recovery.next_attempt import may_begin_attempt
 from ccf_operator.domain.requeue import BUSY, requeue_after
 from ccf_operator.domain.restore.edited_status import (
-    correct_configuration,
     correct_from_pod,
-    correct_high_water_mark,
-    correct_node_ids,
+    corrected_adoption,
+    corrected_configuration,
+    corrected_high_water_mark,
     corrected_lineage,
+    corrected_node_ids,
+    corrected_start,
+    corrected_stops,
     forget_empty_network,
     is_without_service_and_nodes,
-    revoke_edited_start,
-    revoke_edited_stops,
-    revoke_edited_terminations,
-    revoke_old_adoption,
+    revoke_edited_termination,
 )
 from ccf_operator.domain.restore.from_backup import awaits_backup, restore_changes
 from ccf_operator.domain.restore.given_numbers import (
@@ -103,7 +135,7 @@ from ccf_operator.domain.restore.orphaned_volumes import (
     updated_orphaned_volumes,
 )
 from ccf_operator.domain.restore.rebuild_status import rebuild_status
-from ccf_operator.domain.restore.reset_status import reset_status
+from ccf_operator.domain.restore.reset_status import reset_status, write_rebuilt_status
 from ccf_operator.domain.restore.stale_status import (
     find_evidence,
     foreign_claims,
@@ -112,9 +144,20 @@ from ccf_operator.domain.restore.stale_status import (
 )
 from ccf_operator.domain.restore.volume_annotations import annotation_changes
 from ccf_operator.domain.rollout.drained_machines import evictable_nodes
-from ccf_operator.domain.rollout.fallback import update_fallback
+from ccf_operator.domain.rollout.fallback import fallback_events, find_fallback
 from ccf_operator.domain.rollout.host_data import host_data_probe, with_attested_code
-from ccf_operator.domain.rollout.progress import add_replacement, plan_rollout, suspend_rollout
+from ccf_operator.domain.rollout.progress import (
+    RolloutPlan,
+    add_replacement,
+    are_join_failures_obsolete,
+    find_nodes_left,
+    plan_rollout,
+    rollout_with_progress,
+    suspended_rollout,
+    updated_rollout,
+)
+from ccf_operator.domain.rollout.revisions import known_revision, updated_current_revision, volumes_to_set_aside
+from ccf_operator.domain.rollout.unhealthy_nodes import judge_health
 from ccf_operator.domain.spec_digests import storage_digest
 from ccf_operator.domain.volume_user import volume_user
 from ccf_operator.model import labels
@@ -136,7 +179,7 @@ def publish_pending_events(context: Context) -> None:
     """Ask for the events again that earlier passes have asked for, and that are not known to be published."""
     status = context.status
     status.pending_events = still_pending(status.pending_events, context.observation.published, context.now)
-    context.request(*map(publication, status.pending_events))
+    context.apply(*map(publication, status.pending_events))
 
 
 def repair_status(context: Context) -> None:
@@ -151,44 +194,82 @@ def repair_status(context: Context) -> None:
         reset_status(context, "the status knows of no service and no node")
     if status.attempt is not None:
         forget_empty_network(status.attempt)
-    revoke_old_adoption(context)
+    status.adopted = context.take(corrected_adoption(context))
     for record in status.nodes:
         if (pod := context.pod(record)) is not None:
             correct_from_pod(record, pod)
-    correct_node_ids(context)
+    for record, corrected in corrected_node_ids(context):
+        record.node_id = context.take(corrected)
     for volume in status.volumes:
         volume.lineage = corrected_lineage(context, volume)
         volume.claimed = foreign_claims(context, volume)
         volume.next_generation = generation_above_records(context, volume)
     status.counters = counters_above_records(context)
     evidence = find_evidence(context)
-    context.record_events(*staleness_events(status.outdated, evidence))
+    context.apply(*staleness_events(status.outdated, evidence))
     was_outdated = status.outdated is not None
     status.outdated = updated_staleness(context, evidence)
     if was_outdated or status.outdated is not None:  # what was found meanwhile may show more numbers
         status.counters = counters_above_all_seen(context)
         for volume in status.volumes:
             volume.next_generation = generation_above_all_seen(context, volume)
-    rebuild_status(context)
+    if (rebuilt := rebuild_status(context)) is not None:
+        write_rebuilt_status(context, rebuilt)
 
 
 def update_node_and_claim_records(context: Context) -> None:
     """Bring the records of nodes and claims up to date, unless the status that holds them is out of date."""
     if _is_out_of_date(context):
         return
-    revoke_edited_start(context)
-    revoke_edited_terminations(context)
+    context.status.start = context.take(corrected_start(context))
+    for record in context.status.nodes:
+        context.apply(*revoke_edited_termination(context, record))
     update_records(context)
     update_claims(context)
     for record in context.status.nodes:
         backfill = updated_backfill(context, record)
-        context.record_events(*backfill_events(record, backfill))
+        context.apply(*backfill_events(record, backfill))
         record.backfill = backfill
     for volume in grown_volumes(context):
         volume.storage = storage_digest(context.spec)
     for volume in context.status.volumes:
         if volume.storage_class is None:
             volume.storage_class = context.spec.storage.storage_class_name or ""
+
+
+def update_records(context: Context) -> None:
+    """Record which claim each volume has, which pod and id each node, and whether it has ended."""
+    status = context.status
+    for volume in status.volumes:
+        claim = context.observation.claims.get(volume.name)
+        if claim is not None and volume.uid is None:
+            volume.uid = claim.uid
+        volume.room = updated_room(context, volume)
+    for record in status.nodes:
+        update_pod(context, record)
+        used = status.volume(record.volume)
+        if used is not None and record.machine is not None and record.ended is None:
+            used.machine = record.machine.name
+        update_identity(context, record)
+    # Before the ends: who is part of a service has run, whatever its pod says.
+    for record, node_id in unreached_ids(context):
+        record.node_id = node_id
+    for record in status.nodes:
+        context.apply(*update_state(context, record))
+
+
+def update_claims(context: Context) -> None:
+    """Record which PersistentVolumes the claims have, and let claims that were put back stand for the old ones."""
+    status = context.status
+    for volume in status.volumes:
+        update_binding(context, volume)
+    for volume, claim in claims_put_back(context):
+        volume.note = why_not_accepted(context, volume, claim)
+        if volume.note is None:
+            for candidate in status.attempt.candidates if status.attempt is not None else ():
+                if (candidate.volume, candidate.claim_uid) == (volume.name, volume.uid):
+                    candidate.claim_uid = claim.uid
+            context.apply(accept_claim(volume, claim))
 
 
 def update_image_records(context: Context) -> None:
@@ -199,17 +280,19 @@ def update_image_records(context: Context) -> None:
         status, before = context.status, context.status.images
         status.images = updated_images(context)
         status.images = probed_images(context)
-        context.record_events(*image_events(before, status.images))
-    update_fallback(context)
+        context.apply(*image_events(before, status.images))
+    used = context.fallback
+    context.status.fallback = find_fallback(context)
+    context.apply(*fallback_events(context, before=used))
 
 
 def update_obstacles(context: Context) -> Deletion | None:
     """Record what is in the way; returns what is being deleted underneath the network, if anything is."""
     status = context.status
     deletion = find_deletion(context)
-    context.record_events(*deletion_events(status.deletion, deletion))
+    context.apply(*deletion_events(status.deletion, deletion))
     status.deletion = deletion.reported() if deletion is not None else None
-    context.record_events(*refusal_events(context))
+    context.apply(*refusal_events(context))
     status.obstacles = updated_obstacles(status.obstacles, find_obstacles(context))
     return deletion
 
@@ -218,10 +301,25 @@ def terminate_deleted_network(context: Context) -> Plan | None:
     """Of a network that is being deleted, all that is still to be done."""
     if not context.observation.deleting:
         return None
-    status = context.status
     terminate_network(context)
-    status.message = add_obstacles(status.message, status.obstacles)
+    context.status.message = add_obstacles(context.status.message, context.status.obstacles)
     return _complete_plan(context, BUSY)
+
+
+def terminate_network(context: Context) -> None:
+    """Stop all nodes, and say what becomes of the volumes."""
+    status, plain = context.status, "ending the nodes; the volumes stay"
+    if status.phase is not Phase.DELETING:
+        status.phase, status.phase_since = Phase.DELETING, context.now
+        context.apply(Event(Phase.DELETING.value, plain))
+    taken = find_deletion(context)
+    status.reason, status.next_step = Reason.DELETED.value, volume_commands(context, taken)
+    keep = RequiredAction(actor=Actor.PERSON, kind=ActionKind.KEEP_VOLUMES)
+    status.required_action = keep if status.next_step else None
+    status.message = f"ending the nodes; {taken.message}" if taken is not None else plain
+    status.governance = None
+    context.apply(*(Stop(record, StopReason.DELETED, ends_serving=True) for record in status.nodes))
+    context.apply(*termination_changes(context))
 
 
 def decide_on_outdated_status(context: Context, deletion: Deletion | None) -> Plan | None:
@@ -234,14 +332,14 @@ def decide_on_outdated_status(context: Context, deletion: Deletion | None) -> Pl
     apply_decisions_of_people(context)
     if not context.observation.namespace_terminating:
         # What runs tells more than the status, if the operator may ask it: it may be in another namespace by now.
-        context.request(wanted_network_policy(context))
+        context.apply(wanted_network_policy(context))
     return _write_summary(context, add_deletion_advice(summarize_stale_status(context), deletion))
 
 
 def apply_decisions_of_people(context: Context) -> None:
     """Apply what people have decided, and find out what they are to decide about volumes that nobody uses."""
     apply_decisions(context)
-    context.request(*scans_of_orphaned_volumes(context))
+    context.apply(*scans_of_orphaned_volumes(context))
     context.status.orphaned_volumes = updated_orphaned_volumes(context)
 
 
@@ -250,12 +348,12 @@ def ensure_first_node(context: Context) -> None:
     observation = context.observation
     if has_begun(context):
         if not observation.name_taken:
-            retry_first_node(context)
+            context.apply(*retry_first_node(context))
         return
     blocked = observation.name_taken or observation.inputs.problems or observation.namespace_terminating
     waits = blocked or context.status.orphaned_volumes or awaits_backup(context)
     if not waits and may_start_first_node(context):
-        plan_first_node(context)
+        context.apply(*plan_first_node(context))
 
 
 def view_open_service(context: Context) -> ServiceView:
@@ -266,8 +364,8 @@ def view_open_service(context: Context) -> ServiceView:
     was_open = status.service.opened_at is not None
     status.service = updated_service(context, service)
     if status.service.opened_at is not None and not was_open:
-        context.record_event("ServiceOpened", "the members have opened the service")
-    correct_configuration(context, service)
+        context.apply(Event("ServiceOpened", "the members have opened the service"))
+    status.configuration = context.take(corrected_configuration(context, service))
     status.configuration = updated_configuration(status.configuration, context, service)
     return service
 
@@ -282,16 +380,37 @@ def update_service_records(context: Context, service: ServiceView, loss: QuorumL
     status = context.status
     if status.service.public_key is not None and (status.attempt is None or status.attempt.winner is None):
         quorum = judge_quorum(context, service, loss)
-        context.record_events(*verdict_events(status.quorum, quorum))
+        context.apply(*verdict_events(status.quorum, quorum))
         status.quorum = quorum
-    correct_high_water_mark(context, service)
+    status.high_water_mark = context.take(corrected_high_water_mark(context, service))
     status.high_water_mark = updated_high_water_mark(context, service)
-    revoke_edited_stops(context, service)
+    for record, corrected in corrected_stops(context, service):
+        record.stop = context.take(corrected)
     update_serving(context, service)
-    update_unknown_joiners(context, service, service_joiners(context))
+    for record in service_joiners(context):
+        update_unknown_joiner(context, service, record)
     status.volumes = updated_volumes(context)
     status.run_as_user = volume_user(context, service)
     update_ledger_checks(context)
+
+
+def update_serving(context: Context, service: ServiceView) -> None:
+    """Record which nodes have joined, and which may serve clients."""
+    if service.leader is not None:
+        for record in following_nodes(context, service):
+            update_joined(context, record, service.leader)
+    for record in context.live_nodes():
+        record.serving = may_serve(context, service, record)
+
+
+def update_ledger_checks(context: Context) -> None:
+    """Record what was found of the ledgers on volumes."""
+    before = damaged_volumes(context)
+    for volume, check in new_ledger_checks(context):
+        volume.check = check
+    for volume, removed in removed_generations(context):
+        volume.removed = context.take(removed)
+    context.apply(*damage_events(before, damaged_volumes(context)))
 
 
 def reconcile_nodes(context: Context, service: ServiceView, loss: QuorumLoss) -> NodesOutcome:
@@ -300,25 +419,105 @@ def reconcile_nodes(context: Context, service: ServiceView, loss: QuorumLoss) ->
     status = context.status
     if service.primary is None:
         stop_failed_joiners(context, service_joiners(context), service, frozenset())
-    attempt_steps.end_pause_with_quorum(context, service)
-    if attempt_steps.may_begin_attempt(context, loss):
+    elif status.paused is not None:  # a pause is about one loss: with the quorum back it has served its purpose
+        status.paused = None
+        words = f"the quorum is back ({service.primary} leads): recovery is not paused any more"
+        context.apply(Event("RecoveryResumed", words))
+    if may_begin_attempt(context, loss):
         lifecycle.begin_attempt(context)
     if status.attempt is not None or status.start is not None:
-        suspend_rollout(context)
+        status.rollout = suspended_rollout(context)
     if status.attempt is not None:
         return NodesOutcome(recovering=attempt_steps.reconcile_attempt(context, service, loss))
     if status.start is not None:
-        start_recovery.stop_nodes(context, status.start, service)
+        _end_service(context, status.start, service)
         return NodesOutcome()
-    rollout = plan_rollout(context, service)
-    changes = ensure_nodes(context, service, rollout.surge)
-    return NodesOutcome(decisions=add_replacement(context, service, changes, rollout))
+    return NodesOutcome(decisions=scale_and_replace_nodes(context, service))
+
+
+def _end_service(context: Context, start: Start, service: ServiceView) -> None:
+    """End the nodes of a service that a person wants recovered, gracefully: first they get no new clients.
+
+    Nothing is ended in the pass that hears of the start, nor where by now it is not sure that recovery can work.
+    """
+    for record in context.service_nodes():
+        record.serving = False
+    if start.ending_since is None:
+        if not start_recovery.may_end_nodes(context):
+            return
+        if (problem := start_recovery.obstacle(context)) is not None:
+            why = f"not done: {problem}; no node was ended"
+            lifecycle.forget_start(context, start, DecisionState.REFUSED, why)
+            context.apply(Event("StartWithdrawn", f"{start.decision} is {why}", warning=True))
+            return
+        start.ending_since = context.now
+        context.status.high_water_mark = raised_high_water_mark(context, service)
+        words = f"attempt {start.attempt}: ending all nodes, as {start.decision} says"
+        context.apply(Event("EndingNodes", words, warning=True))
+    context.apply(*(Stop(it, StopReason.RECOVERY_STARTED) for it in context.service_nodes() if it.ended is None))
+
+
+def scale_and_replace_nodes(context: Context, service: ServiceView) -> MembershipChanges:
+    """Have as many nodes as the spec and a rollout want; returns what the members are to decide for that."""
+    plan = _update_rollout(context, service)
+    changes = add_replacement(context, service, ensure_nodes(context, service, plan.surge), plan)
+    context.status.rollout = rollout_with_progress(context, service, changes, plan)
+    return changes
+
+
+def _update_rollout(context: Context, service: ServiceView) -> RolloutPlan:
+    """Begin, continue, stop or complete the rollout of an open service that has a primary."""
+    status = context.status
+    if service.leader is None or status.service.opened_at is None:
+        status.rollout = suspended_rollout(context)
+        return RolloutPlan()
+    for record in context.live_nodes():
+        record.revision = known_revision(context, record)
+    for record, unhealthy in judge_health(context, service):
+        record.unhealthy = unhealthy
+    for volume, why in volumes_to_set_aside(context):
+        volume.set_aside = why
+    left = find_nodes_left(context, service)
+    if are_join_failures_obsolete(context, left):
+        status.join_failures = None
+    status.rollout = rollout = context.take(updated_rollout(context, service, left))
+    if rollout is None or rollout.phase is RolloutPhase.COMPLETE or rollout.previous.is_same(rollout.to):
+        status.current_revision = updated_current_revision(context)
+    plan = plan_rollout(context, service, left)
+    if rollout is not None and plan.unhealthy:
+        rollout.unhealthy_nodes = sorted({*rollout.unhealthy_nodes, *plan.unhealthy})
+    return plan
+
+
+def ensure_nodes(context: Context, service: ServiceView, surge: int = 0) -> MembershipChanges:
+    """Bring the number of nodes to what the spec wants, as far as that is the operator's; say what is the members'.
+
+    `surge`: how many more there are while nodes are replaced.
+    """
+    target, leader = context.status.node(service.primary or ""), service.leader
+    if target is None or leader is None or context.status.service.certificate is None:
+        return MembershipChanges()
+    active = frozenset[str]().union(*(config.nodes for config in service.configs))
+    joiners = staying_joiners(context, leader)
+    context.apply(*retire_removable(context, leader, target))
+    stop_failed_joiners(context, joiners, service, active)
+    context.apply(*stop_ended_nodes(context.status.nodes, active))
+    coming = coming_joiners(joiners, service.trusted)
+    match scale(context, service, coming, target, surge):
+        case WantedJoiners() as wanted:
+            plan_joiners(context, wanted)
+        case stops:
+            context.apply(*stops)
+    return membership_changes(context, service, leader, coming)
 
 
 def reconcile_governance(context: Context, service: ServiceView, outcome: NodesOutcome) -> None:
     """Record what the members have done of what is awaited of them, and propose what the operator's own member may."""
     context.status.governance = updated_governance(context, service, outcome.recovering)
-    ensure_proposals(context, service, outcome.recovering, outcome.decisions)
+    context.status.operator_member = member_with_refusal(context)  # how the member stands depends on it
+    context.status.operator_member = updated_operator_member(context)
+    signed = sign_what_is_due(context, service, outcome.recovering, outcome.decisions)
+    context.status.operator_member = context.take(signed)
 
 
 def ensure_kubernetes_objects(context: Context, service: ServiceView, outcome: NodesOutcome) -> None:
@@ -328,24 +527,23 @@ def ensure_kubernetes_objects(context: Context, service: ServiceView, outcome: N
     status.service.overlap_ended = is_overlap_over(context)
     status.recovery_token = start_recovery.next_recovery_token(context)
     status.join_failures = with_attested_code(context)
-    context.request(*missing_owner_references(context))
+    context.apply(*missing_owner_references(context))
     if not observation.namespace_terminating:
-        context.request(*restore_changes(context))
+        context.apply(*restore_changes(context))
     if not observation.name_taken or status.service.opened_at is not None:
-        context.request(*pod_changes(context))
-        context.request(*backfill_changes(context))
-        context.request(*sender_changes(context))
-        context.request(*scrub_changes(context))
-        context.request(*probe_changes(context, host_data_probe(context)))
-        for record in joiners_without_spec(context):
-            record.stop = StopReason.REPLACED
-        context.request(*claim_changes(context))
-        context.request(*expansion_changes(context))
+        context.apply(*pod_changes(context))
+        context.apply(*backfill_changes(context))
+        context.apply(*sender_changes(context))
+        context.apply(*scrub_changes(context))
+        context.apply(*probe_changes(context, host_data_probe(context)))
+        context.apply(*(Stop(record, StopReason.REPLACED) for record in joiners_without_spec(context)))
+        context.apply(*claim_changes(context))
+        context.apply(*expansion_changes(context))
         if status.nodes and not observation.namespace_terminating:
-            context.request(*_shared_objects(context))
-    context.request(*label_changes(context))
-    context.request(*releases_of_adopted_pods(context))
-    context.request(*annotation_changes(context))
+            context.apply(*_shared_objects(context))
+    context.apply(*label_changes(context))
+    context.apply(*releases_of_adopted_pods(context))
+    context.apply(*annotation_changes(context))
     status.nodes = needed_records(context, led=(outcome.recovering or service).primary is not None)
 
 
@@ -381,7 +579,7 @@ def _write_summary(context: Context, summary: PhaseSummary) -> Plan:
         status.phase_since = context.now
         if summary.phase in (Phase.AWAITING_OPEN, Phase.RUNNING, Phase.DEGRADED, Phase.BLOCKED):
             warning = summary.phase in (Phase.DEGRADED, Phase.BLOCKED)
-            context.record_event(summary.phase.value, f"{summary.reason}: {summary.message}", warning=warning)
+            context.apply(Event(summary.phase.value, f"{summary.reason}: {summary.message}", warning=warning))
     status.phase, status.reason = summary.phase, summary.reason.value
     status.message = add_obstacles(summary.message, status.obstacles)
     step = summary.step or advise_on_obstacles(status.obstacles, context.namespace)

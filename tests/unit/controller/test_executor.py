@@ -26,6 +26,7 @@ from ccf_operator.domain.effects import (
     PublishEvent,
     RemoveFinalizer,
 )
+from ccf_operator.domain.nodes.new_records import new_node
 from ccf_operator.domain.nodes.outdated_pods import has_outdated_spec
 from ccf_operator.domain.observation import Observation
 from ccf_operator.kube.gateway import Gateway
@@ -60,7 +61,9 @@ def test_a_network_is_let_go_when_all_else_is_done() -> None:
 def planned(command: Command, **fields: object) -> Context:
     """A pass that plans a node from a spec with these fields."""
     work = context(status(), stage_image="operator:1", spec=spec(**fields))
-    work.plan_node(volume("v-a"), command, join_address="a:8080", service_certificate="PEM")
+    node = new_node(work, volume("v-a"), command, work.spec)
+    node.join_address, node.service_certificate = "a:8080", "PEM"
+    work.status.nodes.append(node)
     return work
 
 

@@ -5,6 +5,7 @@ from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.controller.network_object import to_wire
 from ccf_operator.controller.observer import Observer
 from ccf_operator.controller.operator_member import OperatorMember
+from ccf_operator.domain.nodes.new_records import new_node
 from ccf_operator.domain.spec_digests import node_digest
 from ccf_operator.kube.gateway import Gateway
 from ccf_operator.model.names import NetworkRef
@@ -17,7 +18,9 @@ from unit.domain.given import context, inputs, spec, status, volume
 
 async def test_config_maps_are_known_by_their_metadata_and_the_identity_by_what_it_holds() -> None:
     server, of = ApiServer(), context(status(), stage_image="operator:1")
-    of.plan_node(volume("v-a"), Command.JOIN, join_address="a:8080", service_certificate="PEM")
+    node = new_node(of, volume("v-a"), Command.JOIN, of.spec)
+    node.join_address, node.service_certificate = "a:8080", "PEM"
+    of.status.nodes.append(node)
     [record] = of.status.nodes
     gateway, network = Gateway(server), NetworkRef(of.name, of.namespace, of.uid)
     files, _ = node_objects(order(Platform("operator:1"), network, of.spec, of.status, inputs(), record.name))

@@ -1,45 +1,82 @@
+"""Who may write the status that a pass decides on: the steps, and a few modules for them. All others say so."""
+
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 import pytest
 
 from ccf_operator import domain
 
+WRITERS = {
+    "steps.py",
+    "decisions/apply.py",
+    "membership/joiner_records.py",
+    "recovery/attempt_steps.py",
+    "recovery/lifecycle.py",
+    "restore/reset_status.py",
+}
 CHANGE = {"append", "clear", "extend", "insert", "pop", "remove", "setdefault", "sort", "update"}
 
-Function = ast.FunctionDef | ast.AsyncFunctionDef
+ROOT = Path(domain.__path__[0])
+MODULES = {str(path.relative_to(ROOT)): ast.parse(path.read_text()) for path in sorted(ROOT.rglob("*.py"))}
 
 
-def readers(tree: ast.Module) -> Iterator[Function]:
-    """Functions that are given a context to read."""
-    for node in ast.walk(tree):
-        if isinstance(node, Function):
-            types = [parameter.annotation for parameter in node.args.args]
-            if any(isinstance(it, ast.Name) and it.id == "ReadOnlyContext" for it in types):
-                yield node
+def functions(*trees: ast.Module) -> Iterator[ast.FunctionDef]:
+    return (node for tree in trees for node in ast.walk(tree) if isinstance(node, ast.FunctionDef))
 
 
-def given_names(function: Function) -> set[str]:
-    """Names of the parameters, and of what is taken out of them, directly or by way of others."""
-    names, before = {parameter.arg for parameter in function.args.args + function.args.kwonlyargs}, set[str]()
+def types(function: ast.FunctionDef) -> dict[str, str]:
+    """The annotations of the parameters, by their names."""
+    parameters = function.args.args + function.args.kwonlyargs
+    return {it.arg: ast.unparse(it.annotation) if it.annotation is not None else "" for it in parameters}
+
+
+def mutable(function: ast.FunctionDef) -> list[str]:
+    return [name for name, kind in types(function).items() if kind.startswith("Mutable[")]
+
+
+def bindings(function: ast.FunctionDef) -> Iterator[tuple[set[str], ast.expr]]:
+    """The names that each statement binds, and what it binds them to."""
+    for node in ast.walk(function):
+        match node:
+            case ast.Assign(targets=targets, value=source):
+                pass
+            case ast.NamedExpr(target=target, value=source):
+                targets = [target]
+            case ast.For(target=target, iter=source) | ast.comprehension(target=target, iter=source):
+                targets = [target]
+            case _:
+                continue
+        names = (one for target in targets for one in ast.walk(target) if isinstance(one, ast.Name))
+        yield {name.id for name in names if isinstance(name.ctx, ast.Store)}, source
+
+
+def given_names(function: ast.FunctionDef) -> set[str]:
+    """Names of the parameters to be read, and of what is taken out of them, directly or by way of others."""
+    names, before = set(types(function)) - set(mutable(function)), set[str]()
     while names != before:
         before = set(names)
-        for node in ast.walk(function):
-            match node:
-                case ast.Assign(targets=[target], value=source):
-                    pass
-                case ast.NamedExpr(target=target, value=source):
-                    pass
-                case ast.For(target=target, iter=source) | ast.comprehension(target=target, iter=source):
-                    pass
-                case _:
-                    continue
-            if mentioned(source) & names and not isinstance(target, ast.Attribute | ast.Subscript):
-                names |= mentioned(target)
+        names.update(*(bound for bound, source in bindings(function) if mentioned(source) & names))
     return names
+
+
+def own_names(function: ast.FunctionDef) -> set[str]:
+    """Names of records that the function has made or copied; what is in these may still be shared."""
+    bound = list(bindings(function))
+    others = set(types(function)).union(*(names for names, source in bound if not is_new(source)))
+    return {name for names, _ in bound for name in names} - others
+
+
+def is_new(source: ast.expr) -> bool:
+    match source:
+        case ast.Call(func=ast.Attribute(attr="model_copy")):
+            return True
+        case ast.Call(func=ast.Name(id=name)):
+            return name[0].isupper() or name == "new_node"
+    return False
 
 
 def mentioned(node: ast.AST) -> set[str]:
@@ -53,33 +90,59 @@ def owner(node: ast.expr) -> str | None:
     return node.id if isinstance(node, ast.Name) else None
 
 
-def changes(source: str) -> list[str]:
-    """Where functions that are given a context to read write to what they were given."""
-    found = []
-    for function in readers(ast.parse(source)):
-        names = given_names(function)
-        for node in ast.walk(function):
-            match node:
-                case ast.Attribute(ctx=ast.Store() | ast.Del()) | ast.Subscript(ctx=ast.Store() | ast.Del()):
-                    changed = node.value
-                case ast.Call(func=ast.Attribute(value=ast.Attribute() as changed, attr=method)) if method in CHANGE:
-                    pass
-                case _:
-                    continue
-            if owner(changed) in names:
-                found.append(f"{function.name}: {ast.unparse(node)}")
-    return found
+def called(call: ast.Call) -> str:
+    return ast.unparse(call.func).rpartition(".")[2]
 
 
-@pytest.mark.parametrize("path", sorted(Path(domain.__path__[0]).rglob("*.py")), ids=lambda path: path.stem)
-def test_who_is_given_a_context_to_read_changes_nothing(path: Path) -> None:
-    assert changes(path.read_text()) == []
+def changes(function: ast.FunctionDef, changers: Mapping[str, ast.FunctionDef]) -> Iterator[str]:
+    """Where a function writes to what it was given to read, or hands that to one of the `changers` to be changed."""
+    given, own = given_names(function), own_names(function)
+    for node in ast.walk(function):
+        match node:
+            case ast.Attribute(ctx=ast.Store() | ast.Del()) | ast.Subscript(ctx=ast.Store() | ast.Del()):
+                changed = node.value
+            case ast.Call(func=ast.Attribute(value=ast.Attribute() as changed, attr=method)) if method in CHANGE:
+                pass
+            case ast.Call() if (changer := changers.get(called(node))) is not None:
+                passed = dict(zip(types(changer), node.args, strict=False))
+                changed = (passed | {it.arg or "": it.value for it in node.keywords})[mutable(changer)[0]]
+            case _:
+                continue
+        if owner(changed) in given and ast.unparse(changed) not in own:
+            yield f"{function.name}: {ast.unparse(node)}"
 
 
-@pytest.mark.parametrize("package", ["quorum", "presentation"])
-def test_who_judges_and_who_tells_is_given_nothing_to_write(package: str) -> None:
-    modules = (Path(domain.__path__[0]) / package).glob("*.py")
-    assert [path.name for path in modules if "Context" in mentioned(ast.parse(path.read_text()))] == []
+CHANGERS = {function.name: function for function in functions(*MODULES.values()) if mutable(function)}
+
+
+def test_only_the_steps_and_their_writers_have_a_context_to_write_on() -> None:
+    having = {name for name, tree in MODULES.items() if "Context" in mentioned(tree)}
+    assert having == WRITERS | {"context.py", "pipeline.py"}
+
+
+def test_who_is_given_one_to_read_changes_nothing_but_what_is_marked_so() -> None:
+    readers = (it for it in functions(*MODULES.values()) if mutable(it) or "ReadOnlyContext" in types(it).values())
+    assert [found for function in readers for found in changes(function, CHANGERS)] == []
+
+
+def test_that_is_one_record_and_it_is_changed_when_the_call_returns() -> None:
+    for name, function in CHANGERS.items():
+        assert len(mutable(function)) == 1, name
+        assert not any(isinstance(node, ast.Yield | ast.YieldFrom) for node in ast.walk(function)), name
+
+
+def test_nobody_takes_the_attempt_or_the_status_beside_the_context_that_it_is_in() -> None:
+    wholes = {"Attempt", "NetworkStatus"}
+    for function in functions(*MODULES.values()):
+        kinds = {kind.removeprefix("Mutable[").removesuffix("]") for kind in types(function).values()}
+        assert not (kinds & wholes and kinds & {"Context", "ReadOnlyContext"}), function.name
+
+
+def test_nothing_that_is_decided_is_dropped() -> None:
+    decided = {"Change", "Event", "PlannedNode", "Stop", "Update"}
+    deciders = {it.name for it in functions(*MODULES.values()) if it.returns and mentioned(it.returns) & decided}
+    statements = (node.value for tree in MODULES.values() for node in ast.walk(tree) if isinstance(node, ast.Expr))
+    assert [ast.unparse(it) for it in statements if isinstance(it, ast.Call) and called(it) in deciders] == []
 
 
 @pytest.mark.parametrize(
@@ -91,7 +154,11 @@ def test_who_judges_and_who_tells_is_given_nothing_to_write(package: str) -> Non
         "del context.status.volumes[0]",
         "status = context.status\n    first, last = status.nodes\n    last.stop = None",
         "record.stop = None",
+        "context.status.volume(own.volume).set_aside = None",
+        "copy = record.model_copy()\n    copy.ended.at = context.now",
+        "detach_node(context.attempt.candidates[0])",
     ],
 )
 def test_a_change_is_found(body: str) -> None:
-    assert changes(f"def read(context: ReadOnlyContext, record: NodeRecord) -> None:\n    {body}")
+    source = f"def read(context: ReadOnlyContext, record: NodeRecord, own: Mutable[NodeRecord]) -> None:\n    {body}"
+    assert list(changes(next(functions(ast.parse(source))), CHANGERS))

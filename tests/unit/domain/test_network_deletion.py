@@ -6,8 +6,8 @@ from ccf_operator.api.governance_status import GovernanceStatus, MembersStatus
 from ccf_operator.api.status import Phase
 from ccf_operator.domain.context import Context
 from ccf_operator.domain.effects import AnnotateClaim, DeletePod, Effect, PublishEvent, ReleasePod, RemoveFinalizer
-from ccf_operator.domain.network_deletion import terminate_network
 from ccf_operator.domain.observation import ContainerView, PodView
+from ccf_operator.domain.steps import terminate_network
 from unit.domain.given import OLD, attempt, candidate, context, end, ended_container, machine, pod, record, status
 
 STUCK = {"ccf": ContainerView(), "stage": ContainerView(waiting_reason="ImagePullBackOff")}

@@ -19,7 +19,7 @@ from ccf_operator.domain.effects import (
     ReleasePod,
     ScanVolume,
 )
-from ccf_operator.domain.membership.joiner_state import stop_failed_joiners
+from ccf_operator.domain.membership.joiner_records import stop_failed_joiners
 from ccf_operator.domain.nodes.records import pod_changes, receives_traffic
 from ccf_operator.domain.observation import RefusedEffect
 from ccf_operator.domain.pipeline import decide

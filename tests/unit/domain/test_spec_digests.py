@@ -118,7 +118,7 @@ def test_claims_are_made_of_the_storage() -> None:
 def first_node() -> NodeRecord:
     """A first node, just planned."""
     work = context(status())
-    plan_first_node(work)
+    work.apply(*plan_first_node(work))
     return work.status.nodes[0]
 
 

@@ -32,11 +32,14 @@ from ccf_operator.domain import effects
 from ccf_operator.domain.context import Context
 from ccf_operator.domain.membership import joiner_planning
 from ccf_operator.domain.nodes import termination
+from ccf_operator.domain.nodes.new_records import new_node
 from ccf_operator.domain.quorum import loss
 from ccf_operator.domain.quorum.loss import QuorumLoss
 from ccf_operator.domain.quorum.service import ServiceView
-from ccf_operator.domain.recovery import attempt_steps, fencing, lifecycle, recovered_network, results, tokens, winner
+from ccf_operator.domain.recovery import attempt_steps, lifecycle, recovered_network, results, tokens, winner
+from ccf_operator.domain.recovery.next_attempt import may_begin_attempt
 from ccf_operator.domain.recovery.results import Judgement
+from ccf_operator.domain.recovery.transitions import AttemptState
 from ccf_operator.model import labels
 from ccf_operator.model.identity import node_id
 from ccf_operator.model.txid import recovered_tx_id
@@ -145,13 +148,13 @@ def _no_record(_self: Context, _volume: str) -> Iterator[Any]:
     return iter(())
 
 
-def _same_generation(self: Context, volume: Any, *args: Any, **kwargs: Any) -> Any:
-    record = _plan_node(self, volume, *args, **kwargs)
+def _same_generation(*arguments: Any) -> Any:
+    record = _new_node(*arguments)
     record.generation = min(record.generation, 1)  # a lowered counter alone is raised again
     return record
 
 
-_plan_node = Context.plan_node
+_new_node = new_node
 
 
 def _believe(attempt: Any, answers: Any, report: Any) -> Judgement | None:
@@ -248,7 +251,7 @@ def _one_after_the_other(context: Context, view: Any, loss: Any) -> None:
     attempt.candidates = others
 
 
-_fence = fencing.fence_volumes
+_fence = attempt_steps.fence_volumes
 
 
 def _judging(**believed: Any) -> Any:
@@ -271,14 +274,14 @@ def _without_need(context: Context, view: Any, base: Any, loss: Any) -> Any:
     return _reconcile_joiners(context, view, base, QuorumLoss(True, ""))
 
 
-_reconcile_joiners = recovered_network.reconcile_joiners
+_reconcile_joiners = attempt_steps.reconcile_joiners
 
 
-def _old_certificate(context: Context, count: int, target: Any, certificate: str, *more: Any) -> None:
-    _plan_joiners(context, count, target, context.status.service.certificate or "", *more)
+def _old_certificate(context: Context, wanted: joiner_planning.WantedJoiners) -> Any:
+    return _next_joiner(context, replace(wanted, certificate=context.status.service.certificate or ""))
 
 
-_plan_joiners = joiner_planning.plan_joiners
+_next_joiner = joiner_planning.next_joiner
 
 
 def _feeds_the_next(context: Context, why: str) -> None:
@@ -300,7 +303,7 @@ def _takes_word_for_proof(context: Context, loss: QuorumLoss) -> bool:
     return context.status.attempt is None and (_may_begin(context, loss) or context.status.start is not None)
 
 
-_may_begin = attempt_steps.may_begin_attempt
+_may_begin = may_begin_attempt
 
 
 def _one_token(uid: str, attempt: Any, _assessment: Any) -> str:
@@ -379,14 +382,14 @@ MUTATIONS = (
     Mutation(
         1,
         "attempts begin anew",
-        "domain.recovery.attempt_steps.may_begin_attempt",
+        "domain.recovery.next_attempt.may_begin_attempt",
         _always_anew,
         scenarios.a_candidate_hangs,
     ),
     Mutation(
         1,
         "a choice is made twice",
-        "domain.recovery.recovered_network.reconcile_recovered_network",
+        "domain.recovery.attempt_steps.reconcile_recovered_network",
         _winner_is_chosen_again,
         scenarios.a_majority_is_killed,
     ),
@@ -443,8 +446,8 @@ MUTATIONS = (
     Mutation(
         2,
         "a record that says so ends a node",
-        "domain.restore.edited_status.revoke_edited_stops",
-        lambda _draft, _view: None,
+        "domain.restore.edited_status.corrected_stops",
+        _nothing,
         UnitTest(
             "domain.restore.test_edited_status",
             "test_no_node_of_a_service_is_ended_because_its_record_says_so",
@@ -454,8 +457,8 @@ MUTATIONS = (
     Mutation(
         2,
         "a record that says so is proof of an end",
-        "domain.restore.edited_status.revoke_edited_terminations",
-        lambda _draft: None,
+        "domain.restore.edited_status.revoke_edited_termination",
+        _nothing,
         UnitTest(
             "domain.restore.test_edited_status",
             "test_a_node_said_to_have_ended_that_serves_is_neither_released_nor_replaced",
@@ -475,7 +478,7 @@ MUTATIONS = (
     Mutation(
         2,
         "a person's word is proof",
-        "domain.recovery.attempt_steps.may_begin_attempt",
+        "domain.recovery.next_attempt.may_begin_attempt",
         _takes_word_for_proof,
         scenarios.a_drill_that_is_cut_off,
     ),
@@ -557,7 +560,7 @@ MUTATIONS = (
     Mutation(
         2,
         "a loss is not proven again",
-        "domain.recovery.recovered_network.reconcile_joiners",
+        "domain.recovery.attempt_steps.reconcile_joiners",
         _without_need,
         UnitTest("domain.recovery.test_recovered_network", "test_nothing_goes_on_while_the_loss_is_doubted"),
     ),
@@ -596,7 +599,7 @@ MUTATIONS = (
     Mutation(
         5,
         "a candidate whose pod is refused is called late",
-        "domain.recovery.attempt_steps.refusal_of_node",
+        "domain.recovery.candidates.refusal_of_node",
         lambda *_of_whom: None,
         UnitTest("domain.test_refused", "test_a_candidate_whose_pod_is_refused_is_never_late_and_says_who_refuses_it"),
     ),
@@ -613,7 +616,7 @@ MUTATIONS = (
     Mutation(
         4,
         "a generation is given twice",
-        "domain.context.Context.plan_node",
+        "domain.nodes.new_records.new_node",
         _same_generation,
         scenarios.one_is_recovered_twice,
     ),
@@ -676,7 +679,7 @@ MUTATIONS = (
     Mutation(
         5,
         "candidates start one after the other",
-        "domain.recovery.fencing.fence_volumes",
+        "domain.recovery.attempt_steps.fence_volumes",
         _one_after_the_other,
         scenarios.a_majority_is_killed,
     ),
@@ -795,7 +798,7 @@ MUTATIONS = (
     Mutation(
         10,
         "the choice is made again",
-        "domain.recovery.recovered_network.reconcile_recovered_network",
+        "domain.recovery.attempt_steps.reconcile_recovered_network",
         _winner_is_chosen_again,
         scenarios.a_majority_is_killed,
     ),
@@ -803,7 +806,7 @@ MUTATIONS = (
         10,
         "two open services are not told",
         "domain.recovery.two_services.ask_which_goes_on",
-        _never,
+        lambda context, _base, _loss: AttemptState(context.attempt.phase),
         scenarios.there_are_two_services,
     ),
     Mutation(
@@ -812,7 +815,7 @@ MUTATIONS = (
     Mutation(
         11,
         "a joiner writes where somebody has written",
-        "domain.context.Context.plan_node",
+        "domain.nodes.new_records.new_node",
         _same_generation,
         scenarios.a_majority_is_killed,
     ),
@@ -826,7 +829,7 @@ MUTATIONS = (
     Mutation(
         11,
         "joiners get the certificate of the lost service",
-        "domain.membership.joiner_planning.plan_joiners",
+        "domain.membership.joiner_planning.next_joiner",
         _old_certificate,
         scenarios.all_have_joined_when_members_are_asked,
     ),
@@ -862,7 +865,7 @@ MUTATIONS = (
         13,
         "the dead end is waited in",
         "domain.recovery.recovered_network.confirm_dead_end",
-        _no,
+        _never,
         scenarios.an_opening_is_seen_before_it_commits,
     ),
     Mutation(
@@ -914,7 +917,7 @@ MUTATIONS = (
     Mutation(
         15,
         "members are given a day",
-        "domain.recovery.recovered_network.end_if_lost",
+        "domain.recovery.attempt_steps.end_if_lost",
         _patient_for_a_day,
         scenarios.members_are_slow,
     ),

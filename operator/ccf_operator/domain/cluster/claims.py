@@ -10,26 +10,25 @@ from collections.abc import Iterator
 
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.contract.scan_report import ManifestSummary, parse_report
+from ccf_operator.domain.changes import Mutable
 from ccf_operator.domain.cluster.deletions import volume_on_record
 from ccf_operator.domain.cluster.pod_release import outlives_its_claim
-from ccf_operator.domain.context import Context, ReadOnlyContext
+from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import Effect, RecreateClaim, ScanVolume
-from ccf_operator.domain.observation import ClaimView, PersistentVolumeView
+from ccf_operator.domain.observation import ClaimView
+from ccf_operator.domain.pending_events import Event
 from ccf_operator.model import names
 
 
-def update_claims(context: Context) -> None:
-    """Write down which PersistentVolumes the claims have, and let claims that were put back stand for the old ones."""
-    for volume in context.status.volumes:
-        claim = context.claim(volume.name)
-        if claim is not None and (bound := _bound_volume(context, claim)) is not None:
+def update_binding(context: ReadOnlyContext, volume: Mutable[VolumeRecord]) -> None:
+    """Write down which PersistentVolume a claim has, and since when that stays while the claim goes."""
+    claim = context.claim(volume.name)
+    if claim is not None and claim.phase == "Bound":
+        bound = context.observation.persistent_volumes.get(claim.volume_name or "")
+        if bound is not None:
             volume.persistent_volume, volume.persistent_volume_uid = bound.name, bound.uid
-        stays = claim is not None and claim.deleting and outlives_its_claim(volume_on_record(context, volume))
-        volume.retained_since = (volume.retained_since or context.now) if stays else None
-    for volume, claim in _put_back(context):
-        volume.note = why_not_accepted(context, volume, claim)
-        if volume.note is None:
-            _accept(context, volume, claim)
+    stays = claim is not None and claim.deleting and outlives_its_claim(volume_on_record(context, volume))
+    volume.retained_since = (volume.retained_since or context.now) if stays else None
 
 
 def claim_changes(context: ReadOnlyContext) -> Iterator[Effect]:
@@ -51,7 +50,7 @@ def claim_changes(context: ReadOnlyContext) -> Iterator[Effect]:
             size=found.capacity,
             access_modes=found.access_modes,
         )
-    for volume, claim in _put_back(context):
+    for volume, claim in claims_put_back(context):
         is_scanned = _scanner_name(context, claim) in context.observation.pods
         if not is_scanned and _why_not_read(context, volume, claim) is None:
             yield ScanVolume(volume=claim.name, claim_uid=claim.uid)
@@ -59,14 +58,10 @@ def claim_changes(context: ReadOnlyContext) -> Iterator[Effect]:
 
 def claim_scanners(context: ReadOnlyContext) -> set[str]:
     """Names of the pods that read claims which were put back."""
-    return {_scanner_name(context, claim) for _, claim in _put_back(context)}
+    return {_scanner_name(context, claim) for _, claim in claims_put_back(context)}
 
 
-def _bound_volume(context: ReadOnlyContext, claim: ClaimView) -> PersistentVolumeView | None:
-    return context.observation.persistent_volumes.get(claim.volume_name or "") if claim.phase == "Bound" else None
-
-
-def _put_back(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, ClaimView]]:
+def claims_put_back(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, ClaimView]]:
     """Volumes on record with the claims that bear their names and are not the ones on record."""
     for volume in context.status.volumes:
         claim = context.observation.claims.get(volume.name)
@@ -114,13 +109,10 @@ def why_not_accepted(context: ReadOnlyContext, volume: VolumeRecord, claim: Clai
     return None
 
 
-def _accept(context: Context, volume: VolumeRecord, claim: ClaimView) -> None:
-    attempt = context.status.attempt
-    for candidate in attempt.candidates if attempt is not None else ():
-        if candidate.volume == volume.name and candidate.claim_uid == volume.uid:
-            candidate.claim_uid = claim.uid
+def accept_claim(volume: Mutable[VolumeRecord], claim: ClaimView) -> Event:
+    """Let a claim that was put back stand for the one on record."""
     volume.uid = claim.uid
-    context.record_event("ClaimAccepted", f"{volume.name} has its claim again: the volume shows that it is the one")
+    return Event("ClaimAccepted", f"{volume.name} has its claim again: the volume shows that it is the one")
 
 
 def _scanner_name(context: ReadOnlyContext, claim: ClaimView) -> str:

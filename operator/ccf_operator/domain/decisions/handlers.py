@@ -1,4 +1,4 @@
-"""What a person's decision does to the attempt in progress: approve, exclude, pin, abort, and resume afterwards."""
+"""Judges people's decisions about the attempt in progress: approve, exclude, pin, abort, and resume afterwards."""
 
 from __future__ import annotations
 
@@ -8,19 +8,24 @@ from ccf_operator.api.attempt_status import (
     AttemptPhase,
     Candidate,
     CandidateResult,
-    CandidateStage,
     Opening,
     Paused,
     Start,
     Winner,
 )
-from ccf_operator.api.decision import DecisionState
-from ccf_operator.api.node_status import StopReason
-from ccf_operator.domain.context import Context, ReadOnlyContext
-from ccf_operator.domain.nodes import active_writers
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.decisions.rulings import (
+    Abort,
+    Approve,
+    CallOff,
+    Exclude,
+    GiveUpOldService,
+    GiveUpRecoveredService,
+    Pin,
+    Resume,
+    Ruling,
+)
 from ccf_operator.domain.observation import DecisionView
-from ccf_operator.domain.recovery import lifecycle
-from ccf_operator.domain.recovery.lifecycle import forget_start
 from ccf_operator.domain.recovery.recovered_network import may_have_been_accepted, were_members_asked
 from ccf_operator.domain.recovery.tokens import attempt_token, names_attempt, pause_token
 from ccf_operator.domain.recovery.two_services import may_choose
@@ -28,11 +33,13 @@ from ccf_operator.domain.recovery.winner import best_candidate
 from ccf_operator.domain.refused_decision import RefusedDecision
 
 
-def approve(context: Context, decision: DecisionView) -> str:
-    """Note the approval of what the status shows now; the choice is made on the strength of it."""
+def approve(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str]:
+    """The approval of what the status shows now; the choice is made on the strength of it."""
     attempt = _attempt(context, decision)
     if attempt.winner is not None and may_choose(attempt, decision.spec.token):
-        return _give_up_the_old(context, decision)
+        given_up = "; ".join(attempt.possible_loss)
+        ruling = GiveUpOldService(_approval(context, decision, attempt.winner))
+        return ruling, f"the recovered service goes on; the other is ended, giving up: {given_up}"
     _before_the_choice(attempt)
     if attempt.phase is not AttemptPhase.AWAITING_APPROVAL:
         raise RefusedDecision(f"attempt {attempt.number} does not wait for approval (it is {attempt.phase.value})")
@@ -40,10 +47,9 @@ def approve(context: Context, decision: DecisionView) -> str:
         raise RefusedDecision(f"there is nothing to approve: {attempt.message}")
     if decision.spec.token != attempt.token:
         raise RefusedDecision(f"what may be missing is no longer what this token stands for; it is now {attempt.token}")
-    best = best_candidate(attempt)
-    attempt.approval = _approval(context, decision, best)
+    approval = _approval(context, decision, best_candidate(attempt))
     accepted = f", accepting: {'; '.join(attempt.possible_loss)}" if attempt.possible_loss else ""
-    return f"attempt {attempt.number} goes on{accepted}"
+    return Approve(approval), f"attempt {attempt.number} goes on{accepted}"
 
 
 def _approval(context: ReadOnlyContext, decision: DecisionView, best: Candidate | Winner | None) -> Approval:
@@ -60,31 +66,18 @@ def _approval(context: ReadOnlyContext, decision: DecisionView, best: Candidate 
     )
 
 
-def _give_up_the_old(context: Context, decision: DecisionView) -> str:
-    attempt = context.attempt
-    attempt.approval = _approval(context, decision, context.winner)
-    attempt.approved_loss = list(attempt.possible_loss)
-    return f"the recovered service goes on; the other is ended, giving up: {'; '.join(attempt.approved_loss)}"
-
-
-def exclude(context: Context, decision: DecisionView) -> str:
+def exclude(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling | None, str]:
     """Leave a volume out of the attempt; what was started on it is stopped."""
     attempt = _attempt(context, decision)
     _before_the_choice(attempt)
     candidate = _candidate(attempt, decision)
     if candidate.result is CandidateResult.EXCLUDED:
-        return f"{candidate.volume} is excluded already"
-    attempt.excluded.append(candidate.volume)
-    attempt.pinned = attempt.pinned if attempt.pinned != candidate.volume else None
-    record = context.status.node(candidate.node) if candidate.node is not None else None
-    if record is not None and record.stop is None:
-        record.stop = StopReason.EXCLUDED
-    candidate.result, candidate.detail = CandidateResult.EXCLUDED, f"left out by {decision.name}"
-    candidate.stage, candidate.retry_at = CandidateStage.DONE, None
-    return f"{candidate.volume} takes no part in attempt {attempt.number}"
+        return None, f"{candidate.volume} is excluded already"
+    ruling = Exclude(candidate, f"left out by {decision.name}")
+    return ruling, f"{candidate.volume} takes no part in attempt {attempt.number}"
 
 
-def pin(context: Context, decision: DecisionView) -> str:
+def pin(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str]:
     """Have a volume's ledger chosen, if it recovers and what may be missing from it is nothing or approved."""
     attempt = _attempt(context, decision)
     _before_the_choice(attempt)
@@ -93,18 +86,19 @@ def pin(context: Context, decision: DecisionView) -> str:
         raise RefusedDecision(
             f"{candidate.volume} is excluded from attempt {attempt.number}; abort it and resume to undo that"
         )
-    attempt.pinned = candidate.volume
-    return f"attempt {attempt.number} chooses {candidate.volume} or nothing"
+    return Pin(candidate.volume), f"attempt {attempt.number} chooses {candidate.volume} or nothing"
 
 
-def abort(context: Context, decision: DecisionView) -> str:
+def abort(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str]:
     """End the attempt, have all that it made removed, and let no other begin before a person resumes."""
     if context.status.start is not None:
         return _call_off(context, context.status.start, decision)
     attempt = _attempt(context, decision)
     if attempt.winner is None and may_choose(attempt, decision.spec.token):
-        return _give_up_the_recovered(context, decision)
+        what = f"what the network of attempt {attempt.base_attempt} has committed is given up"
+        return GiveUpRecoveredService(f"{what}, as {decision.name} says"), f"{what}; the service before it is recovered"
     why = f"ended by {decision.name}" + (f": {decision.spec.reason}" if decision.spec.reason else "")
+    opening = None
     if attempt.winner is not None and not may_choose(attempt, decision.spec.token):
         if may_have_been_accepted(context):
             raise RefusedDecision(
@@ -113,28 +107,17 @@ def abort(context: Context, decision: DecisionView) -> str:
             )
         asked = were_members_asked(attempt) and attempt.network is not None
         opening = Opening.POSSIBLE if asked else Opening.DOUBTFUL
-        lifecycle.record_prior_network(context, opening)
-    lifecycle.abandon_attempt(context, why)
-    active_writers.clear_disproved(context.status.nodes)
-    context.status.paused = Paused(
+    paused = Paused(
         token=pause_token(context.uid, attempt.number),
         attempt=attempt.number,
         decision=decision.name,
         at=context.now,
         reason=decision.spec.reason or "",
     )
-    return f"attempt {attempt.number} has ended; no other begins before a Resume"
+    return Abort(why, paused, opening), f"attempt {attempt.number} has ended; no other begins before a Resume"
 
 
-def _give_up_the_recovered(context: Context, decision: DecisionView) -> str:
-    attempt = context.attempt
-    lifecycle.forget_prior_network(context.status, Opening.POSSIBLE)
-    what = f"what the network of attempt {attempt.base_attempt} has committed is given up"
-    lifecycle.supersede_attempt(context, f"{what}, as {decision.name} says")
-    return f"{what}; the service before it is recovered"
-
-
-def _call_off(context: Context, start: Start, decision: DecisionView) -> str:
+def _call_off(context: ReadOnlyContext, start: Start, decision: DecisionView) -> tuple[Ruling, str]:
     if decision.spec.token != start.token:
         raise RefusedDecision(
             f"this token does not stand for the recovery that {start.decision} has started: {start.token}"
@@ -144,11 +127,11 @@ def _call_off(context: Context, start: Start, decision: DecisionView) -> str:
             "the nodes are being ended, which Kubernetes cannot take back: "
             f"attempt {start.attempt} begins once their ends are proven, and can be aborted then"
         )
-    forget_start(context, start, DecisionState.APPLIED, f"called off by {decision.name}; no node was ended")
-    return f"the recovery that {start.decision} has started is called off; no node was ended"
+    ruling = CallOff(start, f"called off by {decision.name}; no node was ended")
+    return ruling, f"the recovery that {start.decision} has started is called off; no node was ended"
 
 
-def resume(context: Context, decision: DecisionView) -> str:
+def resume(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str]:
     """Let attempts begin again."""
     paused = context.status.paused
     if paused is None:
@@ -157,8 +140,7 @@ def resume(context: Context, decision: DecisionView) -> str:
         raise RefusedDecision(
             f"this token does not stand for the pause after attempt {paused.attempt}; that is {paused.token}"
         )
-    context.status.paused = None
-    return "recovery goes on"
+    return Resume(), "recovery goes on"
 
 
 def _attempt(context: ReadOnlyContext, decision: DecisionView) -> Attempt:

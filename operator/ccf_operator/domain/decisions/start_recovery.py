@@ -7,22 +7,20 @@ else. What follows is the ordinary attempt: it begins when the ends of these nod
 from __future__ import annotations
 
 from ccf_operator.api.attempt_status import Start
-from ccf_operator.api.decision import DecisionState
-from ccf_operator.api.node_status import StopReason
-from ccf_operator.domain.context import Context, ReadOnlyContext
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.decisions.rulings import Ruling, StartRecovery
 from ccf_operator.domain.nodes.liveness import evidence_of_life, is_reported_running, is_selected_by_service
 from ccf_operator.domain.observation import DecisionView
 from ccf_operator.domain.quorum.loss import deciding_minority, majority
-from ccf_operator.domain.quorum.service import ServiceView, raised_high_water_mark, view_recorded_service
+from ccf_operator.domain.quorum.service import view_recorded_service
 from ccf_operator.domain.quorum.verdict import judge_service_loss
-from ccf_operator.domain.recovery import lifecycle
-from ccf_operator.domain.recovery.lifecycle import forget_start
+from ccf_operator.domain.recovery.next_attempt import volumes_of
 from ccf_operator.domain.recovery.tokens import numbered_token, recovery_token
 from ccf_operator.domain.refused_decision import RefusedDecision
 
 
-def start(context: Context, decision: DecisionView) -> str:
-    """Note that a person wants the service recovered now; its nodes, if any run, are ended from the next pass on."""
+def start(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str]:
+    """A person wants the service recovered now; its nodes, if any run, are ended from the next pass on."""
     status = context.status
     if status.attempt is not None:
         raise RefusedDecision(f"attempt {status.attempt.number} is in progress")
@@ -36,8 +34,8 @@ def start(context: Context, decision: DecisionView) -> str:
     lost = judge_service_loss(context, view_recorded_service(context)).proven
     if not lost and (problem := obstacle(context)):
         raise RefusedDecision(f"{problem}; no node was ended")
-    number = lifecycle.take_attempt_number(context.status.counters)
-    status.start = Start(
+    number = status.counters.next_attempt
+    begun = Start(
         token=numbered_token(context.uid, number, status.service.public_key),
         attempt=number,
         decision=decision.name,
@@ -45,10 +43,10 @@ def start(context: Context, decision: DecisionView) -> str:
         reason=decision.spec.reason or "",
     )
     if lost:
-        return f"attempt {number} begins"
+        return StartRecovery(begun), f"attempt {number} begins"
     asks = "" if _disks_will_be_proof(context) else "; it will ask for approval, for too few disks prove what they hold"
     against = _against(context)
-    return (
+    return StartRecovery(begun), (
         f"all nodes of the service are ended; attempt {number} begins when that has proven the loss of quorum{asks}"
         f"{against}"
     )
@@ -77,7 +75,7 @@ def obstacle(context: ReadOnlyContext) -> str | None:
 
 
 def _too_few(context: ReadOnlyContext, nodes: list[str]) -> str | None:
-    volumes = lifecycle.volumes_of(context, set(nodes)).values()
+    volumes = volumes_of(context, set(nodes)).values()
     there = [name for name in volumes if (claim := context.claim(name)) is not None and not claim.deleting]
     need = majority(len(nodes))
     if len(there) >= need:
@@ -95,29 +93,6 @@ def _disks_will_be_proof(context: ReadOnlyContext) -> bool:
     return len(sure) >= deciding_minority(len(nodes))
 
 
-def stop_nodes(context: Context, begun: Start, observed: ServiceView) -> None:
-    """End the nodes of a service that a person wants recovered, gracefully: first they get no new clients.
-
-    Nothing is ended in the pass that hears of the start, nor where by now it is not sure that recovery can work.
-    """
-    for record in context.service_nodes():
-        record.serving = False
-    if begun.ending_since is None:
-        if context.observation.status.start is None or _have_clients(context):
-            return
-        if (problem := obstacle(context)) is not None:
-            _withdraw(context, begun, problem)
-            return
-        begun.ending_since = context.now
-        context.status.high_water_mark = raised_high_water_mark(context, observed)
-        context.record_event(
-            "EndingNodes", f"attempt {begun.attempt}: ending all nodes, as {begun.decision} says", warning=True
-        )
-    for record in context.service_nodes():
-        if record.ended is None:
-            record.stop = record.stop or StopReason.RECOVERY_STARTED
-
-
 def next_recovery_token(context: ReadOnlyContext) -> str | None:
     """What a decision must name that starts a recovery now; None where none can be started."""
     idle = context.status.attempt is None and context.status.start is None
@@ -131,11 +106,8 @@ def _token(context: ReadOnlyContext) -> str | None:
     return recovery_token(context.uid, context.status.counters.next_attempt, service.public_key)
 
 
-def _have_clients(context: ReadOnlyContext) -> bool:
+def may_end_nodes(context: ReadOnlyContext) -> bool:
+    """Whether the start was on record before this pass, and no node gets new clients any more."""
     pods = (context.pod(record) for record in context.service_nodes() if record.ended is None)
-    return any(pod is not None and is_selected_by_service(pod) for pod in pods)
-
-
-def _withdraw(context: Context, begun: Start, problem: str) -> None:
-    forget_start(context, begun, DecisionState.REFUSED, f"not done: {problem}; no node was ended")
-    context.record_event("StartWithdrawn", f"{begun.decision} is not done: {problem}; no node was ended", warning=True)
+    have_clients = any(pod is not None and is_selected_by_service(pod) for pod in pods)
+    return context.observation.status.start is not None and not have_clients

@@ -30,11 +30,12 @@ from ccf_operator.ccf.governance.state import GovernanceState, MemberState, Prop
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.states import MemberStatus, NodeStatus, StartupState
 from ccf_operator.domain.backoff import wait_after
-from ccf_operator.domain.context import Context, ReadOnlyContext
+from ccf_operator.domain.changes import Change, Mutable, Update
+from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import AcknowledgeState, Propose, SignAsMember, Withdraw
 from ccf_operator.domain.governance.certificates import early_renewals
 from ccf_operator.domain.governance.members import fits
-from ccf_operator.domain.governance.operator_member import MemberStanding, member_standing
+from ccf_operator.domain.governance.operator_member import member_standing
 from ccf_operator.domain.governance.snapshots import (
     is_snapshot_due,
     is_snapshot_wanted,
@@ -43,6 +44,7 @@ from ccf_operator.domain.governance.snapshots import (
 )
 from ccf_operator.domain.membership.reconfiguration import Membership, NodeChange, next_change, next_replacement
 from ccf_operator.domain.membership.scaling import MembershipChanges, current_membership
+from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.recovery.awaited_steps import AwaitedStep, awaited_step
 from ccf_operator.domain.recovery.recovered_network import were_members_asked
@@ -80,31 +82,29 @@ class _Due:
     """What is proposed on its own once `actions` are: neither waits for the members' votes on the other."""
 
 
-def ensure_proposals(
-    context: Context, observed: ServiceView, recovering: ServiceView | None, asked: MembershipChanges
-) -> None:
-    """Sign what is due as the operator's member, and write how it stands. `asked` is what is to be decided of nodes."""
-    context.status.operator_member = _with_refusal(context)
-    how = member_standing(context)
-    own = context.status.operator_member = _updated_member(context, how)
-    said = context.observation.governance
+def sign_what_is_due(
+    context: ReadOnlyContext, observed: ServiceView, recovering: ServiceView | None, asked: MembershipChanges
+) -> Update[OperatorMemberStatus | None]:
+    """How the operator's member stands, with what it signs now. `asked` is what is to be decided of nodes."""
+    own, how, said = context.status.operator_member, member_standing(context), context.observation.governance
     if how is None or own is None or how.member is None or said is None or not fits(said, recovering or observed):
-        return
+        return Update(own)
     due = (
         _opening(context, recovering) if context.status.attempt is not None else _node_change(context, observed, asked)
     )
+    member = own.model_copy()
+    member.proposal = _awaited(context, said, due, how.member) if due is not None else None
     if due is None:
-        own.proposal = None
-        return
-    own.proposal = _awaited(context, said, due, how.member)
-    message = _next_message(due, said, how.member, context.now)
-    if message is not None:
-        _sign(context, own, message)
-    elif own.last_signed is not None:
-        own.last_signed.refusal = None
+        return Update(member)
+    if (message := _next_message(due, said, how.member, context.now)) is not None:
+        changes = _sign(context, member, message)
+        return Update(member, changes)
+    if member.last_signed is not None:
+        member.last_signed = member.last_signed.model_copy(update={"refusal": None})
+    return Update(member)
 
 
-def _with_refusal(context: ReadOnlyContext) -> OperatorMemberStatus | None:
+def member_with_refusal(context: ReadOnlyContext) -> OperatorMemberStatus | None:
     """What is on record of the member, with what CCF had against what was signed last."""
     observed, own = context.observation.operator_member, context.status.operator_member
     last = own.last_signed if own is not None else None
@@ -120,9 +120,13 @@ def _with_refusal(context: ReadOnlyContext) -> OperatorMemberStatus | None:
     )
 
 
-def _updated_member(context: ReadOnlyContext, how: MemberStanding | None) -> OperatorMemberStatus | None:
+def updated_operator_member(context: ReadOnlyContext) -> OperatorMemberStatus | None:
     """Whose key it is and whether it can be used; for a moment in which the service was not asked, as it was."""
-    observed, before = context.observation.operator_member, context.status.operator_member
+    observed, before, how = (
+        context.observation.operator_member,
+        context.status.operator_member,
+        member_standing(context),
+    )
     if observed is None or how is None:
         return None
     usable = how.reason is MemberReason.USABLE
@@ -310,12 +314,12 @@ def _is_alive(context: ReadOnlyContext, record: NodeRecord) -> bool:
     return said.node_id == record.node_id and said.state is not None and said.state.state == StartupState.PENDING
 
 
-def _sign(context: Context, own: OperatorMemberStatus, message: SignAsMember) -> None:
+def _sign(context: ReadOnlyContext, own: Mutable[OperatorMemberStatus], message: SignAsMember) -> list[Change]:
     before = own.last_signed
     again = before if before is not None and before.token == message.token else None
     wait = wait_after(again.tries, FIRST_WAIT, LONGEST_WAIT) if again is not None else BREATH
     if before is not None and context.now - before.at < wait:
-        return
+        return []
     what = _in_words(context, message)
     own.last_signed = LastSigned(
         token=message.token,
@@ -324,11 +328,11 @@ def _sign(context: Context, own: OperatorMemberStatus, message: SignAsMember) ->
         tries=again.tries + 1 if again else 1,
         refusal=again.refusal if again else None,
     )
-    context.request(message)
     if isinstance(message, Propose) and trigger_snapshot() in message.actions:
         own.snapshot = proposed_snapshot(context)
-    if again is None:
-        context.record_event("OperatorMemberSigns", f"as member {message.member_id[:8]}…: {'; '.join(what)}")
+    if again is not None:
+        return [message]
+    return [message, Event("OperatorMemberSigns", f"as member {message.member_id[:8]}…: {'; '.join(what)}")]
 
 
 def _in_words(context: ReadOnlyContext, message: SignAsMember) -> list[str]:

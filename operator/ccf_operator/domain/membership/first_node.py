@@ -7,12 +7,15 @@ from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.domain.backoff import wait_after
-from ccf_operator.domain.context import Context, ReadOnlyContext
+from ccf_operator.domain.changes import Change, PlannedNode, Stop
+from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import FIRST_WAIT, LONGEST_WAIT, PLACELESS, is_machine_available
 from ccf_operator.domain.nodes.image_refusals import may_start_first_node
+from ccf_operator.domain.nodes.new_records import new_node, new_volume
 from ccf_operator.domain.nodes.outdated_pods import has_outdated_spec, is_claim_unbound
 from ccf_operator.domain.nodes.pod_progress import describe_state, has_waited_too_long, may_have_started
 from ccf_operator.domain.nodes.termination import describe_ccf_failure, may_have_run_unseen
+from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.spec_digests import first_node_digest, storage_digest
 from ccf_operator.model.plurals import counted
 
@@ -20,16 +23,16 @@ STAGE_BROKE = frozenset({ExitCode.FAILED, ExitCode.NO_ROOM, 137, 143})
 """Exit codes of `stage` that tell of a disk that failed it, or of an end from outside, and not of what it found."""
 
 
-def plan_first_node(context: Context) -> None:
-    """Plan the first node of a new service."""
-    _plan_start(context, context.plan_volume())
-    context.record_event("Creating", f"starting a service of {counted(context.spec.nodes, 'node')}")
+def plan_first_node(context: ReadOnlyContext) -> list[Change]:
+    """The first node of a new service."""
+    creating = Event("Creating", f"starting a service of {counted(context.spec.nodes, 'node')}")
+    return [_plan_start(context, new_volume(context)), creating]
 
 
-def _plan_start(context: Context, volume: VolumeRecord) -> NodeRecord:
-    planned = context.plan_node(volume, Command.START)
-    planned.started_from = first_node_digest(context.spec, context.observation.inputs)
-    return planned
+def _plan_start(context: ReadOnlyContext, volume: VolumeRecord, tries: int = 0) -> PlannedNode:
+    record = new_node(context, volume, Command.START, context.node_spec)
+    record.started_from, record.tries = first_node_digest(context.spec, context.observation.inputs), tries
+    return PlannedNode(record, volume)
 
 
 def first_node(context: ReadOnlyContext) -> NodeRecord | None:
@@ -65,29 +68,31 @@ def may_have_served(first: NodeRecord) -> bool:
     return describe_ccf_failure(first.ended) is None
 
 
-def retry_first_node(context: Context) -> None:
-    """Plan another first node if the last one has made no service, and what it was made of has changed since, or it
-    never started and is not waited for any longer.
+def retry_first_node(context: ReadOnlyContext) -> list[Change]:
+    """Another first node if the last one has made no service, and what it was made of has changed since, or it never
+    started and is not waited for any longer.
 
     Not if it may have served: members may have opened its service, and clients used it, while the operator was away.
     """
     last = first_node(context)
     if not may_start_first_node(context):
-        return
+        return []
     if last is None or context.status.service.public_key is not None or context.observation.inputs.problems:
-        return
+        return []
     pod = context.pod(last)
     if may_have_served(last) or (last.ended is None and pod is not None and pod.ccf.running):
-        return
+        return []
+    volume = _reusable_volume(context, last) or new_volume(context)
     if _is_corrected(context, last):
-        last.stop = last.stop or StopReason.REPLACED
-        _plan_start(context, _reusable_volume(context, last) or context.plan_volume())
-    elif _never_starts(context, last):
-        last.stop = last.stop or StopReason.NOT_STARTED
-        why = describe_state(last.state) if last.ended is None else last.ended.reason or last.ended.evidence.value
-        context.record_event("StartFailed", f"{last.name} never started ({why}); another takes its place", warning=True)
-        planned = _plan_start(context, _reusable_volume(context, last) or context.plan_volume())
-        planned.tries = last.tries + 1
+        return [Stop(last, StopReason.REPLACED), _plan_start(context, volume)]
+    if not _never_starts(context, last):
+        return []
+    why = describe_state(last.state) if last.ended is None else last.ended.reason or last.ended.evidence.value
+    return [
+        Stop(last, StopReason.NOT_STARTED),
+        Event("StartFailed", f"{last.name} never started ({why}); another takes its place", warning=True),
+        _plan_start(context, volume, last.tries + 1),
+    ]
 
 
 def _is_corrected(context: ReadOnlyContext, first: NodeRecord) -> bool:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import dataclass
 from datetime import timedelta
 
 from ccf_operator.api.attempt_status import CandidateResult
@@ -11,13 +12,15 @@ from ccf_operator.api.pod_settings import Spread
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.backoff import wait_after
+from ccf_operator.domain.changes import PlannedNode
 from ccf_operator.domain.cluster.expansion import is_of_another_class
-from ccf_operator.domain.context import Context, ReadOnlyContext
+from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.backfill import may_backfill
 from ccf_operator.domain.membership.ledger_history import history_for_joiner, is_copying_long_ledger
 from ccf_operator.domain.membership.volume_room import lacks_room
 from ccf_operator.domain.nodes.image_refusals import may_start_joiner
 from ccf_operator.domain.nodes.join_interface import port_to_join_through
+from ccf_operator.domain.nodes.new_records import new_node, new_volume
 from ccf_operator.domain.nodes.outdated_pods import is_claim_unbound
 from ccf_operator.domain.nodes.scrubbing import lacks_snapshot_for_upgrade
 from ccf_operator.domain.nodes.volume_use import known_ledger_bytes
@@ -118,48 +121,44 @@ def is_cordoned(context: ReadOnlyContext, machine: str) -> bool:
     return found is not None and found.cordoned
 
 
-def plan_joiners(
-    context: Context,
-    count: int,
-    target: NodeRecord,
-    certificate: str,
-    attempt: int | None,
-    spec: CCFNetworkSpec | None = None,
-) -> None:
-    """So many joiners of the service with this certificate, on used volumes first, each in an empty generation.
+@dataclass(frozen=True)
+class WantedJoiners:
+    """So many joiners of a spec, of the service with this certificate, through its primary `target`."""
+
+    count: int
+    target: NodeRecord
+    certificate: str
+    spec: CCFNetworkSpec
+    attempt: int | None = None
+
+
+def next_joiner(context: ReadOnlyContext, wanted: WantedJoiners) -> PlannedNode | None:
+    """One of the joiners, on a used volume if there is one, in an empty generation; None: not now.
 
     None while the last that failed is too recent. A new volume goes wherever there is room, so one is made only when
     the joiners that must follow a used volume have their machines: it could take the one place that such a joiner can
-    go to. `spec`: what they are made of, if not `node_spec`.
+    go to.
     """
-    spec = spec or context.node_spec
+    spec, target = wanted.spec, wanted.target
     # A primary that is being backfilled has nothing to send, and admits nobody who starts before its snapshot.
     if not may_plan_joiner(context, spec) or target.backfill is not None:
-        return
-    port = port_to_join_through(context, target)
-    for _ in range(count):
-        if is_copying_long_ledger(context, target) or lacks_snapshot_for_upgrade(context, target, spec):
-            return
-        volume = next(free_volumes(context), None)
-        if volume is None:
-            if any(_is_being_placed(context, record) for record in context.live_nodes()):
-                return
-            volume = _blank(context) or _once_more(context) or context.plan_volume()
-        record = context.plan_node(
-            volume,
-            Command.JOIN,
-            attempt=attempt,
-            join_target=target.name,
-            join_address=names.address(
-                target.name, context.name, context.namespace, context.observation.cluster_domain, port
-            ),
-            service_certificate=certificate,
-            spec=spec,
-        )
-        record.least_ledger_bytes = known_ledger_bytes(context)
-        record.history = history_for_joiner(context, volume, target, spec)
-        if record.history is not None and may_backfill(context, record):
-            record.history.backfill, record.backfill = True, Backfill()
+        return None
+    if is_copying_long_ledger(context, target) or lacks_snapshot_for_upgrade(context, target, spec):
+        return None
+    volume, again = next(free_volumes(context), None), None
+    if volume is None:
+        if any(_is_being_placed(context, record) for record in context.live_nodes()):
+            return None
+        volume = _blank(context) or (again := _once_more(context)) or new_volume(context)
+    port, domain = port_to_join_through(context, target), context.observation.cluster_domain
+    joiner = new_node(context, volume, Command.JOIN, spec)
+    joiner.attempt, joiner.service_certificate, joiner.join_target = wanted.attempt, wanted.certificate, target.name
+    joiner.join_address = names.address(target.name, context.name, context.namespace, domain, port)
+    joiner.least_ledger_bytes = known_ledger_bytes(context)
+    joiner.history = history = history_for_joiner(context, volume, target, spec)
+    if history is not None and may_backfill(context, joiner):
+        joiner.history, joiner.backfill = history.model_copy(update={"backfill": True}), Backfill()
+    return PlannedNode(joiner, volume, ends_set_aside=again is not None)
 
 
 def _blank(context: ReadOnlyContext) -> VolumeRecord | None:
@@ -176,7 +175,7 @@ def _blank(context: ReadOnlyContext) -> VolumeRecord | None:
     )
 
 
-def _once_more(context: Context) -> VolumeRecord | None:
+def _once_more(context: ReadOnlyContext) -> VolumeRecord | None:
     """The volume to try again of those on which nodes could not start, where there are as many as nodes are wanted.
 
     It may not be the volumes: else every try would leave another one behind.
@@ -184,9 +183,7 @@ def _once_more(context: Context) -> VolumeRecord | None:
     given_up = [volume for volume in unused_volumes(context) if volume.set_aside is not None and volume.unstarted > 0]
     if len(given_up) < context.spec.nodes:
         return None
-    again = min(given_up, key=lambda volume: (volume.unstarted, volume.next_generation))
-    again.set_aside = None
-    return again
+    return min(given_up, key=lambda volume: (volume.unstarted, volume.next_generation))
 
 
 def _is_being_placed(context: ReadOnlyContext, record: NodeRecord) -> bool:

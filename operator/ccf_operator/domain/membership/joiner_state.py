@@ -1,11 +1,11 @@
 """What has become of a joiner, and what follows: in an open service and in one that is being recovered alike.
 
-`judge_joiner` finds its state, `CONSEQUENCES` has what is done about each.
+`judge_joiner` finds its state, `CONSEQUENCES` has what is done about each, and `joiner_records` does it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Set
+from collections.abc import Mapping, Set
 from dataclasses import dataclass
 from datetime import timedelta
 from enum import Enum, auto
@@ -13,7 +13,7 @@ from enum import Enum, auto
 from ccf_operator.api.node_status import NodeRecord, PodState, StopReason
 from ccf_operator.api.status import JoinFailures
 from ccf_operator.ccf.states import StartupState
-from ccf_operator.domain.context import Context, ReadOnlyContext
+from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import (
     PLACELESS,
     free_volumes,
@@ -126,32 +126,6 @@ CONSEQUENCES: Mapping[JoinerState, Consequence] = {
     JoinerState.POD_DELETED: Consequence(stop_without_primary=StopReason.NOT_STARTED),
     JoinerState.STARTING: _LEFT,
 }
-
-
-def stop_failed_joiners(
-    context: Context, joiners: Iterable[NodeRecord], observed: ServiceView, trusted: Set[str]
-) -> None:
-    """Let go of those of a service's joiners that are not to be waited for; arguments as of `judge_joiner`."""
-    for record in joiners:
-        state, why = judge_joiner(context, record, observed, trusted)
-        what = CONSEQUENCES[state]
-        if observed.primary is None:
-            if what.stop_without_primary is not None:
-                record.stop = what.stop_without_primary
-                context.record_event(
-                    "JoinFailed", f"{record.name} had not started ({why}), and is not waited for", warning=True
-                )
-        elif what.stop is not None:
-            record.stop = what.stop
-            if what.failure is not None:
-                failure = what.failure.format(volume=record.volume, why=why)
-                context.status.join_failures = _count_failure(context, record, failure)
-                words = f"{record.name} did not join: {failure}; another takes its place"
-                context.record_event("JoinFailed", words, warning=True)
-            elif state is JoinerState.OUTDATED:
-                context.record_event("NodeReplaced", f"{record.name} had not started and {why}: it is made anew")
-            if what.sets_volume_aside:
-                _set_volume_aside(context, record)
 
 
 def judge_joiner(
@@ -278,7 +252,7 @@ def _is_elsewhere_room(context: ReadOnlyContext, record: NodeRecord) -> bool:
     return len(working - held - {bound.machine if bound is not None else None}) > unplaced
 
 
-def _count_failure(context: ReadOnlyContext, record: NodeRecord, why: str) -> JoinFailures:
+def count_failure(context: ReadOnlyContext, record: NodeRecord, why: str) -> JoinFailures:
     """The failures in a row of joiners that were made alike, with this one."""
     failures = context.status.join_failures
     at = record.ended.at if record.ended is not None else context.now
@@ -295,16 +269,3 @@ def _count_failure(context: ReadOnlyContext, record: NodeRecord, why: str) -> Jo
         missing_bytes=missing_bytes(record.ended) if record.ended is not None else None,
         spec_digest=record.spec_digest,
     )
-
-
-def _set_volume_aside(context: Context, record: NodeRecord) -> None:
-    """A volume that finds no machine or does not come is not tried again.
-
-    What else keeps a node from starting may be passing, once.
-    """
-    volume = context.status.volume(record.volume)
-    if volume is None:
-        return
-    volume.unstarted += 1
-    if volume.unstarted > 1 or record.state in (PodState.UNSCHEDULED, PodState.ATTACHING):
-        volume.set_aside = f"{record.name} could not start on it"

@@ -14,11 +14,12 @@ from __future__ import annotations
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 
-from ccf_operator.api.node_status import Command, NodeRecord
+from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.states import IN_A_SERVICE, MembershipState, ServiceState, StartupState
-from ccf_operator.domain.context import Context, ReadOnlyContext
+from ccf_operator.domain.changes import Mutable
+from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.unreported import unreported_state
 from ccf_operator.domain.observation import Resolution
 from ccf_operator.domain.quorum.service import ServiceView
@@ -33,23 +34,26 @@ REPORTED_AFTER = timedelta(seconds=20)
 """How long after that people are told."""
 
 
-def update_serving(context: Context, observed: ServiceView) -> None:
-    """Which nodes may serve clients, and which have joined: part of an agreed quorum, caught up, application open.
+def following_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[NodeRecord]:
+    """The nodes that are trusted, and say that they follow the primary, with no answer still on its way."""
+    heard = (it for it in context.live_nodes() if not _is_still_heard(context.observation.answers.get(it.name)))
+    return [record for record in heard if _takes_part(observed, record)]
+
+
+def may_serve(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> bool:
+    """Whether a node may serve clients: part of an agreed quorum, application open.
 
     A node that is silent while no quorum is seen stays as it was until the loss is proven: the doubt may be the
     operator's own, and its clients' the harm. So does one that has not had its time to answer, as after each start of
     the operator.
     """
-    for record in context.live_nodes():
-        if observed.leader is None:
-            record.serving = record.serving and not _stops_serving(context, observed.answers.get(record.name))
-            continue
-        if _is_still_heard(context.observation.answers.get(record.name)):
-            continue
-        takes_part = _takes_part(observed, record)
-        if takes_part:
-            update_joined(context, record, observed.leader)
-        record.serving = takes_part and _is_application_open(context, observed.answers[record.name], record)
+    if observed.leader is None:
+        verdict = context.status.quorum.verdict
+        stops = verdict is Verdict.LOST or (verdict is Verdict.SUSPECTED and record.name in observed.answers)
+        return record.serving and not stops
+    if _is_still_heard(context.observation.answers.get(record.name)):
+        return record.serving
+    return _takes_part(observed, record) and _is_application_open(context, observed.answers[record.name], record)
 
 
 def _is_still_heard(answers: NodeAnswers | None) -> bool:
@@ -57,12 +61,6 @@ def _is_still_heard(answers: NodeAnswers | None) -> bool:
     if answers is None or not answers.awaited:
         return False
     return answers.consensus is None or answers.network is None or answers.ready_app is None
-
-
-def _stops_serving(context: ReadOnlyContext, answers: NodeAnswers | None) -> bool:
-    """Whether a node with these answers serves no more, while nobody is seen to lead."""
-    verdict = context.status.quorum.verdict
-    return verdict is Verdict.LOST or (verdict is Verdict.SUSPECTED and answers is not None)
 
 
 def _takes_part(observed: ServiceView, record: NodeRecord) -> bool:
@@ -80,17 +78,6 @@ def _is_application_open(context: ReadOnlyContext, answers: NodeAnswers, record:
     return bool(answers.ready_app) and service_open and reported
 
 
-def update_joined(context: Context, record: NodeRecord, leader: NodeAnswers) -> None:
-    """Note that a trusted node has caught up with its primary, once it has."""
-    if record.joined_at is None and has_caught_up(record, leader):
-        record.joined_at = context.now
-        volume = context.status.volume(record.volume)
-        if volume is not None:
-            volume.unstarted = 0
-        if record.command is Command.JOIN:
-            context.status.join_failures = None
-
-
 def has_caught_up(record: NodeRecord, leader: NodeAnswers) -> bool:
     """Whether a node has all that its primary has committed (CCF facts §8.8: its state does not tell)."""
     if record.node_id is None or leader.consensus is None or leader.commit is None:
@@ -101,27 +88,23 @@ def has_caught_up(record: NodeRecord, leader: NodeAnswers) -> bool:
     return ack is not None and ack.seqno >= leader.commit.seqno
 
 
-def update_unknown_joiners(context: Context, observed: ServiceView, joiners: Iterable[NodeRecord]) -> None:
-    """Note since when, pass after pass, the primary has not known each of these joiners of the service.
+def update_unknown_joiner(context: ReadOnlyContext, observed: ServiceView, record: Mutable[NodeRecord]) -> None:
+    """Note since when, pass after pass, the primary has not known a joiner of the service.
 
     Silence proves nothing, neither a joiner's own nor that of a service without an agreed primary.
     """
-    for record in joiners:
-        if has_joined_in_vain(context, observed, record):
-            record.rolled_back_since = record.rolled_back_since or context.now
-            record.joined_at, record.note = None, _describe_rolled_back(observed)
-        else:
-            record.rolled_back_since = None
-        record.unregistered_since = _unregistered_since(context, observed, record)
-        if record.note is None and is_unregistered(context, record):
-            record.note = f"{record.name} {describe_unregistered(context, record)}"
-
-
-def _describe_rolled_back(observed: ServiceView) -> str:
-    return (
-        f"it says that it has joined, but {observed.primary}, which leads the service, knows nothing of it: what made "
-        "it a part of the service was rolled back. If that stays so, it is stopped and another takes its place"
-    )
+    if has_joined_in_vain(context, observed, record):
+        record.rolled_back_since = record.rolled_back_since or context.now
+        record.joined_at = None
+        record.note = (
+            f"it says that it has joined, but {observed.primary}, which leads the service, knows nothing of it: what "
+            "made it a part of the service was rolled back. If that stays so, it is stopped and another takes its place"
+        )
+    else:
+        record.rolled_back_since = None
+    record.unregistered_since = _unregistered_since(context, observed, record)
+    if record.note is None and is_unregistered(context, record):
+        record.note = f"{record.name} {describe_unregistered(context, record)}"
 
 
 def has_joined_in_vain(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> bool:
@@ -150,7 +133,8 @@ def _unregistered_since(context: ReadOnlyContext, observed: ServiceView, record:
     )
     if not has_not_asked:
         return None
-    return record.unregistered_since or (context.now if _runs_long_enough(context, record) else None)
+    has_had_time = record.started_at is not None and context.now - record.started_at >= STARTS_WITHIN
+    return record.unregistered_since or (context.now if has_had_time else None)
 
 
 def _said_state(context: ReadOnlyContext, record: NodeRecord) -> str | None:
@@ -162,10 +146,6 @@ def _has_no_row(leader: NodeAnswers, record: NodeRecord) -> bool:
     """Whether the primary has told its rows, its own among them, and none is of this node."""
     rows = {row.node_id for row in leader.nodes}
     return leader.node_id in rows and record.node_id not in rows
-
-
-def _runs_long_enough(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    return record.started_at is not None and context.now - record.started_at >= STARTS_WITHIN
 
 
 def is_rolled_back(context: ReadOnlyContext, record: NodeRecord) -> bool:

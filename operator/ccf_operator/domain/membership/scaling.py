@@ -7,7 +7,7 @@ removable (CCF facts §7).
 
 from __future__ import annotations
 
-from collections.abc import Set
+from collections.abc import Iterable, Iterator, Set
 from dataclasses import dataclass, field
 
 from ccf_operator.api.node_status import NodeRecord, StopReason
@@ -15,12 +15,13 @@ from ccf_operator.ccf.governance.actions import remove_node
 from ccf_operator.ccf.governance.equivalence import canonical
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.states import NodeStatus
-from ccf_operator.domain.context import Context, ReadOnlyContext
+from ccf_operator.domain.changes import Change, Stop
+from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import DeleteRetiredNode
-from ccf_operator.domain.membership.joiner_planning import plan_joiners, service_joiners
-from ccf_operator.domain.membership.joiner_state import stop_failed_joiners
+from ccf_operator.domain.membership.joiner_planning import WantedJoiners, service_joiners
 from ccf_operator.domain.membership.reconfiguration import Membership, Replacement
 from ccf_operator.domain.nodes.scrubbing import damaged_volumes
+from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.service import ServiceView, terminated_nodes
 
 
@@ -47,40 +48,41 @@ class MembershipChanges:
         return (*self.ended, *self.spare[: self.too_many], *self.replaced)
 
 
-def ensure_nodes(context: Context, observed: ServiceView, surge: int = 0) -> MembershipChanges:
-    """Bring the number of nodes to what the spec wants, as far as that is the operator's; say what is the members'.
-
-    `surge`: how many more there are while nodes are replaced.
-    """
-    target = next((record for record in context.status.nodes if record.name == observed.primary), None)
-    leader = observed.leader
-    if target is None or leader is None or context.status.service.certificate is None:
-        return MembershipChanges()
-    active = frozenset[str]().union(*(config.nodes for config in observed.configs))
-    # One on its way out joins no more, and counts in a quorum until it is removable (CCF facts §7.2).
+def staying_joiners(context: ReadOnlyContext, leader: NodeAnswers) -> list[NodeRecord]:
+    """The service's joiners but for those on their way out: these join no more, and count in a quorum until they are
+    removable (CCF facts §7.2)."""
     retired = {row.node_id for row in leader.nodes if row.status == NodeStatus.RETIRED}
-    joiners = [r for r in service_joiners(context) if r.node_id not in retired]
-    _stop_removable(context, leader, target)
-    stop_failed_joiners(context, joiners, observed, active)
-    _stop_ended_nodes(context.status.nodes, active)
-    trusted = observed.trusted
+    return [record for record in service_joiners(context) if record.node_id not in retired]
+
+
+def scale(
+    context: ReadOnlyContext, observed: ServiceView, joiners: list[NodeRecord], target: NodeRecord, surge: int
+) -> WantedJoiners | list[Stop]:
+    """The joiners that are missing, or the stops of those that are too many.
+
+    `joiners`: those that are coming. `target`: the primary. `surge`: how many more there are while nodes are replaced.
+    """
+    trusted, certificate = observed.trusted, context.status.service.certificate
+    assert certificate is not None
     living = [node for node in trusted if (r := context.by_node_id(node)) is not None and r.ended is None]
     unknown = sum(context.by_node_id(node) is None for node in trusted)
-    coming = [
-        r for r in joiners if r.ended is None and r.stop is None and r.joined_at is None and r.node_id not in trusted
-    ]
-    certificate, there = context.status.service.certificate, len(living) + unknown
-    untried = [r for r in coming if _is_untried(context, r)]
-    missing = context.spec.nodes - there - (len(coming) - len(untried))
+    there = len(living) + unknown
+    untried = [r for r in joiners if _is_untried(context, r)]
+    missing = context.spec.nodes - there - (len(joiners) - len(untried))
     if missing > 0:
-        plan_joiners(context, missing, target, certificate, None)
-    elif there + len(coming) < context.spec.nodes + surge:
+        return WantedJoiners(missing, target, certificate, context.node_spec)
+    if (more := context.spec.nodes + surge - there - len(joiners)) > 0:
         rollout = context.status.rollout
         spec = context.node_spec if rollout is not None and rollout.failure is not None else context.spec
-        plan_joiners(context, context.spec.nodes + surge - there - len(coming), target, certificate, None, spec)
-    else:
-        _stop_spare(coming, untried, unknown, context.spec.nodes + surge - len(living))
-    return _governance(context, observed, leader, coming)
+        return WantedJoiners(more, target, certificate, spec)
+    return _spare_joiners(joiners, untried, unknown, context.spec.nodes + surge - len(living))
+
+
+def coming_joiners(joiners: Iterable[NodeRecord], trusted: Set[str]) -> list[NodeRecord]:
+    """Those of the joiners that are neither part of the service yet nor given up."""
+    return [
+        r for r in joiners if r.ended is None and r.stop is None and r.joined_at is None and r.node_id not in trusted
+    ]
 
 
 def _is_untried(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
@@ -93,7 +95,7 @@ def _is_untried(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
     return (joiner.image, joiner.entrypoint) == (fallback.instead_of.image, fallback.instead_of.command)
 
 
-def _stop_spare(joiners: list[NodeRecord], untried: list[NodeRecord], unknown: int, wanted: int) -> None:
+def _spare_joiners(joiners: list[NodeRecord], untried: list[NodeRecord], unknown: int, wanted: int) -> list[Stop]:
     """Stop joiners beyond the number wanted: those `untried` first, then the newest.
 
     A joiner that has not said its node id yet may be one of the trusted nodes that nobody on record is (`unknown`): a
@@ -102,31 +104,30 @@ def _stop_spare(joiners: list[NodeRecord], untried: list[NodeRecord], unknown: i
     nameless = sum(record.node_id is None for record in joiners)
     spare = len(joiners) - nameless + max(nameless, unknown) - wanted
     stoppable = [record for record in joiners if record.node_id is not None or not unknown]
-    for record in sorted(stoppable, key=lambda r: (r in untried, r.planned_at), reverse=True)[: max(0, spare)]:
-        record.stop = StopReason.NOT_NEEDED
+    stoppable.sort(key=lambda r: (r in untried, r.planned_at), reverse=True)
+    return [Stop(record, StopReason.NOT_NEEDED) for record in stoppable[: max(0, spare)]]
 
 
-def _stop_removable(context: Context, leader: NodeAnswers, target: NodeRecord) -> None:
+def retire_removable(context: ReadOnlyContext, leader: NodeAnswers, target: NodeRecord) -> Iterator[Change]:
     """End nodes that are completely retired, then have their rows deleted; some may be forgotten already."""
     for node in sorted(leader.removable):
         record = context.by_node_id(node)
         if record is None or record.ended is not None:
-            context.request(DeleteRetiredNode(through=target.name, node_id=node))
+            yield DeleteRetiredNode(through=target.name, node_id=node)
         elif record.stop is None:
-            record.stop = StopReason.RETIRED
-            context.record_event("NodeRetired", f"the members have removed {record.name}; stopping it")
+            yield Stop(record, StopReason.RETIRED)
+            yield Event("NodeRetired", f"the members have removed {record.name}; stopping it")
 
 
-def _stop_ended_nodes(records: list[NodeRecord], active: frozenset[str]) -> None:
+def stop_ended_nodes(records: list[NodeRecord], active: frozenset[str]) -> list[Stop]:
     """The pod of a node that has ended is kept as long as it is part of the service, and no longer."""
-    for record in records:
-        if record.ended is not None and record.stop is None and record.node_id not in active:
-            record.stop = StopReason.GONE
+    return [Stop(it, StopReason.GONE) for it in records if it.ended is not None and it.node_id not in active]
 
 
-def _governance(
+def membership_changes(
     context: ReadOnlyContext, observed: ServiceView, leader: NodeAnswers, joiners: list[NodeRecord]
 ) -> MembershipChanges:
+    """What is the members' to decide; `joiners` are those that are coming."""
     trusted = observed.trusted
     status = {row.node_id: row.status for row in leader.nodes}
     trust = tuple(

@@ -15,6 +15,7 @@ from ccf_operator.api.node_status import (
     StageProgress,
 )
 from ccf_operator.api.spec import Recovery
+from ccf_operator.domain.changes import Mutable
 from ccf_operator.domain.observation import ContainerView, PodView, ReadProgress
 
 UNHEARD = 6
@@ -109,7 +110,7 @@ def describe_state(state: PodState | None) -> str:
 
 
 def update_progress(
-    record: NodeRecord, pod: PodView | None, read: ReadProgress | None, recovery: Recovery, now: datetime
+    record: Mutable[NodeRecord], pod: PodView | None, read: ReadProgress | None, recovery: Recovery, now: datetime
 ) -> None:
     """Note a node's state, since when it is in it, and how far its `stage` has come.
 

@@ -20,8 +20,9 @@ from ccf_operator.api.node_status import (
 from ccf_operator.api.service_status import Configuration
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.states import NodeStatus
+from ccf_operator.domain.changes import Mutable
 from ccf_operator.domain.cluster.pod_release import claim_held_by, hinders_recreation
-from ccf_operator.domain.context import Context, ReadOnlyContext
+from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import (
     CreateClaim,
     CreateNode,
@@ -45,8 +46,8 @@ from ccf_operator.domain.nodes.termination import (
 )
 from ccf_operator.domain.nodes.unreported import describe_unreported, unreported_state
 from ccf_operator.domain.nodes.unresponsive import describe_unresponsive, is_unresponsive, updated_silence
-from ccf_operator.domain.nodes.volume_use import updated_room
 from ccf_operator.domain.observation import PodView, is_refused_for_its_code
+from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.spec_digests import spec_of_node
 from ccf_operator.model import labels, names
 
@@ -57,36 +58,23 @@ LOG_AWAITED = timedelta(seconds=10)
 """For how long the pod of a refused joiner is kept at most, so that its log can be read."""
 
 
-def update_records(context: Context) -> None:
-    """Bring the records of nodes and volumes up to what has been seen."""
-    for volume in context.status.volumes:
-        claim = context.observation.claims.get(volume.name)
-        if claim is not None and volume.uid is None:
-            volume.uid = claim.uid
-        volume.room = updated_room(context, volume)
-    for record in context.status.nodes:
-        _update_pod(context, record)
-        used = context.status.volume(record.volume)
-        if used is not None and record.machine is not None and record.ended is None:
-            used.machine = record.machine.name
-        update_identity(context, record)
-    # Before the ends: who is part of a service has run, whatever its pod says.
-    for record, node_id in _unreached_ids(context):
-        record.node_id = node_id
-    for record in context.status.nodes:
-        record.ended = _end_of_never_created(context, record)
-        _update_end(context, record)
-        record.silence = updated_silence(context, record)
-        if record.note is None and is_unresponsive(context, record):
-            record.note = describe_unresponsive(record)
-        if record.ended is None:
-            read = context.observation.read.get(record.name)
-            update_progress(record, context.pod(record), read, context.spec.recovery, context.now)
-        record.note = record.note or describe_unreported(context, record)
-        record.released = record.ended is not None and context.pod(record) is None
+def update_state(context: ReadOnlyContext, record: Mutable[NodeRecord]) -> list[Event]:
+    """Write down whether a node has ended, is silent, or how far it has come; returns what people are told of that."""
+    record.ended = _end_of_never_created(context, record)
+    events = _update_end(context, record)
+    record.silence = updated_silence(context, record)
+    if record.note is None and is_unresponsive(context, record):
+        record.note = describe_unresponsive(record)
+    if record.ended is None:
+        read = context.observation.read.get(record.name)
+        update_progress(record, context.pod(record), read, context.spec.recovery, context.now)
+    record.note = record.note or describe_unreported(context, record)
+    record.released = record.ended is not None and context.pod(record) is None
+    return events
 
 
-def _update_pod(context: Context, record: NodeRecord) -> None:
+def update_pod(context: ReadOnlyContext, record: Mutable[NodeRecord]) -> None:
+    """Write down which pod a node has, and on which machine; its note begins anew."""
     pod = context.pod(record)
     record.note = None
     if pod is None:
@@ -107,7 +95,7 @@ def _about_its_machine(context: ReadOnlyContext, record: NodeRecord) -> str:
     return "if its machine is down for good, taint it node.kubernetes.io/out-of-service or delete the Kubernetes Node"
 
 
-def update_identity(context: Context, record: NodeRecord) -> None:
+def update_identity(context: ReadOnlyContext, record: Mutable[NodeRecord]) -> None:
     """Keep who answers as a node, from the first contact on, and when its certificate runs out."""
     answers = context.observation.answers.get(record.name)
     if answers is None or context.pod(record) is None:
@@ -135,21 +123,21 @@ def _end_of_never_created(context: ReadOnlyContext, record: NodeRecord) -> Ended
     return None if ended.never_ran is NeverRan.NEVER_CREATED and context.pod(record) is not None else ended
 
 
-def _update_end(context: Context, record: NodeRecord) -> None:
+def _update_end(context: ReadOnlyContext, record: Mutable[NodeRecord]) -> list[Event]:
     """Record the proof of a node's end. Somebody's word about its machine does not stand against its own answer."""
     answers = context.observation.answers.get(record.name)
     heard = answers is not None and answers.reached and context.pod(record) is not None
     if heard and record.machine is not None and record.machine.uid is not None:
         record.machine = machine_of_live_node(record.machine, context.observation.machines)
     if record.ended is not None and heard and record.ended.evidence in MACHINE_EVIDENCE:
-        context.record_event("NodeReturned", f"{record.name} answers: {record.ended.reason} was not so", warning=True)
+        returned = Event("NodeReturned", f"{record.name} answers: {record.ended.reason} was not so", warning=True)
         record.ended = None
-        return
+        return [returned]
     before = record.ended
     if is_disproved(record):
         record.ended = None
     elif before is not None and not may_have_run_unseen(before):
-        return
+        return []
     ended = prove_node_termination(
         record, context.pod(record), context.observation.machines, context.now, context.observation.watched_since
     )
@@ -158,16 +146,14 @@ def _update_end(context: Context, record: NodeRecord) -> None:
         record.alive_evidence = None  # the next word that is given of its machine counts again
     elif record.alive_evidence is not None:
         record.note = record.alive_evidence
-        return
+        return []
     if ended is None or (heard and by_word) or (before is not None and ended.evidence is before.evidence):
-        return  # nothing is proven, or no more than before
+        return []  # nothing is proven, or no more than before
     record.ended, record.serving = ended, False
-    context.record_event(
-        "NodeEnded", f"{record.name} has ended ({describe_termination(ended)})", warning=record.stop is None
-    )
+    return [Event("NodeEnded", f"{record.name} has ended ({describe_termination(ended)})", warning=record.stop is None)]
 
 
-def _unreached_ids(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, str]]:
+def unreached_ids(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, str]]:
     """Nodes the operator never reached itself, with their ids from the rows of the service's trusted nodes."""
     unknown = [record for record in context.status.nodes if record.node_id is None]
     if not unknown:

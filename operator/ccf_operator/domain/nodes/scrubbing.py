@@ -7,23 +7,25 @@ everybody waits for it (`ccf.ledger.checkpoints`).
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from datetime import datetime, timedelta
 
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.spec import AccessMode, CCFNetworkSpec, Retention
 from ccf_operator.api.status import Phase
-from ccf_operator.api.volume_status import LedgerCheck
+from ccf_operator.api.volume_status import LedgerCheck, VolumeRecord
 from ccf_operator.contract import backup_report
 from ccf_operator.contract.scrub_report import ScrubReport, parse_report
+from ccf_operator.domain.changes import Update
 from ccf_operator.domain.cluster.pod_release import claim_held_by
-from ccf_operator.domain.context import Context, ReadOnlyContext
+from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import DeletePod, Effect, ScrubVolume
 from ccf_operator.domain.image_versions import least_snapshot_of_joiners
 from ccf_operator.domain.nodes.clock_skew import clock_skew
 from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES, has_missed_start_deadline
 from ccf_operator.domain.nodes.volume_use import has_grown_since, transactions_left
 from ccf_operator.domain.observation import PodView, is_copier, is_scrubber
+from ccf_operator.domain.pending_events import Event
 from ccf_operator.model import names
 
 LEAST_INTERVAL = timedelta(minutes=10)
@@ -37,9 +39,8 @@ _DISK_ERROR = re.compile(r"\[Errno (5|74|117)\]")
 """EIO, and what file systems answer whose own structures are damaged (EBADMSG, EUCLEAN), as a scrubber tells them."""
 
 
-def update_ledger_checks(context: Context) -> None:
-    """Write down what scrubbers and copiers that have ended have found, and publish what people should know of it."""
-    known = damaged_volumes(context)
+def new_ledger_checks(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, LedgerCheck]]:
+    """What scrubbers and copiers that have ended have found of volumes; each is to be written before the next."""
     for record, pod in _scrubbers(context):
         volume = context.status.volume(record.volume)
         if volume is None or pod.deleting or not _is_over(context, pod):
@@ -52,20 +53,30 @@ def update_ledger_checks(context: Context) -> None:
         if volume.check is not None and volume.check.at >= at:
             continue
         report = parse_report(ended.message) if ended is not None else None
-        volume.check = _updated_check(context, record, pod, report, at)
+        check = _updated_check(context, record, pod, report, at)
         if finished_at is not None:
-            volume.check.clock_skew_seconds = skew
-        if report is not None and (untold := sorted({*report.removed} - {*volume.removed})):
-            volume.removed = sorted([*volume.removed, *untold])
-            gone = ", ".join(f"gen-{number}" for number in untold)
-            context.record_event("GenerationsRemoved", f"{volume.name}: {gone}, which its ledger does not need")
+            check = check.model_copy(update={"clock_skew_seconds": skew})
+        yield volume, check
     for record, at, damage in _damage_found_by_copiers(context):
         if (volume := context.status.volume(record.volume)) is not None:
             check = present_check(context, record) or LedgerCheck(at=at, generation=record.generation)
-            volume.check = check.model_copy(update={"damage": check.damage or damage})
-    for name, damage in damaged_volumes(context).items():
-        if name not in known:
-            context.record_event("LedgerDamaged", f"{name}: {damage}", warning=True)
+            yield volume, check.model_copy(update={"damage": check.damage or damage})
+
+
+def removed_generations(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, Update[list[int]]]]:
+    """All that is gone from a volume, with an event, where its scrubber tells of generations that are not on record."""
+    for record, pod in _scrubbers(context):
+        volume, ended = context.status.volume(record.volume), pod.scanner.terminated
+        report = parse_report(ended.message) if ended is not None else None
+        if volume is not None and report is not None and (untold := sorted({*report.removed} - {*volume.removed})):
+            gone = ", ".join(f"gen-{number}" for number in untold)
+            event = Event("GenerationsRemoved", f"{volume.name}: {gone}, which its ledger does not need")
+            yield volume, Update(sorted([*volume.removed, *untold]), [event])
+
+
+def damage_events(before: Mapping[str, str], damaged: Mapping[str, str]) -> list[Event]:
+    """Of each volume that was not known to be damaged before."""
+    return [Event("LedgerDamaged", f"{name}: {it}", warning=True) for name, it in damaged.items() if name not in before]
 
 
 def _damage_found_by_copiers(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, datetime, str]]:

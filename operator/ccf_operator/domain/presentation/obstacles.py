@@ -12,6 +12,7 @@ from datetime import datetime
 from ccf_operator.api.attempt_status import Attempt
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleSource
 from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
+from ccf_operator.domain.changes import Mutable
 from ccf_operator.domain.presentation.next_step import NextStep
 from ccf_operator.domain.presentation.obstacle_advice import advice
 
@@ -82,7 +83,7 @@ def add_obstacles(message: str, obstacles: Collection[Obstacle]) -> str:
     return f"{message}{'. ' if message else ''}In the way: {describe_obstacles(not_quoted)}"
 
 
-def add_obstacles_to_attempt(attempt: Attempt, obstacles: Collection[Obstacle]) -> None:
+def add_obstacles_to_attempt(attempt: Mutable[Attempt], obstacles: Collection[Obstacle]) -> None:
     """Say in the attempt's message, which is made anew in each pass, and of candidates without a result what is in the
     way."""
     attempt.message = add_obstacles(attempt.message, obstacles)

@@ -53,7 +53,7 @@ from ccf_operator.domain.presentation.summary import (
 from ccf_operator.domain.presentation.volume_summary import advise_on_backfills, describe_backfills
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.quorum.unheard_by_primary import nodes_unheard_by_primary
-from ccf_operator.domain.recovery.lifecycle import unfinished_start
+from ccf_operator.domain.recovery.next_attempt import unfinished_start
 from ccf_operator.domain.restore.from_backup import awaits_backup, describe_restore
 from ccf_operator.model import labels, names
 from ccf_operator.model.plurals import counted

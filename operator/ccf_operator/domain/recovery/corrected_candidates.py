@@ -7,10 +7,11 @@ from __future__ import annotations
 
 from ccf_operator.api.attempt_status import Candidate, CandidateResult, CandidateStage
 from ccf_operator.api.node_status import NodeRecord, StopReason
-from ccf_operator.domain.context import Context, ReadOnlyContext
-from ccf_operator.domain.nodes.image_refusals import may_start_candidate
+from ccf_operator.domain.changes import Change, Mutable, Stop
+from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.outdated_pods import has_outdated_spec
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
+from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.spec_digests import pod_spec_digest
 
 ANEW = "its node is made anew from the corrected spec"
@@ -18,26 +19,22 @@ ANEW = "its node is made anew from the corrected spec"
 _MAY_BE_OF_THE_SPEC = frozenset({CandidateResult.UNREACHABLE, CandidateResult.TIMED_OUT, CandidateResult.DAMAGED})
 
 
-def retry_corrected_candidates(context: Context) -> None:
-    """Let go of the nodes of candidates that the spec would make otherwise by now, so that others are planned."""
-    if not may_start_candidate(context):
-        return
-    for candidate in context.attempt.candidates:
-        record = context.status.node(candidate.node) if candidate.node is not None else None
-        if record is not None and has_outdated_spec(context, record):
-            record.stop = StopReason.REPLACED
-            context.record_event(
-                "NodeReplaced", f"{record.name} had not started and the spec was corrected: it is made anew"
-            )
-        elif not _is_over(context, candidate, record):
-            continue
-        elif record is not None:
-            record.stop = record.stop or StopReason.REPLACED
-        detach_node(candidate)
-        candidate.tries = candidate.unstarted = 0
-        candidate.retry_at = context.now
-        candidate.spec_digest = None
-        candidate.result, candidate.detail, candidate.stage = CandidateResult.UNREACHABLE, ANEW, CandidateStage.DONE
+def retry_if_corrected(context: ReadOnlyContext, candidate: Mutable[Candidate]) -> list[Change]:
+    """Let go of a candidate's node that the spec would make otherwise by now, so that another is planned."""
+    record = context.status.node(candidate.node) if candidate.node is not None else None
+    changes: list[Change] = [Stop(record, StopReason.REPLACED)] if record is not None else []
+    if record is not None and has_outdated_spec(context, record):
+        changes.append(
+            Event("NodeReplaced", f"{record.name} had not started and the spec was corrected: it is made anew")
+        )
+    elif not _is_over(context, candidate, record):
+        return []
+    detach_node(candidate)
+    candidate.tries = candidate.unstarted = 0
+    candidate.retry_at = context.now
+    candidate.spec_digest = None
+    candidate.result, candidate.detail, candidate.stage = CandidateResult.UNREACHABLE, ANEW, CandidateStage.DONE
+    return changes
 
 
 def _is_over(context: ReadOnlyContext, candidate: Candidate, record: NodeRecord | None) -> bool:
@@ -51,7 +48,7 @@ def _is_over(context: ReadOnlyContext, candidate: Candidate, record: NodeRecord 
     return record is None or (record.ended is not None and describe_ccf_failure(record.ended) is not None)
 
 
-def detach_node(candidate: Candidate) -> None:
+def detach_node(candidate: Mutable[Candidate]) -> None:
     """Forget the node of a candidate, for another follows."""
     candidate.node = candidate.generation = None
     candidate.started_at = candidate.progress_at = candidate.silent_since = candidate.read = None

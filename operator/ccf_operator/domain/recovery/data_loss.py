@@ -17,7 +17,6 @@ from ccf_operator.api.node_status import EndEvidence
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.quorum.loss import NodeIds, deciding_minority
-from ccf_operator.domain.recovery.lifecycle import volumes_of, wrote_last
 from ccf_operator.domain.recovery.loss_assessment import (
     AttemptNotRead,
     BelowHighWaterMark,
@@ -37,6 +36,7 @@ from ccf_operator.domain.recovery.loss_assessment import (
     PriorNetworkOpened,
     TooFewLedgers,
 )
+from ccf_operator.domain.recovery.next_attempt import volumes_of, wrote_last
 from ccf_operator.domain.recovery.winner import best_candidate, ledger_end, recovered_candidates, surpassed_candidates
 
 

@@ -11,17 +11,20 @@ from datetime import timedelta
 
 from ccf_operator.api.attempt_status import Candidate, CandidateResult, CandidateStage, VolumeSnapshotState
 from ccf_operator.api.node_status import Command, LedgerHistory, NodeRecord, StopReason
+from ccf_operator.domain.changes import Change, Mutable, PlannedNode, Stop
 from ccf_operator.domain.cluster.deletions import why_not_readable
-from ccf_operator.domain.context import Context, ReadOnlyContext
+from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import DeletePod
 from ccf_operator.domain.membership.ledger_history import least_snapshot_of_candidates
 from ccf_operator.domain.nodes.image_refusals import may_start_candidate
+from ccf_operator.domain.nodes.new_records import new_node
 from ccf_operator.domain.nodes.termination import prove_pod_termination
 from ccf_operator.domain.nodes.unreported import unreported_state
 from ccf_operator.domain.observation import only_reads
+from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.loss import QuorumLoss
 from ccf_operator.domain.quorum.service import ServiceView
-from ccf_operator.domain.recovery.volume_snapshots import ensure_volume_snapshot
+from ccf_operator.domain.recovery.volume_snapshots import updated_volume_snapshot
 
 STOPPING = timedelta(seconds=60)
 """How long a node that was told to stop is waited for beyond the quorum-loss window; its grace period is 30 s."""
@@ -33,19 +36,62 @@ TRIES = 4
 """Nodes of one candidate that the others wait for, where something else than its ledger ends them."""
 
 
-def fence_volumes(context: Context, observed: ServiceView, loss: QuorumLoss) -> None:
-    """Fence each candidate's volume as far as this pass allows, and plan the node of each that is fenced.
+def candidates_to_fence(context: ReadOnlyContext) -> list[Candidate]:
+    """Those that have no node, are not excluded, and whose next try is due."""
+    return [
+        candidate
+        for candidate in context.attempt.candidates
+        if candidate.result is not CandidateResult.EXCLUDED
+        and candidate.node is None
+        and (candidate.retry_at is None or context.now >= candidate.retry_at)
+    ]
 
-    `observed` and `loss` are of the service being recovered.
-    """
-    for candidate in context.attempt.candidates:
-        if candidate.result is CandidateResult.EXCLUDED:
+
+def stop_volume_users(
+    context: ReadOnlyContext, candidate: Candidate, observed: ServiceView, loss: QuorumLoss
+) -> Iterator[Change]:
+    """The nodes that go to free a candidate's volume. `observed` and `loss` are of the service being recovered."""
+    if _why_of_no_use(context, candidate) is not None:
+        return  # its old node is not ended for nothing
+    for record in context.nodes_on_volume(candidate.volume):
+        if record.stop is not None:
             continue
-        if candidate.node is None and not _waits(context, candidate):
-            _fence_one(context, candidate, observed, loss)
-    if loss.proven and not context.observation.namespace_terminating:
-        for record in _bystanders(context):
-            record.stop = record.stop or StopReason.FENCED
+        if record.ended is not None:
+            yield Stop(record, StopReason.FENCED)
+        elif loss.proven and (record.attempt is not None or _has_testified(record, observed)):
+            yield Stop(record, StopReason.FENCED, ends_serving=True)
+            yield Event(
+                "Fencing", f"attempt {context.attempt.number}: stopping {record.name} to free {candidate.volume}"
+            )
+
+
+def start_if_fenced(context: ReadOnlyContext, candidate: Mutable[Candidate], loss: QuorumLoss) -> list[Change]:
+    """Plan a candidate's node if nobody can write to its volume any more; give it up if that is waited for in vain.
+
+    The stops of `stop_volume_users` must be on record: a node that was told to stop is given longer.
+    """
+    if (why := _why_of_no_use(context, candidate)) is not None:
+        return _give_up_candidate(candidate, why)
+    running = [record for record in context.nodes_on_volume(candidate.volume) if record.ended is None]
+    foreign = _foreign_pods(context, candidate.volume)
+    if not running and not foreign:
+        snapshot = updated_volume_snapshot(context, candidate)
+        candidate.volume_snapshot = snapshot.value
+        if snapshot.value is None or snapshot.value.state is not VolumeSnapshotState.PENDING:
+            return [*snapshot.changes, *_plan_candidate(context, candidate)]
+        # It may have been given up before it was fenced: nobody is to approve a loss that it can still prevent.
+        candidate.result, candidate.detail, candidate.stage = None, None, CandidateStage.FENCING
+        return [*snapshot.changes]
+    if foreign and _waited(context) > context.spec.recovery.quorum_loss_window + STOPPING:
+        return _give_up_candidate(candidate, f"pods that are not on record may write to it: {', '.join(foreign)}")
+    if loss.proven and (hopeless := [r for r in running if is_hopeless(context, candidate, r)]):
+        seen = unreported_state(hopeless[0], context.pod(hopeless[0])) or "its end is not proven"
+        return _give_up_candidate(candidate, f"{hopeless[0].name} may still run: {seen}")
+    return []
+
+
+def _why_of_no_use(context: ReadOnlyContext, candidate: Candidate) -> str | None:
+    return not_its_claim(context, candidate) or why_not_readable(context, candidate.volume)
 
 
 def revocably_fenced(context: ReadOnlyContext) -> Iterator[NodeRecord]:
@@ -56,16 +102,15 @@ def revocably_fenced(context: ReadOnlyContext) -> Iterator[NodeRecord]:
             yield record
 
 
-def skip_silent_volumes(context: Context) -> None:
-    """Give up volumes whose nodes have not answered and so were not told to stop: no longer wait can be of use.
+def skip_if_silent(context: ReadOnlyContext, candidate: Mutable[Candidate]) -> list[Change]:
+    """Give up a volume whose nodes have not answered and so were not told to stop: no longer wait can be of use.
 
-    To be called when the other candidates show that nothing is missing without them.
+    To be called when the other candidates show that nothing is missing without it.
     """
-    if _waited(context) < REPORTED_WITHIN:
-        return
-    for candidate in context.attempt.candidates:
-        if candidate.result is None and candidate.node is None and (why := _why_never_free(context, candidate)):
-            _give_up_candidate(context, candidate, f"{why}, and the others hold all that was committed")
+    if _waited(context) < REPORTED_WITHIN or candidate.result is not None or candidate.node is not None:
+        return []
+    why = _why_never_free(context, candidate)
+    return _give_up_candidate(candidate, f"{why}, and the others hold all that was committed") if why else []
 
 
 def _why_never_free(context: ReadOnlyContext, candidate: Candidate) -> str | None:
@@ -88,41 +133,9 @@ def may_yet_testify(context: ReadOnlyContext, record: NodeRecord) -> bool:
     return record.ended is None and answers is not None and answers.may_yet_testify
 
 
-def _waits(context: ReadOnlyContext, candidate: Candidate) -> bool:
-    """Whether another try is not due yet."""
-    return candidate.retry_at is not None and context.now < candidate.retry_at
-
-
 def is_spent(candidate: Candidate) -> bool:
     """Whether so many nodes of a candidate were ended that what follows is decided without the next."""
     return candidate.tries >= TRIES
-
-
-def _fence_one(context: Context, candidate: Candidate, observed: ServiceView, loss: QuorumLoss) -> None:
-    if (why := not_its_claim(context, candidate) or why_not_readable(context, candidate.volume)) is not None:
-        _give_up_candidate(context, candidate, why)  # its old node is not ended for nothing
-        return
-    users = list(context.nodes_on_volume(candidate.volume))
-    for record in users:
-        if record.ended is not None and record.stop is None:
-            record.stop = StopReason.FENCED
-    running = [record for record in users if record.ended is None]
-    foreign = _foreign_pods(context, candidate.volume)
-    if not running and not foreign:
-        if ensure_volume_snapshot(context, candidate) is VolumeSnapshotState.PENDING:
-            # It may have been given up before it was fenced: nobody is to approve a loss that it can still prevent.
-            candidate.result, candidate.detail, candidate.stage = None, None, CandidateStage.FENCING
-        else:
-            _plan_candidate(context, candidate)
-        return
-    if loss.proven:
-        for record in running:
-            _stop(context, candidate, record, observed)
-    if foreign and _waited(context) > context.spec.recovery.quorum_loss_window + STOPPING:
-        _give_up_candidate(context, candidate, f"pods that are not on record may write to it: {', '.join(foreign)}")
-    elif loss.proven and (hopeless := [r for r in running if is_hopeless(context, candidate, r)]):
-        seen = unreported_state(hopeless[0], context.pod(hopeless[0])) or "its end is not proven"
-        _give_up_candidate(context, candidate, f"{hopeless[0].name} may still run: {seen}")
 
 
 def not_its_claim(context: ReadOnlyContext, candidate: Candidate) -> str | None:
@@ -149,14 +162,13 @@ def _foreign_pods(context: ReadOnlyContext, volume: str) -> list[str]:
     )
 
 
-def _plan_candidate(context: Context, candidate: Candidate) -> None:
+def _plan_candidate(context: ReadOnlyContext, candidate: Mutable[Candidate]) -> list[Change]:
     attempt = context.attempt
     volume = context.status.volume(candidate.volume)
     if volume is None or not may_start_candidate(context):
-        return
-    record = context.plan_node(
-        volume, Command.RECOVER, attempt=attempt.number, service_certificate=attempt.base_certificate
-    )
+        return []
+    record = new_node(context, volume, Command.RECOVER, context.node_spec)
+    record.attempt, record.service_certificate = attempt.number, attempt.base_certificate
     record.history = history_for_candidate(context, candidate)
     candidate.node, candidate.generation, candidate.snapshot = record.name, record.generation, None
     candidate.created_at, candidate.retry_at = context.now, None
@@ -164,6 +176,7 @@ def _plan_candidate(context: Context, candidate: Candidate) -> None:
     candidate.spec_digest, record.tries = record.spec_digest, candidate.unstarted
     if candidate.unstarted == 0 and not is_spent(candidate):  # else the others do not wait for it once more
         candidate.result, candidate.detail = None, None
+    return [PlannedNode(record, volume)]
 
 
 def history_for_candidate(context: ReadOnlyContext, candidate: Candidate) -> LedgerHistory:
@@ -173,14 +186,6 @@ def history_for_candidate(context: ReadOnlyContext, candidate: Candidate) -> Led
     volumes = {one.volume for one in context.attempt.candidates}
     checks = (it.check for it in context.status.volumes if it.name in volumes)
     return LedgerHistory(least_snapshot=least_snapshot_of_candidates(context.spec, checks))
-
-
-def _stop(context: Context, candidate: Candidate, record: NodeRecord, observed: ServiceView) -> None:
-    if record.stop is None and (record.attempt is not None or _has_testified(record, observed)):
-        record.stop, record.serving = StopReason.FENCED, False
-        context.record_event(
-            "Fencing", f"attempt {context.attempt.number}: stopping {record.name} to free {candidate.volume}"
-        )
 
 
 def _has_testified(record: NodeRecord, observed: ServiceView) -> bool:
@@ -218,14 +223,15 @@ def _machine_is_down(context: ReadOnlyContext, record: NodeRecord) -> bool:
     return machine is not None and not machine.ready
 
 
-def _give_up_candidate(context: Context, candidate: Candidate, why: str) -> None:
-    if candidate.result is None:
-        context.record_event("CandidateResult", f"{candidate.volume}: Unreachable: {why}", warning=True)
+def _give_up_candidate(candidate: Mutable[Candidate], why: str) -> list[Change]:
+    """People are told only the first time."""
+    is_news = candidate.result is None
     candidate.result, candidate.detail, candidate.stage = CandidateResult.UNREACHABLE, why, CandidateStage.DONE
     candidate.retry_at = None
+    return [Event("CandidateResult", f"{candidate.volume}: Unreachable: {why}", warning=True)] if is_news else []
 
 
-def _bystanders(context: ReadOnlyContext) -> Iterator[NodeRecord]:
+def bystanders(context: ReadOnlyContext) -> Iterator[NodeRecord]:
     """Joiners of the lost service, on volumes that hold none of its ledger: they only keep machines from others."""
     volumes = {candidate.volume for candidate in context.attempt.candidates}
     for record in context.live_nodes():

@@ -1,4 +1,4 @@
-"""After the choice: losers go, joiners come, members are asked, and the service opens again.
+"""What is decided after the choice: who goes, who joins, when members are asked, when the network is lost again.
 
 Once joiners exist the recovering network is a network of its own: the winner's death is a loss only if that network's
 quorum is provably lost.
@@ -6,33 +6,30 @@ quorum is provably lost.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 from ccf_operator.api.attempt_status import Attempt, AttemptPhase, AttemptResult, Opening
 from ccf_operator.api.node_status import Command, NodeRecord, StopReason
 from ccf_operator.api.reasons import Reason
+from ccf_operator.ccf.node_responses import NetworkInfo
 from ccf_operator.ccf.states import ServiceState
-from ccf_operator.domain.context import Context, ReadOnlyContext
-from ccf_operator.domain.membership.joiner_planning import plan_joiners
-from ccf_operator.domain.membership.joiner_state import stop_failed_joiners
-from ccf_operator.domain.membership.known_to_primary import update_joined, update_unknown_joiners
+from ccf_operator.domain.changes import Mutable, Stop, Update
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.membership.joiner_planning import WantedJoiners
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
+from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.loss import QuorumLoss, cannot_form_again, judge_loss, possible_configurations
 from ccf_operator.domain.quorum.service import (
     ServiceView,
     possibly_trusted,
     terminated_nodes,
-    updated_configuration,
-    updated_high_water_mark,
-    updated_service,
     view_service,
 )
-from ccf_operator.domain.recovery import lifecycle
 from ccf_operator.domain.recovery.awaited_steps import AwaitedStep, awaited_step
 from ccf_operator.domain.recovery.orphaned_joiners import are_joiners_orphaned, committed_nodes, was_never_open
-from ccf_operator.domain.recovery.transitions import move
+from ccf_operator.domain.recovery.transitions import AttemptState
 from ccf_operator.domain.recovery.two_services import ask_which_goes_on, has_given_up_the_old
 
 JOINER_PATIENCE = timedelta(seconds=60)
@@ -40,28 +37,6 @@ JOINER_PATIENCE = timedelta(seconds=60)
 
 DEAD_END_PATIENCE = timedelta(seconds=10)
 """How long the state that CCF cannot leave must have been seen: a node passes through it when it opens the service."""
-
-
-def reconcile_recovered_network(context: Context, base: ServiceView, loss: QuorumLoss) -> ServiceView:
-    """Take an attempt whose winner is chosen one pass further; the recovering network as seen.
-
-    `base` and `loss` are of the service being recovered, in this very pass.
-    """
-    attempt = context.attempt
-    observed = recovering_view(context)
-    attempt.network = updated_configuration(attempt.network, context, observed)
-    update_unknown_joiners(context, observed, joiners(context))
-    attempt.leaderless_since = None if observed.primary is not None else attempt.leaderless_since or context.now
-    _update_acceptance(context, observed)
-    if base.primary is not None and not has_given_up_the_old(context) and not may_have_been_accepted(context):
-        lifecycle.abandon_attempt(context, f"the quorum came back: {base.primary} leads")
-    elif observed.is_open() and loss.proven:
-        lifecycle.complete_attempt(context)
-        context.status.service = updated_service(context, observed)
-        context.status.high_water_mark = updated_high_water_mark(context, observed)
-    elif not end_if_lost(context, observed):
-        reconcile_joiners(context, observed, base, loss)
-    return observed
 
 
 def recovering_view(context: ReadOnlyContext) -> ServiceView:
@@ -110,12 +85,10 @@ def _network(context: ReadOnlyContext) -> Iterator[NodeRecord]:
     yield from joiners(context)
 
 
-def _update_acceptance(context: Context, observed: ServiceView) -> None:
-    attempt = context.attempt
-    context.status.service.status = service_status(observed) or context.status.service.status
+def shows_acceptance(observed: ServiceView) -> bool:
+    """Whether a node of the recovering network says that it is beyond waiting for the members' votes."""
     said = {a.network.service_status for a in observed.answers.values() if a.network is not None}
-    if said - {ServiceState.RECOVERING}:
-        attempt.timeline.accepted_at = attempt.timeline.accepted_at or context.now
+    return bool(said - {ServiceState.RECOVERING})
 
 
 def may_have_been_accepted(context: ReadOnlyContext) -> bool:
@@ -127,7 +100,7 @@ def may_have_been_accepted(context: ReadOnlyContext) -> bool:
 
 
 @dataclass(frozen=True)
-class _Hopeless:
+class Hopeless:
     """Why a recovering network can never be opened any more, and, where the members may have opened it before that, how
     sure that is."""
 
@@ -135,38 +108,20 @@ class _Hopeless:
     opening: Opening | None = None
 
 
-def end_if_lost(context: Context, observed: ServiceView) -> bool:
-    """End the attempt if its network can never be opened any more; returns whether it has ended."""
-    attempt = context.attempt
-    found = _find_hopeless(context, observed)
-    if found is None and confirm_dead_end(context, observed):
-        found = _Hopeless(
-            "the shares were submitted, but whoever was to open the service ended before that was committed, and no "
-            "node of it can open it any more (CCF facts §8.8); it was never open: "
-            f"{attempt.stuck_at} to {observed.commit()} have been seen committed since"
-        )
-    if found is None:
-        return False
-    if found.opening is not None:
-        lifecycle.record_prior_network(context, found.opening)
-    lifecycle.supersede_attempt(context, found.why)
-    return True
-
-
-def _find_hopeless(context: ReadOnlyContext, observed: ServiceView) -> _Hopeless | None:
+def find_hopeless(context: ReadOnlyContext, observed: ServiceView) -> Hopeless | None:
     """What this pass alone proves about the nodes of the network."""
     loss, network = judge_recovering_loss(context, observed), list(_network(context))
     if loss.proven:
         possible = context.attempt.network is not None and _may_have_been_opened(context)
-        return _Hopeless(
+        return Hopeless(
             f"the recovering network is lost: {loss.why}{_who_gave_up(context)}",
             Opening.POSSIBLE if possible else Opening.DOUBTFUL,
         )
     if _waits_for_the_dead(context, observed):
-        return _Hopeless("a joiner ended once it was trusted, and no quorum can form without it")
+        return Hopeless("a joiner ended once it was trusted, and no quorum can form without it")
     if observed.primary is None and are_joiners_orphaned(context, network):
         never_open = was_never_open(context, network)
-        return _Hopeless(
+        return Hopeless(
             "too many nodes of the recovered service ended before its joiners had its ledger, and none of these can "
             f"lead it; it {'was never' if never_open else 'may have been'} open{_who_gave_up(context)}",
             None if never_open else Opening.POSSIBLE,
@@ -225,7 +180,7 @@ def _waits_for_the_dead(context: ReadOnlyContext, observed: ServiceView) -> bool
     if cannot_form_again(committed_nodes(context, list(_network(context))), ended):
         return False
     living = [r for r in _network(context) if r.ended is None and r.stop is None]
-    named, first = _named(context.attempt), context.winner.node
+    named, first = named_nodes(context.attempt), context.winner.node
     said = [observed.answers.get(r.name) for r in living if r.node_id in named or r.name == first]
     return bool(said) and all(
         answers is not None
@@ -237,105 +192,79 @@ def _waits_for_the_dead(context: ReadOnlyContext, observed: ServiceView) -> bool
     )
 
 
-def _named(attempt: Attempt) -> set[str]:
+def named_nodes(attempt: Attempt) -> set[str]:
+    """CCF ids of the nodes in any configuration on record of the recovering network."""
     return set(attempt.network.nodes).union(*attempt.network.pending) if attempt.network is not None else set()
 
 
-def confirm_dead_end(context: Context, observed: ServiceView) -> bool:
-    """Note since when the network waits where only a node could open it that was primary when its own reading ended;
-    returns whether that is proven to be a dead end.
+def update_dead_end(attempt: Mutable[Attempt], observed: ServiceView, now: datetime) -> list[Event]:
+    """Note since when the network waits where only a node could open it that was primary when its own reading ended."""
+    leader = observed.leader
+    if awaited_step(observed) is not AwaitedStep.DEAD_END or leader is None or leader.commit is None:
+        attempt.stuck_since, attempt.stuck_at = None, None
+    elif attempt.stuck_at is None or attempt.stuck_at.view != leader.commit.view:
+        attempt.stuck_since, attempt.stuck_at = now, leader.commit
+        words = f"attempt {attempt.number}: it awaits shares that it cannot take"
+        return [Event("DeadEndSuspected", words, warning=True)]
+    return []
+
+
+def confirm_dead_end(context: ReadOnlyContext, observed: ServiceView) -> Hopeless | None:
+    """That where `update_dead_end` has seen the network wait is proven to be a dead end, if it is.
 
     One pass proves nothing: a node passes through this state when it opens the service. Two passes that see one
     primary in one view, with all the time between them that it would have needed, and every pass between them the same,
     do.
     """
     attempt = context.attempt
-    leader = observed.leader
-    if awaited_step(observed) is not AwaitedStep.DEAD_END or leader is None or leader.commit is None:
-        attempt.stuck_since, attempt.stuck_at = None, None
-        return False
-    if attempt.stuck_at is None or attempt.stuck_at.view != leader.commit.view:
-        attempt.stuck_since, attempt.stuck_at = context.now, leader.commit
-        context.record_event(
-            "DeadEndSuspected", f"attempt {attempt.number}: it awaits shares that it cannot take", warning=True
-        )
-    return attempt.stuck_since is not None and context.now - attempt.stuck_since > DEAD_END_PATIENCE
+    if attempt.stuck_since is None or context.now - attempt.stuck_since <= DEAD_END_PATIENCE:
+        return None
+    return Hopeless(
+        "the shares were submitted, but whoever was to open the service ended before that was committed, and no "
+        "node of it can open it any more (CCF facts §8.8); it was never open: "
+        f"{attempt.stuck_at} to {observed.commit()} have been seen committed since"
+    )
 
 
-def reconcile_joiners(context: Context, observed: ServiceView, base: ServiceView, loss: QuorumLoss) -> None:
-    """Losers go, joiners come, members are asked; all of it only as long as the loss is proven."""
-    attempt = context.attempt
-    attempt.reason, attempt.message = None, ""
-    is_alone = all(record.ended is not None for record in losers(context))
-    if not is_alone:  # even if all had ended: what somebody has said of a machine may prove wrong
-        move(attempt, AttemptPhase.JOINING)
-        attempt.timeline.losers_gone_at = None
-    if not loss.proven:
-        _hold_while_loss_is_unproven(context, base, loss)
-        return
-    for record in losers(context):
-        record.stop = record.stop or StopReason.LOSER
-    _stop_the_old(context.live_nodes())
-    if observed.leader is not None:
-        for record in _trusted_nodes(context, observed):
-            update_joined(context, record, observed.leader)
-    _ensure_joiners(context, observed)
-    if not is_alone:
-        return
-    attempt.timeline.losers_gone_at = attempt.timeline.losers_gone_at or context.now
-    if attempt.phase is AttemptPhase.JOINING and observed.leader is not None and _joiners_settled(context):
-        move(attempt, AttemptPhase.AWAITING_MEMBERS)
-        attempt.timeline.joined_at = context.now
-        context.record_event(
-            "AwaitingMembers", f"attempt {attempt.number}: the members must accept the recovered service"
-        )
-
-
-def _hold_while_loss_is_unproven(context: Context, base: ServiceView, loss: QuorumLoss) -> None:
+def hold_while_loss_is_unproven(context: ReadOnlyContext, base: ServiceView, loss: QuorumLoss) -> Update[AttemptState]:
     """Nothing is destroyed or offered, but what a person has given up."""
-    attempt = context.attempt
+    phase = context.attempt.phase
     if has_given_up_the_old(context):
-        _stop_the_old(context.live_nodes())
-        attempt.reason = Reason.LOSS_DOUBTED
-        attempt.message = f"what is left of the service before it is being ended: {loss.why}"
-    elif may_have_been_accepted(context):
-        ask_which_goes_on(context, base, loss)
-    else:
-        attempt.reason, attempt.message = Reason.LOSS_DOUBTED, f"nothing more is done while {loss.why}"
+        message = f"what is left of the service before it is being ended: {loss.why}"
+        return Update(AttemptState(phase, Reason.LOSS_DOUBTED, message), stop_old_nodes(context))
+    if may_have_been_accepted(context):
+        return Update(ask_which_goes_on(context, base, loss))
+    return Update(AttemptState(phase, Reason.LOSS_DOUBTED, f"nothing more is done while {loss.why}"))
 
 
-def _stop_the_old(live_nodes: Iterable[NodeRecord]) -> None:
+def stop_old_nodes(context: ReadOnlyContext) -> list[Stop]:
     """What is left of the lost service can commit nothing: it goes, now or when its machine is back."""
-    for record in live_nodes:
-        if record.attempt is None and record.stop is None:
-            record.stop, record.serving = StopReason.FENCED, False
+    left = (record for record in context.live_nodes() if record.attempt is None and record.stop is None)
+    return [Stop(record, StopReason.FENCED, ends_serving=True) for record in left]
 
 
-def _trusted_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[NodeRecord]:
+def trusted_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[NodeRecord]:
     """Nodes of the attempt that answer, and are in the newest configuration of its network."""
     trusted = observed.trusted
     mine = (record for record in context.live_nodes() if record.attempt == context.attempt.number)
     return [record for record in mine if record.name in observed.answers and record.node_id in trusted]
 
 
-def _ensure_joiners(context: Context, observed: ServiceView) -> None:
-    """Joiners before the members vote: CCF trusts them at once then, and not after (CCF facts §7.1)."""
-    attempt = context.attempt
-    target, leader = context.status.node(observed.primary or ""), observed.leader
-    if (
-        target is None
-        or leader is None
-        or leader.network is None
-        or service_status(observed) != ServiceState.RECOVERING
-    ):
-        return
-    stop_failed_joiners(context, joiners(context), observed, _named(attempt))
-    there = sum(r.ended is None and r.stop is None for r in _network(context))
-    missing = context.spec.nodes - there
-    plan_joiners(context, missing, target, leader.network.service_certificate, attempt.number)
+def admitting_primary(context: ReadOnlyContext, observed: ServiceView) -> NodeRecord | None:
+    """The primary as long as the members have not voted: CCF trusts joiners at once then, and not after (CCF facts
+    §7.1)."""
+    is_recovering = service_status(observed) == ServiceState.RECOVERING
+    return context.status.node(observed.primary or "") if is_recovering else None
 
 
-def _joiners_settled(context: ReadOnlyContext) -> bool:
+def missing_joiners(context: ReadOnlyContext, target: NodeRecord, network: NetworkInfo) -> WantedJoiners:
+    """The joiners that the recovering network lacks; `target` is its primary, and says `network`."""
+    missing = context.spec.nodes - sum(r.ended is None and r.stop is None for r in _network(context))
+    return WantedJoiners(missing, target, network.service_certificate, context.node_spec, context.attempt.number)
+
+
+def are_joiners_settled(context: ReadOnlyContext) -> bool:
+    """Whether members are kept waiting for no joiner any more, neither one that is there nor one that is missing."""
     living = [r for r in _network(context) if r.ended is None and r.stop is None]
     short = len(living) < context.spec.nodes
     chosen = context.attempt.timeline.chosen_at or context.now

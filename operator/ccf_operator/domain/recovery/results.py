@@ -19,6 +19,7 @@ from ccf_operator.api.node_status import Ended, EndEvidence, NeverRan, NodeRecor
 from ccf_operator.ccf.node_responses import NodeAnswers, NodeState
 from ccf_operator.ccf.states import IN_A_SERVICE
 from ccf_operator.contract.stage_report import ExitCode, Report, SurveyReport, parse_report
+from ccf_operator.domain.changes import Mutable
 from ccf_operator.domain.nodes.pod_progress import PROGRESS_INTERVAL
 from ccf_operator.domain.nodes.termination import (
     OUT_OF_MEMORY,
@@ -98,7 +99,7 @@ def _shorten(sentences: Iterable[str]) -> list[str]:
 
 
 def update_candidate(
-    candidate: Candidate,
+    candidate: Mutable[Candidate],
     record: NodeRecord,
     pod: PodView | None,
     answers: NodeAnswers | None,

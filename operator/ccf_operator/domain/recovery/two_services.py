@@ -9,22 +9,26 @@ from __future__ import annotations
 
 from ccf_operator.api.attempt_status import Attempt
 from ccf_operator.api.reasons import Reason
-from ccf_operator.domain.context import Context, ReadOnlyContext
+from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.quorum.loss import QuorumLoss
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.recovery.data_loss import committed_since
 from ccf_operator.domain.recovery.loss_sentences import describe_finding
 from ccf_operator.domain.recovery.tokens import two_services_token
+from ccf_operator.domain.recovery.transitions import AttemptState
 
 
-def ask_which_goes_on(context: Context, base: ServiceView, loss: QuorumLoss) -> None:
+def ask_which_goes_on(context: ReadOnlyContext, base: ServiceView, loss: QuorumLoss) -> AttemptState:
     """Show a person both services, and what is given up with the one that was to be recovered."""
-    attempt, winner = context.attempt, context.winner
+    attempt = context.attempt
     who = f"{base.primary} leads the service that is being recovered" if base.primary is not None else loss.why
-    attempt.reason = Reason.TWO_SERVICES
-    attempt.message = f"{who}, and the members may have accepted the recovered one"
-    attempt.possible_loss = [*attempt.approved_loss, describe_finding(committed_since(context))]
-    attempt.token = two_services_token(context.uid, attempt, winner.public_key)
+    return AttemptState(
+        attempt.phase,
+        Reason.TWO_SERVICES,
+        f"{who}, and the members may have accepted the recovered one",
+        token=two_services_token(context.uid, attempt, context.winner.public_key),
+        possible_loss=[*attempt.approved_loss, describe_finding(committed_since(context))],
+    )
 
 
 def may_choose(attempt: Attempt, token: str) -> bool:

@@ -1,6 +1,6 @@
 """Which candidate is the best; `data_loss` says what may be missing from its ledger.
 
-`attempt_steps` selects it once that is safe, or a person has approved.
+`choice` selects it once that is safe, or a person has approved.
 
 The greatest TxID wins, view first: after a partition a greater seqno may belong to a branch that never committed
 (CCF facts §8.3).

@@ -6,18 +6,23 @@ every ledger from being chosen.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from datetime import timedelta
 
 from ccf_operator.api.attempt_status import Attempt, Start
 from ccf_operator.api.decision import Action, DecisionState
 from ccf_operator.api.node_status import Command, Ended, NodeRecord
+from ccf_operator.api.restore_status import Adopted
+from ccf_operator.api.service_status import Configuration, HighWaterMark
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.domain.context import Context, ReadOnlyContext
+from ccf_operator.domain.changes import Mutable, Update
+from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.records import ids_in_rows, relevant_node_ids
 from ccf_operator.domain.nodes.termination import MACHINE_EVIDENCE
 from ccf_operator.domain.observation import PodView, annotation_on
+from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.recovery.tokens import numbered_token
 
@@ -36,7 +41,7 @@ def is_without_service_and_nodes(status: NetworkStatus) -> bool:
     return left and status.service.public_key is None and not status.nodes
 
 
-def correct_from_pod(record: NodeRecord, pod: PodView) -> None:
+def correct_from_pod(record: Mutable[NodeRecord], pod: PodView) -> None:
     """A node writes the generation that its pod was made for, and has the interface for joiners that it was made with,
     whatever is on record. An earlier operator that was put back for a while has dropped the latter from the status.
     """
@@ -64,13 +69,13 @@ def _lacks_ancestors(context: ReadOnlyContext, volume: str, lineage: list[int]) 
     return len(lineage) == 1 and any(record.command is Command.RECOVER for record in writers)
 
 
-def forget_empty_network(attempt: Attempt) -> None:
+def forget_empty_network(attempt: Mutable[Attempt]) -> None:
     """A recovering network has nodes: one on record without any was not seen yet, else it could never be lost."""
     if attempt.network is not None and not attempt.network.nodes:
         attempt.network = None
 
 
-def revoke_old_adoption(context: Context) -> None:
+def corrected_adoption(context: ReadOnlyContext) -> Update[Adopted | None]:
     """An earlier network is adopted until its service is open again, and before that only nodes of attempts are on
     record.
 
@@ -79,16 +84,13 @@ def revoke_old_adoption(context: Context) -> None:
     """
     adopted = context.status.adopted
     nodes = sorted(record.name for record in context.status.nodes if record.attempt is None)
-    if adopted is not None and nodes:
-        context.record_event(
-            "AdoptionTakenBack",
-            f"what {adopted.decision} has adopted was open again since: {', '.join(nodes)} are nodes of it",
-            warning=True,
-        )
-        context.status.adopted = None
+    if adopted is None or not nodes:
+        return Update(adopted)
+    why = f"what {adopted.decision} has adopted was open again since: {', '.join(nodes)} are nodes of it"
+    return Update(None, [Event("AdoptionTakenBack", why, warning=True)])
 
 
-def correct_node_ids(context: Context) -> None:
+def corrected_node_ids(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, Update[str]]]:
     """A node that is on record with an id that nobody knows has the one that its service, or its claim, knows it by.
 
     Whoever answers as such a node would be taken for an impostor for ever, and the node for no part of its service.
@@ -106,8 +108,8 @@ def correct_node_ids(context: Context) -> None:
         node_id = (told if record.node_id is not None else on_claims).get(record.name)
         if node_id is not None and node_id in matters and node_id not in taken:
             before = f"not {record.node_id[:8]}" if record.node_id is not None else "which was not on record"
-            context.record_event("NodeIdCorrected", f"{record.name} is node {node_id[:8]}, {before}", warning=True)
-            record.node_id = node_id
+            event = Event("NodeIdCorrected", f"{record.name} is node {node_id[:8]}, {before}", warning=True)
+            yield record, Update(node_id, [event])
 
 
 def _ids_on_claims(context: ReadOnlyContext) -> dict[str, str]:
@@ -123,14 +125,14 @@ def _ids_on_claims(context: ReadOnlyContext) -> dict[str, str]:
     return found
 
 
-def revoke_edited_start(context: Context) -> None:
+def corrected_start(context: ReadOnlyContext) -> Update[Start | None]:
     """No recovery is started that no decision on record has started, nor one twice: it would end every node of a
     service. A start is of one attempt to recover one service, which has another key afterwards.
     """
     start = context.status.start
-    if start is not None and (why := _why_not_to_start(context, start)) is not None:
-        context.record_event("StartTakenBack", f"{why}: no node is ended for it", warning=True)
-        context.status.start = None
+    if start is None or (why := _why_not_to_start(context, start)) is None:
+        return Update(start)
+    return Update(None, [Event("StartTakenBack", f"{why}: no node is ended for it", warning=True)])
 
 
 def _why_not_to_start(context: ReadOnlyContext, start: Start) -> str | None:
@@ -144,17 +146,17 @@ def _why_not_to_start(context: ReadOnlyContext, start: Start) -> str | None:
     return None
 
 
-def revoke_edited_terminations(context: Context) -> None:
+def revoke_edited_termination(context: ReadOnlyContext, record: Mutable[NodeRecord]) -> list[Event]:
     """A node has not ended whose very pod its kubelet reports to run, or that answers.
 
     A container that has ended never runs again. Somebody's word about a machine, once it is taken back, does not stand
     against a kubelet that reports from that machine, which has not booted since.
     """
-    for record in context.status.nodes:
-        if record.ended is not None and (how := _sign_of_life(context, record, record.ended)) is not None:
-            words = f"{record.name} has not ended ({record.ended.evidence}): {how}"
-            context.record_event("EndTakenBack", words, warning=True)
-            record.ended, record.released = None, False
+    if record.ended is None or (how := _sign_of_life(context, record, record.ended)) is None:
+        return []
+    words = f"{record.name} has not ended ({record.ended.evidence}): {how}"
+    record.ended, record.released = None, False
+    return [Event("EndTakenBack", words, warning=True)]
 
 
 def _sign_of_life(context: ReadOnlyContext, record: NodeRecord, ended: Ended) -> str | None:
@@ -178,7 +180,7 @@ def _reports_from_the_same_boot(context: ReadOnlyContext, record: NodeRecord, po
     return there and (machine.uid, machine.boot_id) == (known.uid, known.boot_id)
 
 
-def revoke_edited_stops(context: Context, observed: ServiceView) -> None:
+def corrected_stops(context: ReadOnlyContext, observed: ServiceView) -> Iterator[tuple[NodeRecord, Update[None]]]:
     """No node of a service is ended before the members have removed it, or a person wants it, or its loss is proven.
 
     `observed` is of the open service. Where nobody is seen to lead it, its last known configuration counts: what may be
@@ -193,8 +195,7 @@ def revoke_edited_stops(context: Context, observed: ServiceView) -> None:
             continue
         if pod is not None and not pod.deleting:
             why = f"{record.name} was to end ({record.stop.value}), and is part of the service: it is left alone"
-            context.record_event("StopTakenBack", why, warning=True)
-            record.stop = None
+            yield record, Update(None, [Event("StopTakenBack", why, warning=True)])
 
 
 def _needed(context: ReadOnlyContext, observed: ServiceView) -> set[str]:
@@ -209,23 +210,19 @@ def _needed(context: ReadOnlyContext, observed: ServiceView) -> set[str]:
     return set(known.nodes).union(*known.pending) - removable
 
 
-def correct_high_water_mark(context: Context, observed: ServiceView) -> None:
+def corrected_high_water_mark(context: ReadOnlyContext, observed: ServiceView) -> Update[HighWaterMark | None]:
     """Take back a mark that the service cannot have reached: its primary and all of its nodes fall short of it."""
     mark, commit = context.status.high_water_mark, observed.commit()
     if mark is None or commit is None or mark.service != observed.key or not _all_answer(context, observed):
-        return
-    age = context.now - mark.seen_at
-    if timedelta(0) <= age < SETTLED or mark.tx_id <= commit:
-        return
-    context.record_event(
-        "HighWaterMarkCorrected",
-        f"{mark.tx_id} was never committed: the primary and all nodes of the service say {commit}",
-        warning=True,
-    )
-    mark.tx_id, mark.seen_at = commit, context.now
+        return Update(mark)
+    if timedelta(0) <= context.now - mark.seen_at < SETTLED or mark.tx_id <= commit:
+        return Update(mark)
+    why = f"{mark.tx_id} was never committed: the primary and all nodes of the service say {commit}"
+    lowered = mark.model_copy(update={"tx_id": commit, "seen_at": context.now})
+    return Update(lowered, [Event("HighWaterMarkCorrected", why, warning=True)])
 
 
-def correct_configuration(context: Context, observed: ServiceView) -> None:
+def corrected_configuration(context: ReadOnlyContext, observed: ServiceView) -> Update[Configuration | None]:
     """Forget a configuration that is on record as committed beyond all that the service's agreed primary has committed.
 
     It then is written anew from what that one says.
@@ -238,15 +235,12 @@ def correct_configuration(context: Context, observed: ServiceView) -> None:
         or not observed.configs
         or known.service != observed.key
     ):
-        return
+        return Update(known)
     age = context.now - known.seen_at
     if has_committed(leader) and known.seqno > leader.commit.seqno and not timedelta(0) <= age < SETTLED:
-        context.record_event(
-            "ConfigurationCorrected",
-            f"the configuration was not set at seqno {known.seqno}: the primary has committed {leader.commit}",
-            warning=True,
-        )
-        context.status.configuration = None
+        why = f"the configuration was not set at seqno {known.seqno}: the primary has committed {leader.commit}"
+        return Update(None, [Event("ConfigurationCorrected", why, warning=True)])
+    return Update(known)
 
 
 def has_committed(leader: NodeAnswers) -> bool:

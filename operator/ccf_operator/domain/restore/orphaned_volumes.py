@@ -7,21 +7,22 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
 
 from ccf_operator.api.base import MalformedTxID
 from ccf_operator.api.restore_status import Adopted, OrphanedVolume, OrphanedVolumes
-from ccf_operator.api.service_status import Configuration, HighWaterMark
+from ccf_operator.api.service_status import HighWaterMark
+from ccf_operator.api.status import Counters
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
 from ccf_operator.domain.cluster.claims import claim_scanners
 from ccf_operator.domain.cluster.pod_release import claim_held_by
-from ccf_operator.domain.context import Context, ReadOnlyContext
+from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import Effect, ReleasePod
 from ccf_operator.domain.nodes.termination import prove_pod_termination
 from ccf_operator.domain.observation import ClaimView, DecisionView, annotation_on
 from ccf_operator.domain.refused_decision import RefusedDecision
 from ccf_operator.domain.restore.given_numbers import GAP, counters_above_all_seen
-from ccf_operator.domain.restore.reset_status import reset_status
 from ccf_operator.domain.restore.volume_scan import (
     describe_scan,
     is_scanned,
@@ -123,43 +124,57 @@ def _readings(found: OrphanedVolumes | None) -> dict[str, OrphanedVolume]:
     return {volume.uid: volume for volume in volumes if volume.reading_since is not None}
 
 
-def adopt_volumes(context: Context, decision: DecisionView) -> str:
+@dataclass(frozen=True)
+class AdoptVolumes:
+    """Found volumes become the network's own. `newest`: the last that any of them says of the service they show; the
+    other fields are those of the status."""
+
+    newest: VolumeAnnotation
+    first_public_key: str | None
+    high_water_mark: HighWaterMark | None
+    volumes: list[VolumeRecord]
+    adopted: Adopted
+    counters: Counters
+
+
+@dataclass(frozen=True)
+class IgnoreVolumes:
+    """Found volumes are left alone. `ignored`: what is added to the status's."""
+
+    ignored: list[str]
+    counters: Counters
+
+
+def adopt_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[AdoptVolumes, str]:
     """Take the found volumes for this network's own: the service they show is lost, and is to be recovered."""
     _check(context, decision)
-    annotated = _annotations_of(orphaned_claims(context))
+    claims = orphaned_claims(context)
+    annotated = _annotations_of(claims)
     key = _service_meant(annotated, decision)
     of_service = {name: known for name, known in annotated.items() if known.service_key == key}
-    claims, later = (
-        orphaned_claims(context),
-        _later_than(context, key, max(it.recovery_count for it in of_service.values())),
-    )
     given = {volume.name: volume.next_generation for volume in context.status.volumes}
-    if context.status.outdated is not None:
-        reset_status(context, f"{decision.name} has what the volumes hold recovered, for the status was out of date")
     newest = max(of_service.values(), key=lambda known: known.configuration.seqno if known.configuration else -1)
-    newest = newest.model_copy(deep=True)
-    status, service = context.status, context.status.service
-    service.public_key, service.certificate = key, newest.service_certificate
-    service.recovery_count, service.opened_at = newest.recovery_count, context.now
-    service.versions, service.first_public_key = newest.versions, annotated_first_key(key, of_service.values())
-    status.recoveries = newest.recovery_count
-    status.configuration = newest.configuration or Configuration(seqno=0, nodes=[], service=key, seen_at=context.now)
-    status.high_water_mark = annotated_high_water_mark(context, key, of_service.values()) or status.high_water_mark
-    status.volumes += [_record(claim, annotated.get(claim.name), given.get(claim.name, 0)) for claim in claims]
     node_volumes = _node_volumes(of_service)
-    status.adopted = Adopted(
+    adopted = Adopted(
         decision=decision.name,
         at=context.now,
         network_uids=sorted({known.network_uid for known in annotated.values() if known.network_uid is not None}),
         node_volumes=node_volumes,
-        possible_loss=later,
+        possible_loss=_later_than(context, key, max(it.recovery_count for it in of_service.values())),
         disks_kept=sorted(node for node, name in node_volumes.items() if of_service[name].disk_kept),
     )
-    service.adopted_from = list(status.adopted.network_uids)
-    status.counters = counters_above_all_seen(context)
-    if context.uid in status.adopted.network_uids:  # only the status was lost: tokens of its attempts are about
-        status.counters.next_attempt = max(status.counters.next_attempt, newest.recovery_count + GAP)
-    return f"the service with public key {key[:16]}… is recovered from {', '.join(sorted(of_service))}"
+    counters = counters_above_all_seen(context)
+    if context.uid in adopted.network_uids:  # only the status was lost: tokens of its attempts are about
+        counters = counters.model_copy(update={"next_attempt": max(counters.next_attempt, newest.recovery_count + GAP)})
+    adoption = AdoptVolumes(
+        newest=newest.model_copy(deep=True),
+        first_public_key=annotated_first_key(key, of_service.values()),
+        high_water_mark=annotated_high_water_mark(context, key, of_service.values()),
+        volumes=[_record(claim, annotated.get(claim.name), given.get(claim.name, 0)) for claim in claims],
+        adopted=adopted,
+        counters=counters,
+    )
+    return adoption, f"the service with public key {key[:16]}… is recovered from {', '.join(sorted(of_service))}"
 
 
 def annotated_first_key(service: str, annotated: Iterable[VolumeAnnotation]) -> str | None:
@@ -176,22 +191,22 @@ def annotated_high_water_mark(
     return HighWaterMark(tx_id=max(marks), service=service, seen_at=context.now) if marks else None
 
 
-def ignore_volumes(context: Context, decision: DecisionView) -> str:
+def ignore_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[IgnoreVolumes, str]:
     """Leave the found volumes alone for ever: they are none of this network's, and a new service is started."""
     _check(context, decision)
     known = {volume.name for volume in context.status.volumes}
     claims = [claim for claim in orphaned_claims(context) if claim.name not in known]
-    context.status.counters = counters_above_all_seen(context)
-    context.status.ignored += [claim.uid for claim in claims]
+    ignored = [claim.uid for claim in claims]
     told = context.observation.identity
     if told is not None and told.fingerprint is not None and context.status.service.opened_at is None:
-        context.status.ignored.append(told.fingerprint)  # another service takes the place of the one that clients know
+        ignored.append(told.fingerprint)  # another service takes the place of the one that clients know
+    ruling = IgnoreVolumes(ignored, counters_above_all_seen(context))
     left = f"{', '.join(claim.name for claim in claims) or 'no volumes'} are left alone"
     if context.status.outdated is not None:
-        return left
+        return ruling, left
     restored = names.restored_volume(context.name, context.uid)
     backup_follows = context.spec.restore is not None and restored not in {claim.name for claim in claims}
-    return f"{left}; {'the backup is restored' if backup_follows else 'a new service is started'}"
+    return ruling, f"{left}; {'the backup is restored' if backup_follows else 'a new service is started'}"
 
 
 def releases_of_adopted_pods(context: ReadOnlyContext) -> Iterator[ReleasePod]:

@@ -7,15 +7,18 @@ one. Anything else is shown to a person, like the volumes of an earlier network 
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import dataclass
 
 from ccf_operator.api.base import MalformedTxID
 from ccf_operator.api.node_status import Backfill, Command, LedgerHistory, NodeRecord
-from ccf_operator.api.service_status import HighWaterMark
+from ccf_operator.api.service_status import HighWaterMark, ServiceStatus
+from ccf_operator.api.status import Counters
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.node_responses import NetworkInfo, NodeAnswers
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
-from ccf_operator.domain.context import Context, ReadOnlyContext
+from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.observation import ClaimView, PodView, annotation_on, only_reads
+from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.service import ServiceView, view_service
 from ccf_operator.domain.restore.given_numbers import GAP, counters_above_all_seen
 from ccf_operator.domain.restore.orphaned_volumes import (
@@ -24,7 +27,6 @@ from ccf_operator.domain.restore.orphaned_volumes import (
     has_begun,
     orphaned_claims,
 )
-from ccf_operator.domain.restore.reset_status import reset_status
 from ccf_operator.domain.restore.stale_status import describe_evidence, is_newer_than, read_claims
 from ccf_operator.model.labels import BACKFILL, COMMAND, NETWORK_UID, ROLE, Role
 
@@ -59,32 +61,45 @@ def runs_without_status(context: ReadOnlyContext) -> bool:
     return not has_begun(context) and any(pod.ccf.running for pod in own)
 
 
-def rebuild_status(context: Context) -> None:
-    """Write down again what is known of a network that runs, if it shows that beyond doubt.
+@dataclass(frozen=True)
+class RebuiltStatus:
+    """What takes the place of all that a status has said of its service; the fields are those of the status."""
+
+    service: ServiceStatus
+    recoveries: int
+    volumes: list[VolumeRecord]
+    nodes: list[NodeRecord]
+    high_water_mark: HighWaterMark | None
+    counters: Counters
+    ignored: list[str]
+    event: Event
+
+
+def rebuild_status(context: ReadOnlyContext) -> RebuiltStatus | None:
+    """What is known of a network that runs, if it shows that beyond doubt.
 
     So it is where the status is gone, in whole or in part, and where it is older than what runs.
     """
-    gone = not has_begun(context)
     if (
-        not (gone or context.status.outdated is not None)
+        (has_begun(context) and context.status.outdated is None)
         or context.observation.name_taken
         or not orphaned_claims(context)
     ):
-        return
+        return None
     records = _records(context)
     observed = _open_service(context, records)
     if observed is None or observed.leader is None or observed.leader.network is None or _says_more(observed.leader):
-        return
+        return None
     claims = _own_claims(context, records)
     annotated = {claim.name: known for claim in claims if (known := annotation_on(claim)) is not None}
     if not _fits(observed, annotated.values()) or is_newer_than(
         context, observed.leader.network.recovery_count, observed.key
     ):
-        return
+        return None
     volumes = [_volume(context, claim, annotated.get(claim.name), records, observed) for claim in claims]
     if not _have_lineages(volumes, records, observed):
-        return
-    _write(context, observed, observed.leader.network, volumes, records, annotated, gone=gone)
+        return None
+    return _rebuilt(context, observed, observed.leader.network, volumes, records, annotated)
 
 
 def _says_more(leader: NodeAnswers) -> bool:
@@ -204,55 +219,61 @@ def _have_lineages(volumes: list[VolumeRecord], records: list[NodeRecord], obser
     )
 
 
-def _write(
-    context: Context,
+def _rebuilt(
+    context: ReadOnlyContext,
     observed: ServiceView,
     network: NetworkInfo,
     volumes: list[VolumeRecord],
     records: list[NodeRecord],
     annotated: dict[str, VolumeAnnotation],
-    *,
-    gone: bool,
-) -> None:
-    status = context.status
-    found = describe_evidence(status.outdated.evidence) if status.outdated is not None else ""
+) -> RebuiltStatus:
+    status, gone = context.status, not has_begun(context)
     left = [
         record.model_copy(update={"attempt": None})
         for record in status.nodes
         if _still_matters(context, record, records, annotated, observed)
     ]
-    mark = status.high_water_mark
-    loss = status.service.approved_loss if status.service.public_key == observed.key else None
-    if gone:
-        orphaned = orphaned_claims(context)
-        status.ignored += [claim.uid for claim in orphaned if claim.name not in {v.name for v in volumes}]
-    status.counters = counters_above_all_seen(context)
-    reset_status(context, "the status was out of date, and its nodes serve by themselves")
-    service = status.service
-    service.public_key, service.certificate, service.opened_at = observed.key, network.service_certificate, context.now
-    service.previous_certificate = observed.leader.previous_identity if observed.leader is not None else None
-    service.approved_loss = loss
-    service.first_public_key = annotated_first_key(observed.key, annotated.values())
-    versions = (known.versions.model_copy() for known in annotated.values() if known.versions is not None)
-    service.versions = next(versions, None)
-    status.recoveries = network.recovery_count
-    status.volumes, status.nodes = volumes, [*records, *left]
-    for record in records:
-        known = annotated.get(record.volume)
-        if record.node_id is None and known is not None and known.lineage[-1] == record.generation:
-            record.node_id = known.node_id
-        if record.command is Command.JOIN and record.name not in observed.answers:
-            record.join_target = context.observation.pods[record.name].join_target or observed.primary
+    others = [claim.uid for claim in orphaned_claims(context) if claim.name not in {v.name for v in volumes}]
+    counters = counters_above_all_seen(context)
+    next_attempt = max(counters.next_attempt, network.recovery_count + GAP)
     annotated_mark = annotated_high_water_mark(context, observed.key, annotated.values())
-    status.high_water_mark = _greatest(observed.key, annotated_mark, mark)
-    status.counters.next_attempt = max(status.counters.next_attempt, network.recovery_count + GAP)
+    found = describe_evidence(status.outdated.evidence) if status.outdated is not None else ""
     what = "the status was gone" if gone else f"the status was out of date ({found})"
-    context.record_event(
-        "StatusResumed",
-        f"{what}; {observed.primary} leads the open service, and the network is taken up again from what its "
-        "nodes and their claims say",
-        warning=True,
+    return RebuiltStatus(
+        service=ServiceStatus(
+            public_key=observed.key,
+            certificate=network.service_certificate,
+            opened_at=context.now,
+            previous_certificate=observed.leader.previous_identity if observed.leader is not None else None,
+            approved_loss=status.service.approved_loss if status.service.public_key == observed.key else None,
+            first_public_key=annotated_first_key(observed.key, annotated.values()),
+            versions=next((it.versions.model_copy() for it in annotated.values() if it.versions is not None), None),
+        ),
+        recoveries=network.recovery_count,
+        volumes=volumes,
+        nodes=[*(_completed(context, record, annotated.get(record.volume), observed) for record in records), *left],
+        high_water_mark=_greatest(observed.key, annotated_mark, status.high_water_mark),
+        counters=counters.model_copy(update={"next_attempt": next_attempt}),
+        ignored=[*status.ignored, *others] if gone else status.ignored,
+        event=Event(
+            "StatusResumed",
+            f"{what}; {observed.primary} leads the open service, and the network is taken up again from what its "
+            "nodes and their claims say",
+            warning=True,
+        ),
     )
+
+
+def _completed(
+    context: ReadOnlyContext, found: NodeRecord, annotation: VolumeAnnotation | None, observed: ServiceView
+) -> NodeRecord:
+    """A node with the id that its claim tells of, and with whom it asks if it still joins."""
+    record = found.model_copy()
+    if record.node_id is None and annotation is not None and annotation.lineage[-1] == record.generation:
+        record.node_id = annotation.node_id
+    if record.command is Command.JOIN and record.name not in observed.answers:
+        record.join_target = context.observation.pods[record.name].join_target or observed.primary
+    return record
 
 
 def _still_matters(

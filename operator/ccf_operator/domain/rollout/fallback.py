@@ -25,11 +25,12 @@ from ccf_operator.api.rollout_status import (
 )
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.ccf.versions.upgrades import Refused
-from ccf_operator.domain.context import Context, ReadOnlyContext
+from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.image_versions import refused_return
 from ccf_operator.domain.nodes.image_refusals import candidate_refusal, joiner_refusal
 from ccf_operator.domain.nodes.pod_progress import awaits_ccf_image
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
+from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.spec_digests import revision_digest, with_image
 
 PULLED_WITHIN = timedelta(minutes=2)
@@ -39,18 +40,16 @@ _RECOVERS = frozenset({CandidateResult.RECOVERED, CandidateResult.SURPASSED})
 _FAILS = frozenset({CandidateResult.UNREACHABLE, CandidateResult.TIMED_OUT, CandidateResult.DAMAGED})
 
 
-def update_fallback(context: Context) -> None:
-    """Find out whether new nodes can be made of what the spec says, and of what else they are made if not."""
-    before = context.fallback
-    context.status.fallback = _find_fallback(context)
-    if context.status.attempt is not None and _made_of_what(before) != _made_of_what(context.fallback):
-        report_fallback(context)
-
-
-def report_fallback(context: Context) -> None:
-    """Say by an event that a recovery goes on with another image than the spec's, if it does."""
-    if context.fallback is not None:
-        context.record_event("FallbackImage", describe_fallback(context.fallback), warning=True)
+def fallback_events(context: ReadOnlyContext, before: Fallback | None) -> list[Event]:
+    """That a recovery goes on with another image than the spec's, if it does, and did not with that one `before`."""
+    fallback = context.fallback
+    if (
+        context.status.attempt is None
+        or fallback is None
+        or (before is not None and before.made_of == fallback.made_of)
+    ):
+        return []
+    return [Event("FallbackImage", describe_fallback(fallback), warning=True)]
 
 
 def describe_fallback(fallback: Fallback) -> str:
@@ -61,11 +60,8 @@ def describe_fallback(fallback: Fallback) -> str:
     return f"new nodes are of {used}, which the network has run, and not of {asked.image}: {fallback.message}"
 
 
-def _made_of_what(fallback: Fallback | None) -> Revision | None:
-    return fallback.made_of if fallback is not None else None
-
-
-def _find_fallback(context: ReadOnlyContext) -> Fallback | None:
+def find_fallback(context: ReadOnlyContext) -> Fallback | None:
+    """Of what new nodes are made if they cannot be of what the spec says; None: they can."""
     status = context.status
     asked = Revision(image=context.spec.image, command=context.spec.command)
     failed, refused = _rollout_failure(context), _refusal(context)

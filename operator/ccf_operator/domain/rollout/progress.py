@@ -13,13 +13,15 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.rollout_status import FallbackReason, Revision, RolloutFailure, RolloutPhase, RolloutStatus
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.ccf.versions.upgrades import Refusal, Refused
-from ccf_operator.domain.context import Context, ReadOnlyContext
+from ccf_operator.domain.changes import Update
+from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import service_joiners
 from ccf_operator.domain.membership.reconfiguration import Replacement, next_replacement
-from ccf_operator.domain.membership.scaling import MembershipChanges, current_membership
+from ccf_operator.domain.membership.scaling import MembershipChanges, coming_joiners, current_membership
 from ccf_operator.domain.nodes.image_probe import is_awaited
 from ccf_operator.domain.nodes.image_refusals import joiner_refusal
 from ccf_operator.domain.nodes.unreported import unreported_end
+from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.rollout.drained_machines import describe_obstructed_drain, drained_machines
 from ccf_operator.domain.rollout.failures import awaits_permission, describe_failure_to_join, find_failure
@@ -27,12 +29,9 @@ from ccf_operator.domain.rollout.revisions import (
     is_to_be_rolled_back,
     nodes_to_replace,
     revision_of,
-    set_replaced_volumes_aside,
-    update_revisions,
-    updated_current_revision,
     wanted_revision,
 )
-from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long, update_unhealthy_nodes
+from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long
 from ccf_operator.domain.spec_digests import pod_spec_digest, revision_digest
 
 _RECONFIGURING = RolloutPhase.REPLACING_NODE, "a change of the nodes is under way"
@@ -44,45 +43,47 @@ class RolloutPlan:
 
     `surge`: how many nodes more than the spec says there may be. `unwanted`: CCF ids of trusted nodes that go before
     others. `in_progress`: whether nodes are left to replace. `replacement`: what is to be replaced now; nothing while
-    the rollout stands still.
+    the rollout stands still. `unhealthy`: names of those that go for being unhealthy.
     """
 
     surge: int = 0
     unwanted: tuple[str, ...] = ()
     in_progress: bool = False
     replacement: Replacement = field(default_factory=Replacement)
+    unhealthy: frozenset[str] = frozenset()
 
 
-def plan_rollout(context: Context, observed: ServiceView) -> RolloutPlan:
-    """Begin, continue, stop or complete the rollout of an open service that has a primary."""
-    if observed.leader is None or context.status.service.opened_at is None:
-        suspend_rollout(context)
-        return RolloutPlan()
-    update_revisions(context)
-    update_unhealthy_nodes(context, observed)
-    set_replaced_volumes_aside(context)
-    old = nodes_to_replace(context, observed)
-    trusted = observed.trusted
-    goes_back = _has_way_back(context)
-    context.status.rollout = rollout = _current(context, observed, old)
-    if rollout is None or rollout.phase is RolloutPhase.COMPLETE or rollout.previous.is_same(rollout.to):
-        context.status.current_revision = updated_current_revision(context)
-    if rollout is None or not (old or goes_back):
+@dataclass(frozen=True)
+class NodesLeft:
+    """What a rollout finds to do as a pass begins: the nodes to replace, and whether it has failed and can go back."""
+
+    old: Sequence[NodeRecord]
+    goes_back: bool
+
+
+def find_nodes_left(context: ReadOnlyContext, observed: ServiceView) -> NodesLeft:
+    """What is left to do for the rollout of an open service that has a primary."""
+    return NodesLeft(nodes_to_replace(context, observed), _has_way_back(context))
+
+
+def plan_rollout(context: ReadOnlyContext, observed: ServiceView, left: NodesLeft) -> RolloutPlan:
+    """What the rollout on record wants of this pass."""
+    rollout, old, trusted = context.status.rollout, left.old, observed.trusted
+    if rollout is None or not (old or left.goes_back):
         return RolloutPlan()
     if rollout.failure is not None:
         new = [r for r in context.live_nodes() if r.node_id in trusted and r not in old]
-        old = nodes_to_replace(context, observed, is_to_be_rolled_back) if goes_back else []
+        old = nodes_to_replace(context, observed, is_to_be_rolled_back) if left.goes_back else []
         if not old or _describe_failed_rollback(context) is not None:
             return RolloutPlan(0, _ids(new), in_progress=True)
-    unhealthy = {record.name for record in old if is_unhealthy_for_long(context, record)}
-    rollout.unhealthy_nodes = sorted({*rollout.unhealthy_nodes, *unhealthy})
+    unhealthy = frozenset(record.name for record in old if is_unhealthy_for_long(context, record))
     ids = _ids(old)
     may_begin = not context.spec.rollout.paused and _what_comes_first(context, observed) is None
     surge = int(may_begin or _is_one_more(context, trusted))
     if context.spec.rollout.paused:
-        return RolloutPlan(surge, ids, in_progress=True)
+        return RolloutPlan(surge, ids, in_progress=True, unhealthy=unhealthy)
     joined = frozenset(_ids([r for r in context.live_nodes() if not _catches_up(context, r)]))
-    return RolloutPlan(surge, ids, True, Replacement(ids, joined, _joins_through(context)))
+    return RolloutPlan(surge, ids, True, Replacement(ids, joined, _joins_through(context)), unhealthy)
 
 
 def _has_way_back(context: ReadOnlyContext) -> bool:
@@ -104,20 +105,19 @@ def _catches_up(context: ReadOnlyContext, record: NodeRecord) -> bool:
     return record.joined_at is None and not is_unhealthy_for_long(context, record)
 
 
-def suspend_rollout(context: Context) -> None:
-    """Say of a rollout in progress that something else comes first: a recovery, or an election."""
+def suspended_rollout(context: ReadOnlyContext) -> RolloutStatus | None:
+    """The rollout on record; one in progress says that something else comes first: a recovery, or an election."""
     rollout = context.status.rollout
-    if rollout is not None and rollout.phase not in (RolloutPhase.COMPLETE, RolloutPhase.STOPPED):
-        why = "a recovery comes first" if context.status.attempt is not None else "the service has no primary"
-        context.status.rollout = rollout.model_copy(
-            update={"phase": RolloutPhase.WAITING, "message": why, "remove": [], "waiting": []}
-        )
+    if rollout is None or rollout.phase in (RolloutPhase.COMPLETE, RolloutPhase.STOPPED):
+        return rollout
+    why = "a recovery comes first" if context.status.attempt is not None else "the service has no primary"
+    return rollout.model_copy(update={"phase": RolloutPhase.WAITING, "message": why, "remove": [], "waiting": []})
 
 
 def add_replacement(
-    context: Context, observed: ServiceView, changes: MembershipChanges, plan: RolloutPlan
+    context: ReadOnlyContext, observed: ServiceView, changes: MembershipChanges, plan: RolloutPlan
 ) -> MembershipChanges:
-    """What is to be decided about nodes, with the next step of the rollout; the status says how far that is."""
+    """What is to be decided about nodes, with the next step of the rollout."""
     spare = sorted(changes.spare, key=lambda node: node not in plan.unwanted)
     too_many = max(0, changes.too_many - plan.surge)
     changes = replace(
@@ -126,15 +126,21 @@ def add_replacement(
         too_many=too_many,
         replacement=plan.replacement,
     )
-    if plan.surge:
-        changes = _with_next_step(context, observed, changes)
-    rollout = context.status.rollout
-    if rollout is not None and plan.in_progress:
-        phase, message = _progress(context, observed, changes, rollout)
-        rollout.phase, rollout.message, rollout.remove = phase, message, list(changes.replaced)
-        rollout.waiting = [node for node in _ids(changes.waiting) if node not in _ids(changes.trust)]
-        rollout.paused = phase in (RolloutPhase.PAUSED, RolloutPhase.STOPPED)
-    return changes
+    return _with_next_step(context, observed, changes) if plan.surge else changes
+
+
+def rollout_with_progress(
+    context: ReadOnlyContext, observed: ServiceView, changes: MembershipChanges, plan: RolloutPlan
+) -> RolloutStatus | None:
+    """The rollout on record, saying how far its next step is."""
+    if context.status.rollout is None or not plan.in_progress:
+        return context.status.rollout
+    rollout = context.status.rollout.model_copy()
+    rollout.phase, rollout.message = _progress(context, observed, changes, rollout)
+    rollout.remove = list(changes.replaced)
+    rollout.waiting = [node for node in _ids(changes.waiting) if node not in _ids(changes.trust)]
+    rollout.paused = rollout.phase in (RolloutPhase.PAUSED, RolloutPhase.STOPPED)
+    return rollout
 
 
 def _with_next_step(context: ReadOnlyContext, observed: ServiceView, changes: MembershipChanges) -> MembershipChanges:
@@ -149,34 +155,62 @@ def _with_next_step(context: ReadOnlyContext, observed: ServiceView, changes: Me
     return replace(changes, trust=tuple(r for r in changes.waiting if r.node_id in step.trust), replaced=step.remove)
 
 
-def _current(context: Context, observed: ServiceView, old: Sequence[NodeRecord]) -> RolloutStatus | None:
+def are_join_failures_obsolete(context: ReadOnlyContext, left: NodesLeft) -> bool:
+    """Whether they are about what nobody wants any more, or a person has the rollout that they stopped tried again."""
+    failures = context.status.join_failures
+    if failures is None or left.goes_back:
+        return False
+    if not left.old:
+        return failures.spec_digest not in (None, pod_spec_digest(context.spec))
+    before = _about_these(context, left.old)
+    return before is not None and _goes_on(context, before) and _is_resumed(context, before)
+
+
+def updated_rollout(context: ReadOnlyContext, observed: ServiceView, left: NodesLeft) -> Update[RolloutStatus | None]:
     """The rollout on record, as it stands with these nodes left to replace; a new one where that is about others."""
-    before, to = context.status.rollout, wanted_revision(context)
+    before, old = context.status.rollout, left.old
     done = sum(r.joined_at is not None and r.stop is None and r not in old for r in context.live_nodes())
     numbers = {"total": context.spec.nodes, "done": max(0, min(done, context.spec.nodes - len(old)))}
-    if before is not None and _has_way_back(context):  # even if the last of the old nodes has ended meanwhile
-        return before.model_copy(update={**numbers, "drained_machines": drained_machines(context)})
+    if before is not None and left.goes_back:  # even if the last of the old nodes has ended meanwhile
+        return Update(before.model_copy(update={**numbers, "drained_machines": drained_machines(context)}))
     if not old:
         return _without_old_nodes(context, observed, before, numbers)
-    drained = drained_machines(context)
-    if before is not None and all((made := revision_of(r)) is not None and made.is_same(to) for r in old):
-        # Those that are left go for another reason: nothing that happens now speaks against what all are made of.
-        before = before if before.previous.is_same(to) else None
-    if before is None or before.phase is RolloutPhase.COMPLETE or not before.to.is_same(to):
-        rollout = _begun(context, before, old, to).model_copy(update={"drained_machines": drained})
-        unhealthy = "".join(f"; {r.name} is unhealthy: {r.unhealthy.reason}" for r in old if r.unhealthy is not None)
-        context.record_event(
-            "RolloutStarted", f"{len(old)} nodes are replaced, one at a time: {describe_revisions(rollout)}{unhealthy}"
-        )
-    else:
+    before, drained, events = _about_these(context, old), drained_machines(context), []
+    if before is not None and _goes_on(context, before):
         rollout = before.model_copy(deep=True)
-    resumed_at = context.spec.rollout.resumed_at
-    if rollout.failure is not None and rollout.failure.resumed_at != resumed_at:
+    else:
+        rollout = _begun(context, before, old, wanted_revision(context)).model_copy(
+            update={"drained_machines": drained}
+        )
+        unhealthy = "".join(f"; {r.name} is unhealthy: {r.unhealthy.reason}" for r in old if r.unhealthy is not None)
+        words = f"{len(old)} nodes are replaced, one at a time: {describe_revisions(rollout)}{unhealthy}"
+        events.append(Event("RolloutStarted", words))
+    if _is_resumed(context, rollout):
         rollout.failure, rollout.started_at = None, context.now
-        context.status.join_failures = None
-        context.record_event("RolloutResumed", "new nodes are tried again")
-    rollout.failure = rollout.failure or _new_failure(context, rollout, observed.trusted)
-    return rollout.model_copy(update={**numbers, "drained_machines": drained or rollout.drained_machines})
+        events.append(Event("RolloutResumed", "new nodes are tried again"))
+    if rollout.failure is None and (failure := _new_failure(context, rollout, observed.trusted)) is not None:
+        rollout.failure = failure
+        events.append(_stopped(failure))
+    return Update(
+        rollout.model_copy(update={**numbers, "drained_machines": drained or rollout.drained_machines}), events
+    )
+
+
+def _about_these(context: ReadOnlyContext, old: Sequence[NodeRecord]) -> RolloutStatus | None:
+    """The rollout on record, unless those that are left go for another reason than it has: then nothing that happens
+    now speaks against what all are made of."""
+    before, to = context.status.rollout, wanted_revision(context)
+    if before is not None and all((made := revision_of(r)) is not None and made.is_same(to) for r in old):
+        return before if before.previous.is_same(to) else None
+    return before
+
+
+def _goes_on(context: ReadOnlyContext, rollout: RolloutStatus) -> bool:
+    return rollout.phase is not RolloutPhase.COMPLETE and rollout.to.is_same(wanted_revision(context))
+
+
+def _is_resumed(context: ReadOnlyContext, rollout: RolloutStatus) -> bool:
+    return rollout.failure is not None and rollout.failure.resumed_at != context.spec.rollout.resumed_at
 
 
 def _begun(
@@ -200,37 +234,37 @@ def _begun(
     )
 
 
-def _new_failure(context: Context, rollout: RolloutStatus, trusted: frozenset[str]) -> RolloutFailure | None:
+def _new_failure(context: ReadOnlyContext, rollout: RolloutStatus, trusted: frozenset[str]) -> RolloutFailure | None:
     if rollout.previous.is_same(rollout.to):  # of nodes for drained machines nothing is new that could fail
         return None
-    if (failure := find_failure(context, rollout.started_at, trusted)) is not None:
-        context.record_event("RolloutStopped", failure.message, warning=True)
-    return failure
+    return find_failure(context, rollout.started_at, trusted)
+
+
+def _stopped(failure: RolloutFailure) -> Event:
+    return Event("RolloutStopped", failure.message, warning=True)
 
 
 def _without_old_nodes(
-    context: Context, observed: ServiceView, before: RolloutStatus | None, numbers: dict[str, int]
-) -> RolloutStatus | None:
+    context: ReadOnlyContext, observed: ServiceView, before: RolloutStatus | None, numbers: dict[str, int]
+) -> Update[RolloutStatus | None]:
     """A rollout is complete once the last new node has caught up, and the last removal is committed; until then it may
     fail."""
-    failures, trusted = context.status.join_failures, observed.trusted
-    if failures is not None and failures.spec_digest not in (None, pod_spec_digest(context.spec)):
-        context.status.join_failures = None  # they are about what nobody wants any more
     if before is None or before.phase is RolloutPhase.COMPLETE:
-        return before
+        return Update(before)
+    trusted = observed.trusted
     last = before.model_copy(update={**numbers, "remove": [], "waiting": []})
     may_fail = last.failure is None and last.to.is_same(wanted_revision(context))
     if may_fail and (failure := _new_failure(context, last, trusted)) is not None:
-        return last.model_copy(update={"failure": failure})
+        return Update(last.model_copy(update={"failure": failure}), [_stopped(failure)])
     if late := ", ".join(r.name for r in context.live_nodes() if r.node_id in trusted and _catches_up(context, r)):
         last.phase, last.message = RolloutPhase.CATCHING_UP, f"{late} catches up with the primary"
-        return last
+        return Update(last)
     if len(observed.configs) > 1:
         last.phase, last.message = _RECONFIGURING
-        return last
-    context.record_event("RolloutComplete", f"no node is left to replace: {describe_revisions(before)}")
+        return Update(last)
+    complete = Event("RolloutComplete", f"no node is left to replace: {describe_revisions(before)}")
     over = {"phase": RolloutPhase.COMPLETE, "message": "", "paused": False, "failure": None}
-    return last.model_copy(update={**over, "to": wanted_revision(context)})
+    return Update(last.model_copy(update={**over, "to": wanted_revision(context)}), [complete])
 
 
 def describe_revisions(rollout: RolloutStatus) -> str:
@@ -254,15 +288,7 @@ def _joins_through(context: ReadOnlyContext) -> dict[str, str | None]:
 def _is_one_more(context: ReadOnlyContext, trusted: frozenset[str]) -> bool:
     """Whether there is one node more than the spec says, or is to be: it stays until its turn has come."""
     living = [node for node in trusted if (r := context.by_node_id(node)) is None or r.ended is None]
-    return len(living) + len(_coming(context, trusted)) > context.spec.nodes
-
-
-def _coming(context: ReadOnlyContext, trusted: frozenset[str]) -> list[NodeRecord]:
-    return [
-        record
-        for record in service_joiners(context)
-        if record.ended is None and record.stop is None and record.joined_at is None and record.node_id not in trusted
-    ]
+    return len(living) + len(coming_joiners(service_joiners(context), trusted)) > context.spec.nodes
 
 
 def _what_comes_first(context: ReadOnlyContext, observed: ServiceView) -> tuple[RolloutPhase, str] | None:
@@ -322,5 +348,5 @@ def _progress(
         return RolloutPhase.CATCHING_UP, f"{', '.join(map(context.node_title, sorted(now.behind)))} has fallen behind"
     if (why := describe_obstructed_drain(context)) is not None:
         return RolloutPhase.WAITING, why
-    coming = ", ".join(r.name for r in _coming(context, observed.configs[-1].nodes))
+    coming = ", ".join(r.name for r in coming_joiners(service_joiners(context), observed.configs[-1].nodes))
     return RolloutPhase.STARTING_NODE, f"{coming or 'a new node'} is being started"

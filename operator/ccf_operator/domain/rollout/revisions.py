@@ -6,14 +6,15 @@ class, or run on a machine that is being drained.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 from ccf_operator.api.node_status import NodeRecord, UnhealthyReason
 from ccf_operator.api.rollout_status import CurrentRevision, Revision
+from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.governance.actions import remove_node
 from ccf_operator.ccf.governance.equivalence import canonical
 from ccf_operator.domain.cluster.expansion import is_of_another_class
-from ccf_operator.domain.context import Context, ReadOnlyContext
+from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.scaling import proposed_by_operator_member
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.rollout.drained_machines import drained_machine
@@ -21,11 +22,12 @@ from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long, i
 from ccf_operator.domain.spec_digests import pod_spec_digest, revision_settings
 
 
-def update_revisions(context: Context) -> None:
-    """Note what nodes of an earlier operator are made of, where the spec is still the one they were planned from."""
-    for record in context.live_nodes():
-        if record.revision is None and record.spec_digest == pod_spec_digest(context.spec):
-            record.revision = context.revision
+def known_revision(context: ReadOnlyContext, record: NodeRecord) -> str | None:
+    """Digest of what a node is made of; of one of an earlier operator, the spec's while it is the one it was planned
+    from."""
+    if record.revision is None and record.spec_digest == pod_spec_digest(context.spec):
+        return context.revision
+    return record.revision
 
 
 def wanted_revision(context: ReadOnlyContext) -> Revision:
@@ -70,16 +72,16 @@ def _must_go(context: ReadOnlyContext, record: NodeRecord) -> bool:
     )
 
 
-def set_replaced_volumes_aside(context: Context) -> None:
-    """No new node gets the volume of one that was replaced for its disk, or at a person's word."""
+def volumes_to_set_aside(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, str]]:
+    """Volumes that no new node gets, and why: their node was replaced for its disk, or at a person's word."""
     for record in context.status.nodes:
         volume = context.status.volume(record.volume)
         if volume is None or volume.next_generation != record.generation + 1 or record.stop is None:
             continue
         if record.name in context.spec.rollout.replace:
-            volume.set_aside = f"a person has had {record.name} replaced"
+            yield volume, f"a person has had {record.name} replaced"
         elif record.unhealthy is not None and record.unhealthy.reason is UnhealthyReason.LEDGER_DAMAGED:
-            volume.set_aside = f"the ledger of {record.name} has rotted on it"
+            yield volume, f"the ledger of {record.name} has rotted on it"
 
 
 def nodes_to_replace(

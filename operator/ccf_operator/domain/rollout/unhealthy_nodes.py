@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from datetime import datetime, timedelta
 
 from ccf_operator.api.node_status import NodeRecord, Unhealthy, UnhealthyReason
-from ccf_operator.domain.context import Context, ReadOnlyContext
+from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.scaling import current_membership
 from ccf_operator.domain.nodes.scrubbing import damaged_volumes, present_check
 from ccf_operator.domain.quorum.loss import majority
@@ -17,8 +18,8 @@ AGAIN_AFTER = timedelta(days=1)
 """For how long a node stays that has come for an unhealthy one, and is no better: the cause is not in the node."""
 
 
-def update_unhealthy_nodes(context: Context, observed: ServiceView) -> None:
-    """Note what is wrong with those that follow the primary; of others nothing new is known."""
+def judge_health(context: ReadOnlyContext, observed: ServiceView) -> Iterator[tuple[NodeRecord, Unhealthy | None]]:
+    """Those that follow the primary, each with what is wrong with it; of others nothing new is known."""
     membership, leader = current_membership(context, observed), observed.leader
     if membership is None or leader is None or leader.consensus is None or leader.commit is None:
         return
@@ -37,7 +38,7 @@ def update_unhealthy_nodes(context: Context, observed: ServiceView) -> None:
             found = Unhealthy(reason=UnhealthyReason.LAGGING, since=context.now, lag=lag)
         elif record in skewed:
             found = Unhealthy(reason=UnhealthyReason.CLOCK_SKEWED, since=context.now)
-        record.unhealthy = _continued(record.unhealthy, found, context.now)
+        yield record, _continued(record.unhealthy, found, context.now)
 
 
 def is_unhealthy_for_long(context: ReadOnlyContext, record: NodeRecord) -> bool:

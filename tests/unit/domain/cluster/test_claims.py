@@ -7,10 +7,11 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.volume_status import VolumeRecord
-from ccf_operator.domain.cluster.claims import claim_changes, update_claims
+from ccf_operator.domain.cluster.claims import claim_changes
 from ccf_operator.domain.context import Context
 from ccf_operator.domain.effects import RecreateClaim, ScanVolume
 from ccf_operator.domain.observation import ContainerView, PersistentVolumeView, PodView, Terminated
+from ccf_operator.domain.steps import update_claims
 from ccf_operator.model import names
 from unit.domain.given import UID, attempt, candidate, claim, context, end, pod, record, status, volume
 
@@ -41,7 +42,7 @@ def looked(
     written = seen.pop("status", status(record("a", ended=end()), volumes=[of or known()]))
     work = context(written, pods={p.name: p for p in pods}, **seen)
     update_claims(work)
-    work.request(*claim_changes(work))
+    work.apply(*claim_changes(work))
     return work
 
 

@@ -24,8 +24,8 @@ from ccf_operator.domain.governance.certificates import (
     expiring_certificates,
     renewals,
 )
-from ccf_operator.domain.nodes.records import update_records
 from ccf_operator.domain.presentation.conditions import updated_conditions
+from ccf_operator.domain.steps import update_records
 from unit.domain.given import (
     NEW,
     START,

@@ -25,10 +25,12 @@ from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.context import Context
 from ccf_operator.domain.effects import AcknowledgeState, Propose, SignAsMember, Withdraw
 from ccf_operator.domain.governance.operator_member import member_standing
-from ccf_operator.domain.governance.proposals import ensure_proposals
-from ccf_operator.domain.membership.scaling import MembershipChanges, ensure_nodes
+from ccf_operator.domain.governance.proposals import member_with_refusal, sign_what_is_due, updated_operator_member
+from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.observation import OperatorMemberView
+from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.recovery.recovered_network import recovering_view
+from ccf_operator.domain.steps import ensure_nodes
 from unit.domain import given
 from unit.domain.given import (
     NEW,
@@ -57,6 +59,12 @@ DEAD = [*ABC[:2], record("c", ended=end())]
 JOINER = record("j", join_target="a")
 ROWS = {"a": "Trusted", "b": "Trusted", "c": "Trusted", "j": "Pending"}
 TRUSTED = transition_node_to_trusted(node_id("j"), "251231000000Z")
+
+
+def sign(work: Context, recovering: ServiceView | None, asked: MembershipChanges) -> None:
+    work.status.operator_member = member_with_refusal(work)
+    work.status.operator_member = updated_operator_member(work)
+    work.status.operator_member = work.take(sign_what_is_due(work, view(work), recovering, asked))
 
 
 def member(**fields: Any) -> MemberState:
@@ -96,7 +104,7 @@ def work_on(
     looked: dict[str, Any] = {"operator_member": KEY, "governance": governance or consortium(), **seen}
     work = context(of, answers=said, spec=spec(nodes=wanted), **looked)
     asked = ensure_nodes(work, view(work)) if of.attempt is None else MembershipChanges()
-    ensure_proposals(work, view(work), None, asked)
+    sign(work, None, asked)
     return work
 
 
@@ -266,7 +274,7 @@ def test_nodes_that_a_person_has_ended_to_have_it_recovered_are_not_removed() ->
     begun = Start(token="1-x", attempt=1, decision="drill", at=DEAD[0].planned_at)
     of = status(*DEAD, JOINER, start=begun, **known)
     work = context(of, answers=without_minority(), operator_member=KEY, governance=consortium())
-    ensure_proposals(work, view(work), None, MembershipChanges())
+    sign(work, None, MembershipChanges())
     assert not signed(work)
 
 
@@ -553,7 +561,7 @@ def recovering(
     assert work.status.attempt is not None
     assert work.status.attempt.winner is not None
     offered = recovering_view(work)
-    ensure_proposals(work, view(work), offered, MembershipChanges())
+    sign(work, offered, MembershipChanges())
     return work
 
 

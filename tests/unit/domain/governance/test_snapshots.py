@@ -6,6 +6,7 @@ from ccf_operator.api.node_status import Command
 from ccf_operator.api.operator_member_status import OperatorMemberStatus, ProposedSnapshot
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.domain.governance.snapshots import is_snapshot_due, is_snapshot_wanted
+from ccf_operator.domain.nodes.new_records import new_node, new_volume
 from unit.domain.given import OLD, START, at, context, pod, record, spec, status
 
 HOUR = 3600
@@ -43,7 +44,7 @@ def test_none_is_proposed_where_the_primary_makes_them_in_time(own: int | None, 
 @pytest.mark.parametrize(("version", "own"), [("6.0.28", None), ("7.0.0-dev5", None), ("7.0.0", 3600000)])
 def test_nodes_are_planned_with_the_interval_that_their_version_keeps(version: str, own: int | None) -> None:
     work = context(status(), spec=spec(snapshots={"timeInterval": "1h"}, ccfVersion=version))
-    assert work.plan_node(work.plan_volume(), Command.START).snapshot_interval_ms == own
+    assert new_node(work, new_volume(work), Command.START, work.node_spec).snapshot_interval_ms == own
 
 
 @pytest.mark.parametrize(

@@ -11,15 +11,17 @@ from ccf_operator.domain.backups.sources import choose_node
 from ccf_operator.domain.context import Context
 from ccf_operator.domain.effects import BackfillVolume, CreateNode, DeletePod, Effect, LabelPod, SendHistory
 from ccf_operator.domain.membership.backfill import backfill_changes, backfill_events, updated_backfill
-from ccf_operator.domain.membership.joiner_planning import plan_joiners
+from ccf_operator.domain.membership.joiner_planning import WantedJoiners
+from ccf_operator.domain.membership.joiner_records import plan_joiners
 from ccf_operator.domain.membership.ledger_history import sender_changes
 from ccf_operator.domain.membership.reconfiguration import Membership, NodeChange, next_change
-from ccf_operator.domain.membership.scaling import current_membership, ensure_nodes
+from ccf_operator.domain.membership.scaling import current_membership
 from ccf_operator.domain.nodes.records import label_changes, pod_changes
 from ccf_operator.domain.observation import ContainerView, PodView, ReadProgress
 from ccf_operator.domain.presentation.volume_summary import advise_on_backfills, describe_backfills
 from ccf_operator.domain.recovery.data_loss import tolerated_volume_losses
 from ccf_operator.domain.restore.rebuild_status import records_from_pods
+from ccf_operator.domain.steps import ensure_nodes
 from ccf_operator.model import labels
 from unit.domain.given import (
     START,
@@ -62,7 +64,7 @@ def planned(of: NetworkStatus, count: int = 1, last_signed: int = 100) -> list[b
     for one in of.volumes:
         one.check = one.check or LedgerCheck(at=START, generation=0, newest_snapshot=100)
     work = context(of, answers=said, spec=spec(snapshots={"txCount": 100}, pods={"hostSpread": "Preferred"}))
-    plan_joiners(work, count, work.status.nodes[0], "PEM", None)
+    plan_joiners(work, WantedJoiners(count, work.status.nodes[0], "PEM", work.node_spec))
     new = work.status.nodes[len(of.nodes) :]
     assert [bool(it.history and it.history.backfill) for it in new] == [it.backfill is not None for it in new]
     return [it.backfill is not None for it in new]

@@ -39,7 +39,7 @@ EMPTY = NetworkStatus()
 
 def begun(**seen: Any) -> Context:
     work = context(EMPTY, **seen)
-    plan_first_node(work)
+    work.apply(*plan_first_node(work))
     return work
 
 
@@ -57,7 +57,7 @@ def starting(view_of_it: Any = None, **fields: Any) -> NetworkStatus:
 def tries(of: NetworkStatus, **seen: Any) -> list[NodeRecord]:
     known: dict[str, Any] = {"pods": {}}
     work = context(of, **{**known, **seen})
-    retry_first_node(work)
+    work.apply(*retry_first_node(work))
     return work.status.nodes
 
 

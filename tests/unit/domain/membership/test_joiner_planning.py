@@ -8,11 +8,8 @@ from ccf_operator.api.node_status import Command, NodeRecord
 from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.api.status import JoinFailures
 from ccf_operator.api.volume_status import LedgerCheck, VolumeRecord
-from ccf_operator.domain.membership.joiner_planning import (
-    PLACING,
-    free_volumes,
-    plan_joiners,
-)
+from ccf_operator.domain.membership.joiner_planning import PLACING, WantedJoiners, free_volumes
+from ccf_operator.domain.membership.joiner_records import plan_joiners
 from ccf_operator.domain.spec_digests import storage_digest
 from unit.domain.given import (
     at,
@@ -112,9 +109,9 @@ def test_a_volume_without_room_is_tried_again_until_the_spec_gives_new_ones_more
 
 def test_a_joiner_writes_to_a_new_generation_of_a_free_volume_or_to_a_new_volume() -> None:
     work = context(status(A, record("b", ended=end()), volumes=[volume("v-a"), volume("v-b")]))
-    plan_joiners(work, 1, A, "PEM", None)
+    plan_joiners(work, WantedJoiners(1, A, "PEM", work.node_spec))
     work.status.nodes[2].machine = on("m2")
-    plan_joiners(work, 1, A, "PEM", None)
+    plan_joiners(work, WantedJoiners(1, A, "PEM", work.node_spec))
     first, second = work.status.nodes[2:]
     assert (first.volume, first.generation) == ("v-b", 1)
     assert second.volume not in ("v-a", "v-b")
@@ -124,7 +121,7 @@ def test_a_joiner_writes_to_a_new_generation_of_a_free_volume_or_to_a_new_volume
 def test_a_joiner_is_told_where_the_node_it_joins_through_takes_joiners() -> None:
     target = record("a", join_port=8444)
     work = context(status(target))
-    plan_joiners(work, 1, target, "PEM", None)
+    plan_joiners(work, WantedJoiners(1, target, "PEM", work.node_spec))
     assert work.status.nodes[-1].join_address == "a.bank-nodes.default.svc.cluster.local:8444"
 
 
@@ -139,24 +136,24 @@ def test_a_joiner_of_the_next_major_version_waits_for_a_snapshot_where_it_joins(
     volumes = [volume(one.volume, check=check) for one, check in zip(nodes, checks, strict=True)]
     of = status(*nodes, volumes=volumes, service=service(versions=written))
     work = context(of, spec=spec(ccfVersion="7.0.22", image="registry.example/app:7.0.22"))
-    plan_joiners(work, 1, nodes[0], "PEM", None)
+    plan_joiners(work, WantedJoiners(1, nodes[0], "PEM", work.node_spec))
     assert len(work.status.nodes) == 2 + planned
 
 
 def test_a_new_volume_waits_until_joiners_on_used_ones_have_their_machines() -> None:
     work = context(status(A, record("b", ended=end()), volumes=[volume("v-a"), volume("v-b")]))
-    plan_joiners(work, 2, A, "PEM", None)
+    plan_joiners(work, WantedJoiners(2, A, "PEM", work.node_spec))
     assert [r.volume for r in work.status.nodes[2:]] == ["v-b"]
     work.status.nodes[2].machine = A.machine
-    plan_joiners(work, 1, A, "PEM", None)
+    plan_joiners(work, WantedJoiners(1, A, "PEM", work.node_spec))
     assert [r.generation for r in work.status.nodes[2:]] == [1, 0]
 
 
 def test_nor_does_it_wait_for_ever() -> None:
     work = context(status(A, record("b", ended=end()), volumes=[volume("v-a"), volume("v-b")]))
-    plan_joiners(work, 1, A, "PEM", None)
+    plan_joiners(work, WantedJoiners(1, A, "PEM", work.node_spec))
     work.status.nodes[2].planned_at = work.now - PLACING
-    plan_joiners(work, 1, A, "PEM", None)
+    plan_joiners(work, WantedJoiners(1, A, "PEM", work.node_spec))
     assert len(work.status.nodes) == 4
 
 
@@ -172,7 +169,7 @@ def test_the_next_joiner_waits_longer_with_each_that_fails(failed: int, wait: in
 
     def plans(after: float, failures: JoinFailures | None) -> bool:
         work = context(status(A, join_failures=failures), after=after)
-        plan_joiners(work, 1, A, "PEM", None)
+        plan_joiners(work, WantedJoiners(1, A, "PEM", work.node_spec))
         return len(work.status.nodes) > 1
 
     assert not plans(wait - 0.1, failures)
@@ -183,7 +180,7 @@ def test_the_next_joiner_waits_longer_with_each_that_fails(failed: int, wait: in
 def planned_on(*volumes: VolumeRecord, claims: Any, **fields: Any) -> str:
     of = status(A, volumes=[volume("v-a", machine="m9"), *volumes], **fields)
     work = context(of, claims={"v-a": claim("v-a"), **claims})
-    plan_joiners(work, 1, A, "PEM", None)
+    plan_joiners(work, WantedJoiners(1, A, "PEM", work.node_spec))
     return work.status.nodes[-1].volume
 
 

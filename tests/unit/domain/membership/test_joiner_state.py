@@ -15,13 +15,14 @@ from ccf_operator.api.status import JoinFailures, NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.context import Context
 from ccf_operator.domain.membership.joiner_planning import may_plan_joiner, service_joiners
-from ccf_operator.domain.membership.joiner_state import CONSEQUENCES, JoinerState, judge_joiner, stop_failed_joiners
-from ccf_operator.domain.membership.scaling import ensure_nodes
+from ccf_operator.domain.membership.joiner_records import stop_failed_joiners
+from ccf_operator.domain.membership.joiner_state import CONSEQUENCES, JoinerState, judge_joiner
 from ccf_operator.domain.nodes.pod_progress import UNTIL_IT_RUNS
 from ccf_operator.domain.observation import ContainerView, PodView
 from ccf_operator.domain.pipeline import decide
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.spec_digests import pod_spec_digest
+from ccf_operator.domain.steps import ensure_nodes
 from unit.domain.given import (
     OLD,
     START,

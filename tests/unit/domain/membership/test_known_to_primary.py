@@ -12,6 +12,7 @@ from ccf_operator.api.service_status import QuorumStatus, Verdict
 from ccf_operator.api.status import JoinFailures, NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.context import Context
+from ccf_operator.domain.membership.joiner_records import update_joined
 from ccf_operator.domain.membership.known_to_primary import (
     REPORTED_AFTER,
     STARTS_WITHIN,
@@ -20,11 +21,10 @@ from ccf_operator.domain.membership.known_to_primary import (
     is_rolled_back,
     is_unregistered,
     names_to_resolve,
-    update_joined,
-    update_serving,
-    update_unknown_joiners,
+    update_unknown_joiner,
 )
 from ccf_operator.domain.observation import NamesView, Resolution
+from ccf_operator.domain.steps import update_serving
 from unit.domain.given import (
     answers,
     at,
@@ -124,7 +124,8 @@ def led(**fields: Any) -> dict[str, NodeAnswers]:
 
 def kept(said: dict[str, NodeAnswers], of: NodeRecord | None = None, *, after: float = 0) -> NodeRecord:
     work = context(status(*ABC, of or joiner()), answers=said, after=after)
-    update_unknown_joiners(work, view(work), work.status.nodes[3:])
+    for one in work.status.nodes[3:]:
+        update_unknown_joiner(work, view(work), one)
     return work.status.nodes[3]
 
 
@@ -209,7 +210,7 @@ def rows(*names: str, **fields: Any) -> dict[str, NodeAnswers]:
 
 def look(of: NetworkStatus, said: dict[str, NodeAnswers], after: float, **seen: Any) -> Context:
     work = context(of, after=after, answers=said, **seen)
-    update_unknown_joiners(work, view(work), [r for r in work.status.nodes if r.name == "j"])
+    update_unknown_joiner(work, view(work), next(r for r in work.status.nodes if r.name == "j"))
     return work
 
 

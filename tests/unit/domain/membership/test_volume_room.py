@@ -9,11 +9,12 @@ from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.status import JoinFailures
 from ccf_operator.api.volume_status import LedgerCheck, StagedRoom
 from ccf_operator.contract.stage_report import Outcome, Report, RoomReport, termination_message
-from ccf_operator.domain.membership.joiner_planning import free_volumes, plan_joiners
+from ccf_operator.domain.membership.joiner_planning import WantedJoiners, free_volumes
+from ccf_operator.domain.membership.joiner_records import plan_joiners
 from ccf_operator.domain.membership.volume_room import missing_room
-from ccf_operator.domain.nodes.records import update_records
 from ccf_operator.domain.presentation.obstacle_sources import find_obstacles
 from ccf_operator.domain.presentation.obstacles import advise_on_obstacles
+from ccf_operator.domain.steps import update_records
 from unit.domain.given import (
     NEW,
     OLD,
@@ -124,7 +125,7 @@ def test_the_room_that_a_node_has_found_is_on_record_from_when_it_was_first_seen
 def test_a_joiner_is_told_the_size_of_the_ledger(other: dict[str, Any], expected: int) -> None:
     volumes = [volume("v-a", room=staged(GIGABYTE, 500)), volume("v-b", check=scrubbed(GIGABYTE, 900))]
     work = context(status(record("a"), record("b", **other), volumes=volumes))
-    plan_joiners(work, 1, work.status.nodes[0], "PEM", None)
+    plan_joiners(work, WantedJoiners(1, work.status.nodes[0], "PEM", work.node_spec))
     assert [it.least_ledger_bytes for it in work.status.nodes[2:]] == [expected]
 
 

@@ -10,6 +10,7 @@ from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.ccf.versions.upgrades import Refusal, Refused
 from ccf_operator.domain.nodes.image_refusals import candidate_refusal, first_node_refusal, joiner_refusal
+from ccf_operator.domain.nodes.new_records import new_node
 from ccf_operator.domain.pipeline import decide
 from unit.domain.given import (
     START,
@@ -145,4 +146,4 @@ def test_a_recovery_waits_with_the_refused_image_and_goes_on_when_it_is_correcte
 
 def test_nodes_are_configured_for_the_version_that_their_image_has_told_whatever_the_spec_says() -> None:
     work = context(status(made_of("a", ccf_version="ccf-7.0.22")), spec=spec(ccfVersion="6.0.28"))
-    assert work.plan_node(volume("v"), Command.RECOVER).image_version == "7.0.22"
+    assert new_node(work, volume("v"), Command.RECOVER, work.node_spec).image_version == "7.0.22"

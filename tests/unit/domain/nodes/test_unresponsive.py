@@ -10,7 +10,6 @@ from ccf_operator.api.node_status import NodeRecord, SilenceCause
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import ConnectionFailure, NodeAnswers
 from ccf_operator.domain.context import Context
-from ccf_operator.domain.nodes.records import update_records
 from ccf_operator.domain.nodes.unresponsive import (
     REPORTED_AFTER,
     describe_all_unresponsive,
@@ -19,6 +18,7 @@ from ccf_operator.domain.nodes.unresponsive import (
     unresponsive_nodes,
 )
 from ccf_operator.domain.observation import ContainerView, PodView
+from ccf_operator.domain.steps import update_records
 from unit.domain.given import answers, at, context, ended_container, machine, pending, pod, record, status
 
 AGE = REPORTED_AFTER.total_seconds()

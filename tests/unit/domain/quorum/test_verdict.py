@@ -20,7 +20,7 @@ def look(of: NetworkStatus, said: dict[str, NodeAnswers], after: float = 0) -> C
     work = context(of, answers=said, after=after)
     seen = view(work)
     quorum = judge_quorum(work, seen, judge_service_loss(work, seen))
-    work.record_events(*verdict_events(work.status.quorum, quorum))
+    work.apply(*verdict_events(work.status.quorum, quorum))
     work.status.quorum = quorum
     return work
 

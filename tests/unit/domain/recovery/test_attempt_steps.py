@@ -11,7 +11,7 @@ from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.pipeline import decide
 from ccf_operator.domain.quorum.loss import QuorumLoss
 from ccf_operator.domain.recovery.attempt_steps import reconcile_attempt
-from ccf_operator.domain.recovery.fencing import skip_silent_volumes
+from ccf_operator.domain.recovery.fencing import skip_if_silent
 from unit.domain.given import (
     START,
     answers,
@@ -118,5 +118,5 @@ def test_a_volume_is_not_done_without_whose_node_may_yet_be_heard() -> None:
     for said, result in ((AWAITED, None), (replace(AWAITED, awaited=False), CandidateResult.UNREACHABLE)):
         work = context(status(running, attempt=of.model_copy(deep=True)), after=10, answers={"s": said})
         assert work.status.attempt is not None
-        skip_silent_volumes(work)
+        work.apply(*skip_if_silent(work, work.status.attempt.candidates[0]))
         assert work.status.attempt.candidates[0].result is result

@@ -8,7 +8,7 @@ from ccf_operator.api.attempt_status import Candidate, CandidateResult, Candidat
 from ccf_operator.api.node_status import EndEvidence, PodState
 from ccf_operator.domain.context import Context
 from ccf_operator.domain.observation import ContainerView
-from ccf_operator.domain.recovery.corrected_candidates import retry_corrected_candidates
+from ccf_operator.domain.recovery.attempt_steps import retry_corrected_candidates
 from ccf_operator.domain.spec_digests import pod_spec_digest
 from ccf_operator.model.txid import TxID
 from unit.domain.given import at, attempt, candidate, context, end, pod, record, recovered, spec, status

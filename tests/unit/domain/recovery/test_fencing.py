@@ -11,7 +11,8 @@ from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.context import Context
 from ccf_operator.domain.observation import ContainerView
 from ccf_operator.domain.quorum.loss import QuorumLoss
-from ccf_operator.domain.recovery.fencing import TRIES, fence_volumes, revocably_fenced
+from ccf_operator.domain.recovery.attempt_steps import fence_volumes
+from ccf_operator.domain.recovery.fencing import TRIES, revocably_fenced
 from ccf_operator.model import labels
 from unit.domain.given import (
     START,

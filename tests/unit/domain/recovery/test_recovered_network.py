@@ -20,8 +20,8 @@ from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.context import Context
 from ccf_operator.domain.observation import ContainerView
 from ccf_operator.domain.quorum.loss import QuorumLoss
+from ccf_operator.domain.recovery.attempt_steps import reconcile_recovered_network
 from ccf_operator.domain.recovery.lifecycle import begin_attempt
-from ccf_operator.domain.recovery.recovered_network import reconcile_recovered_network
 from ccf_operator.domain.recovery.winner import best_candidate
 from ccf_operator.model.txid import TxID
 from unit.domain.given import (

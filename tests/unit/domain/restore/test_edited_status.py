@@ -20,15 +20,15 @@ from ccf_operator.domain.observation import ContainerView
 from ccf_operator.domain.pipeline import decide
 from ccf_operator.domain.recovery.tokens import numbered_token
 from ccf_operator.domain.restore.edited_status import (
-    correct_configuration,
     correct_from_pod,
-    correct_high_water_mark,
-    correct_node_ids,
+    corrected_adoption,
+    corrected_configuration,
+    corrected_high_water_mark,
     corrected_lineage,
-    revoke_edited_start,
-    revoke_edited_stops,
-    revoke_edited_terminations,
-    revoke_old_adoption,
+    corrected_node_ids,
+    corrected_start,
+    corrected_stops,
+    revoke_edited_termination,
 )
 from ccf_operator.model.labels import VOLUME_ANNOTATION
 from ccf_operator.model.txid import TxID
@@ -80,7 +80,8 @@ def network(first: NodeRecord, after: float = 0, heard: bool = True, **fields: A
 @pytest.mark.parametrize("heard", [True, False])
 def test_a_node_has_not_ended_that_runs(evidence: EndEvidence, heard: bool) -> None:
     work = network(record("a", ended=end(evidence)), heard=heard)
-    revoke_edited_terminations(work)
+    for one in work.status.nodes:
+        work.apply(*revoke_edited_termination(work, one))
     assert work.status.nodes[0].ended is None
     assert [event.reason for event in work.status.pending_events] == ["EndTakenBack"]
 
@@ -108,7 +109,8 @@ def test_a_node_said_to_have_ended_that_serves_is_neither_released_nor_replaced(
 def test_a_word_that_was_taken_back_does_not_stand_against_the_machine(there: Any, of: Any, taken_back: bool) -> None:
     gone = record("a", machine=of, ended=end(EndEvidence.OUT_OF_SERVICE))
     work = network(gone, heard=False, machines={"m1": there})
-    revoke_edited_terminations(work)
+    for one in work.status.nodes:
+        work.apply(*revoke_edited_termination(work, one))
     assert (work.status.nodes[0].ended is None) is taken_back
 
 
@@ -123,7 +125,8 @@ def test_a_word_that_was_taken_back_does_not_stand_against_the_machine(there: An
 )
 def test_an_end_that_nothing_speaks_against_stays(ended: Any) -> None:
     work = network(record("a", ended=end()), heard=False, pods={"a": ended})
-    revoke_edited_terminations(work)
+    for one in work.status.nodes:
+        work.apply(*revoke_edited_termination(work, one))
     assert work.status.nodes[0].ended is not None
 
 
@@ -141,7 +144,8 @@ IN_RECOVERY = configuration("b", "c").model_copy(update={"service": NEW})
 def test_nor_is_one_of_the_service_that_is_being_recovered() -> None:
     part = attempt(candidate("b"), winner=chosen_node("r-b"), network=configuration("a", "b"), phase="AwaitingMembers")
     work = network(record("a", stop="because", attempt=1), heard=False, attempt=part)
-    revoke_edited_stops(work, view(work))
+    for one, corrected in corrected_stops(work, view(work)):
+        one.stop = work.take(corrected)
     assert work.status.nodes[0].stop is None
 
 
@@ -228,7 +232,8 @@ STAYS: dict[str, Context] = {
 @pytest.mark.parametrize("why", STAYS)
 def test_a_stop_that_may_be_right_stays(why: str) -> None:
     work = STAYS[why]
-    revoke_edited_stops(work, view(work))
+    for one, corrected in corrected_stops(work, view(work)):
+        one.stop = work.take(corrected)
     assert work.status.nodes[0].stop is not None
 
 
@@ -240,7 +245,7 @@ def marked(tx_id: str, seen_at: float = -60) -> dict[str, Any]:
 @pytest.mark.parametrize("seen_at", [-60, 3600])
 def test_a_mark_that_nobody_has_reached_is_taken_back(tx_id: str, seen_at: float) -> None:
     work = network(record("a"), **marked(tx_id, seen_at))
-    correct_high_water_mark(work, view(work))
+    work.status.high_water_mark = work.take(corrected_high_water_mark(work, view(work)))
     mark = work.status.high_water_mark
     assert mark is not None
     assert mark.tx_id == TxID(2, 20)
@@ -262,7 +267,7 @@ def test_a_mark_that_may_be_right_stays(fields: dict[str, Any]) -> None:
     work = network(record("a"), **fields)
     before = work.status.high_water_mark
     assert before is not None
-    correct_high_water_mark(work, view(work))
+    work.status.high_water_mark = work.take(corrected_high_water_mark(work, view(work)))
     assert work.status.high_water_mark == before
     assert work.status.pending_events == []
 
@@ -270,7 +275,7 @@ def test_a_mark_that_may_be_right_stays(fields: dict[str, Any]) -> None:
 @pytest.mark.parametrize(("seqno", "after", "forgotten"), [(21, 60, True), (20, 60, False), (21, 5, False)])
 def test_a_configuration_beyond_all_that_was_committed_is_forgotten(seqno: int, after: float, forgotten: bool) -> None:
     work = network(record("a"), after, configuration=configuration(*KNOWN, seqno=seqno))
-    correct_configuration(work, view(work))
+    work.status.configuration = work.take(corrected_configuration(work, view(work)))
     assert (work.status.configuration is None) is forgotten
 
 
@@ -286,7 +291,7 @@ def test_a_primary_that_has_not_committed_in_its_view_says_nothing_against_it() 
     configs = (config(*KNOWN),)
     said = {name: answers(name, configs=configs, primary="a", view=3, commit="2.20") for name in KNOWN}
     work = network(record("a"), 60, configuration=configuration(*KNOWN, seqno=21), answers=said)
-    correct_configuration(work, view(work))
+    work.status.configuration = work.take(corrected_configuration(work, view(work)))
     assert work.status.configuration is not None
 
 
@@ -330,7 +335,7 @@ def test_no_node_is_ended_for_a_start_that_nobody_has_decided(decisions: list[De
 def test_nor_once_more_for_one_that_is_over(over: dict[str, Any]) -> None:
     seen = network(record("a"), after=3600, start=BEGUN, decisions=[DECIDED]).observation
     work = Context.of(replace(seen, status=seen.status.model_copy(update=over)))
-    revoke_edited_start(work)
+    work.status.start = work.take(corrected_start(work))
     assert work.status.start is None
     assert [event.reason for event in work.status.pending_events] == ["StartTakenBack"]
 
@@ -345,7 +350,7 @@ ADOPTED = Adopted(decision="adopt", at=START)
 )
 def test_an_adoption_is_over_once_the_service_has_nodes(nodes: list[NodeRecord], goes_on: bool) -> None:
     work = Context.of(observation(status(*nodes, adopted=ADOPTED)))
-    revoke_old_adoption(work)
+    work.status.adopted = work.take(corrected_adoption(work))
     assert (work.status.adopted is not None) is goes_on
 
 
@@ -386,5 +391,6 @@ def told_id(of: str, **fields: Any) -> dict[str, Any]:
 )
 def test_a_node_has_the_id_that_its_claim_knows_it_by(known: str, seen: dict[str, Any], correct: str) -> None:
     work = network(record("a", node_id=known), heard=False, **seen)
-    correct_node_ids(work)
+    for one, corrected in corrected_node_ids(work):
+        one.node_id = work.take(corrected)
     assert work.status.nodes[0].node_id == correct

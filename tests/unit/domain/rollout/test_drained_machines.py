@@ -11,10 +11,10 @@ from ccf_operator.api.service_status import HighWaterMark, QuorumStatus, Verdict
 from ccf_operator.api.status import JoinFailures
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.context import Context
-from ccf_operator.domain.membership.scaling import MembershipChanges, ensure_nodes
+from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.quorum.disruption_budgets import min_available
 from ccf_operator.domain.rollout.drained_machines import evictable_nodes
-from ccf_operator.domain.rollout.progress import add_replacement, plan_rollout
+from ccf_operator.domain.steps import scale_and_replace_nodes
 from ccf_operator.model.txid import TxID
 from unit.domain.given import (
     OLD,
@@ -70,8 +70,7 @@ def drain(
         machines=seen,
         pods=pods,
     )
-    plan = plan_rollout(work, view(work))
-    return work, add_replacement(work, view(work), ensure_nodes(work, view(work), plan.surge), plan)
+    return work, scale_and_replace_nodes(work, view(work))
 
 
 def planned(work: Context) -> int:

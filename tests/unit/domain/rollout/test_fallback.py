@@ -10,7 +10,7 @@ from ccf_operator.api.rollout_status import Fallback, FallbackFailure, FallbackR
 from ccf_operator.api.service_status import LedgerVersions, QuorumStatus, Verdict
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.observation import ContainerView
-from ccf_operator.domain.rollout.fallback import update_fallback
+from ccf_operator.domain.rollout.fallback import fallback_events, find_fallback
 from ccf_operator.domain.spec_digests import revision_digest
 from unit.domain.given import at, attempt, candidate, context, end, made_of, pod, recovered, service, spec, status
 
@@ -22,7 +22,9 @@ ASKED = Revision(image="ccf:8", command=spec().command)
 
 def found(known: NetworkStatus, image: str = "ccf:8", **seen: Any) -> Fallback | None:
     work = context(known, spec=spec(image=image, ccfVersion=None), **seen)
-    update_fallback(work)
+    before = work.fallback
+    work.status.fallback = find_fallback(work)
+    work.apply(*fallback_events(work, before))
     assert (work.node_spec.image != image) is (work.status.fallback is not None and work.status.fallback.is_used)
     return work.status.fallback
 

@@ -9,10 +9,11 @@ from ccf_operator.api.rollout_status import Revision, RolloutFailure, RolloutPha
 from ccf_operator.api.service_status import HighWaterMark, QuorumStatus, Verdict
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.context import Context
-from ccf_operator.domain.membership.scaling import MembershipChanges, ensure_nodes
-from ccf_operator.domain.rollout.fallback import update_fallback
-from ccf_operator.domain.rollout.progress import add_replacement, plan_rollout, suspend_rollout
+from ccf_operator.domain.membership.scaling import MembershipChanges
+from ccf_operator.domain.rollout.fallback import find_fallback
+from ccf_operator.domain.rollout.progress import suspended_rollout
 from ccf_operator.domain.spec_digests import revision_digest
+from ccf_operator.domain.steps import scale_and_replace_nodes
 from ccf_operator.model.txid import TxID
 from unit.domain.given import (
     OLD,
@@ -67,9 +68,8 @@ def roll_out(
         high_water_mark=HighWaterMark(tx_id=TxID.parse(committed), service=OLD, seen_at=at(0)),
     )
     work = context(known, answers=said or quorum("a", "b", "c"), spec=spec(image=image, rollout=how))
-    update_fallback(work)
-    plan = plan_rollout(work, view(work))
-    return work, add_replacement(work, view(work), ensure_nodes(work, view(work), plan.surge), plan)
+    work.status.fallback = find_fallback(work)
+    return work, scale_and_replace_nodes(work, view(work))
 
 
 def planned(work: Context) -> list[str | None]:
@@ -213,8 +213,8 @@ def test_what_is_left_to_replace_for_another_reason_is_a_rollout_of_its_own() ->
 
 def test_a_recovery_comes_first() -> None:
     work = context(status(record("a"), rollout=rollout()))
-    suspend_rollout(work)
+    work.status.rollout = suspended_rollout(work)
     assert phase_of(work) is RolloutPhase.WAITING
     work = context(status(record("a"), rollout=rollout(phase="Complete")))
-    suspend_rollout(work)
+    work.status.rollout = suspended_rollout(work)
     assert phase_of(work) is RolloutPhase.COMPLETE

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.node_status import NodeRecord
-from ccf_operator.domain.rollout.revisions import is_to_be_replaced, nodes_to_replace, update_revisions
+from ccf_operator.domain.rollout.revisions import is_to_be_replaced, known_revision, nodes_to_replace
 from ccf_operator.domain.spec_digests import pod_spec_digest, revision_digest
 from unit.domain.given import at, claim, context, made_of, quorum, record, spec, status, view, volume
 
@@ -43,7 +43,8 @@ def test_nodes_of_an_earlier_operator_are_known_by_the_spec_they_were_planned_fr
     same = made_of("a", revision=None, spec_digest=pod_spec_digest(spec()))
     other = made_of("b", revision=None, spec_digest="of another")
     work = context(status(same, other))
-    update_revisions(work)
+    for one in work.live_nodes():
+        one.revision = known_revision(work, one)
     assert [one.revision for one in work.status.nodes] == [revision_digest(spec()), None]
 
 

@@ -7,7 +7,7 @@ import pytest
 from ccf_operator.api.node_status import Unhealthy, UnhealthyReason
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.volume_status import LedgerCheck
-from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long, update_unhealthy_nodes
+from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long, judge_health
 from unit.domain.given import OLD, at, context, node_id, quorum, record, status, view, volume
 
 
@@ -16,7 +16,8 @@ def test_a_ledger_that_has_rotted_counts_where_that_of_the_primary_is_whole(rott
     nodes, rot = [record(name) for name in "abc"], LedgerCheck(at=at(0), generation=0, damage="rot")
     volumes = [volume(one.volume, check=rot if one.name in rotten else None) for one in nodes]
     work = context(status(*nodes, volumes=volumes), answers=quorum("a", "b", "c"))
-    update_unhealthy_nodes(work, view(work))
+    for judged, health in judge_health(work, view(work)):
+        judged.unhealthy = health
     assert "".join(one.name for one in work.status.nodes if one.unhealthy) == unhealthy
 
 
@@ -31,7 +32,8 @@ def test_a_node_that_comes_nearer_is_given_its_time(lag: int, replaced: bool) ->
     slow = record("c", unhealthy=Unhealthy(reason=UnhealthyReason.LAGGING, since=at(-3600), lag=5))
     mark = HighWaterMark(tx_id=commit, service=OLD, seen_at=at(0))
     work = context(status(record("a"), record("b"), slow, high_water_mark=mark), answers=said)
-    update_unhealthy_nodes(work, view(work))
+    for judged, health in judge_health(work, view(work)):
+        judged.unhealthy = health
     assert is_unhealthy_for_long(work, work.status.nodes[2]) is replaced
 
 
@@ -41,7 +43,8 @@ def test_a_wrong_clock_counts_where_most_are_right(wrong: str, unhealthy: str) -
     checks = {n: LedgerCheck(at=at(0), generation=0, clock_skew_seconds=-900 if n in wrong else None) for n in "abc"}
     volumes = [volume(one.volume, check=checks[one.name]) for one in nodes]
     work = context(status(*nodes, volumes=volumes), answers=quorum("a", "b", "c"))
-    update_unhealthy_nodes(work, view(work))
+    for judged, health in judge_health(work, view(work)):
+        judged.unhealthy = health
     assert "".join(one.name for one in work.status.nodes if one.unhealthy) == unhealthy
 
 

@@ -1,0 +1,49 @@
+"""The records of nodes and volumes that are to be made; they count once they are applied as a `PlannedNode`."""
+
+from __future__ import annotations
+
+from ccf_operator.api.node_status import Command, NodeRecord
+from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.api.volume_status import VolumeRecord
+from ccf_operator.ccf.versions.capabilities import Capability, supports
+from ccf_operator.ccf.versions.releases import ASSUMED
+from ccf_operator.ccf.versions.version import CCFVersion
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.spec_digests import pod_spec_digest, revision_digest, storage_digest
+from ccf_operator.model import names
+from ccf_operator.model.durations import milliseconds
+
+
+def new_volume(context: ReadOnlyContext) -> VolumeRecord:
+    """A new volume, under a name never used before."""
+    return VolumeRecord(
+        name=names.volume_name(context.name, context.uid, context.status.counters.next_volume),
+        storage=storage_digest(context.spec),
+        storage_class=context.spec.storage.storage_class_name or "",
+    )
+
+
+def new_node(context: ReadOnlyContext, volume: VolumeRecord, command: Command, spec: CCFNetworkSpec) -> NodeRecord:
+    """A new node of a spec on a volume's next generation, under a name never used before."""
+    version = context.version_of(spec)
+    return NodeRecord(
+        name=names.node_name(context.name, context.uid, context.status.counters.next_node),
+        volume=volume.name,
+        generation=volume.next_generation,
+        command=command,
+        join_port=names.JOIN_PORT,
+        planned_at=context.now,
+        image=spec.image,
+        entrypoint=spec.command,
+        image_version=str(version) if version is not None else None,
+        snapshot_interval_ms=_snapshot_interval_ms(spec, version),
+        spec_digest=pod_spec_digest(spec),
+        revision=revision_digest(spec),
+        stage_image=context.observation.stage_image or None,
+    )
+
+
+def _snapshot_interval_ms(spec: CCFNetworkSpec, version: CCFVersion | None) -> int | None:
+    """After how long nodes of a version make a snapshot by themselves; None where the operator must propose it."""
+    interval = spec.snapshots.time_interval
+    return milliseconds(interval) if interval and supports(version or ASSUMED, Capability.TIMED_SNAPSHOTS) else None

@@ -1,0 +1,168 @@
+"""When an attempt begins, and what it starts from: the service last known to be open, and all that is known of it."""
+
+from __future__ import annotations
+
+from collections.abc import Set
+from datetime import datetime, timedelta
+from itertools import takewhile
+
+from ccf_operator.api.attempt_status import (
+    Attempt,
+    AttemptPhase,
+    AttemptResult,
+    AttemptSummary,
+    Candidate,
+    Opening,
+    PriorNetwork,
+    RecoveryBase,
+    Start,
+    Timeline,
+)
+from ccf_operator.api.spec import RecoveryMode
+from ccf_operator.domain.backoff import wait_after
+from ccf_operator.domain.cluster.deletions import deletion_blocking_recovery
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.observation import annotation_on
+from ccf_operator.domain.quorum.loss import QuorumLoss
+from ccf_operator.domain.recovery.fencing import may_yet_testify
+from ccf_operator.domain.recovery.tokens import attempt_token
+
+FIRST_PAUSE, LONGEST_PAUSE = timedelta(seconds=10), timedelta(minutes=5)
+"""Pause before the attempt after the third in a row that led nowhere; doubled each time, up to the longest."""
+
+
+def may_begin_attempt(context: ReadOnlyContext, loss: QuorumLoss) -> bool:
+    """Whether an attempt begins now: a proven loss of a service that was open, and a person or a spec that wants it."""
+    status = context.status
+    return (
+        loss.proven
+        and status.attempt is None
+        and status.service.opened_at is not None
+        and status.service.certificate is not None
+        and not any(may_yet_testify(context, record) for record in context.service_nodes())
+        and (status.start is not None or _begins_by_itself(context))
+        and deletion_blocking_recovery(context, _volumes_with_a_ledger(context)) is None
+    )
+
+
+def _volumes_with_a_ledger(context: ReadOnlyContext) -> list[str]:
+    prior = context.status.prior_network(Opening.POSSIBLE)
+    return list(prior.lineages) if prior is not None else [v.name for v in context.status.volumes if v.lineage]
+
+
+def _begins_by_itself(context: ReadOnlyContext) -> bool:
+    wanted = context.spec.recovery.mode is not RecoveryMode.DISABLED or unfinished_start(context) is not None
+    return context.status.paused is None and wanted and context.now >= next_may_begin_at(context)
+
+
+def next_may_begin_at(context: ReadOnlyContext) -> datetime:
+    """When the next attempt may begin: at once after one that led nowhere, later after several in a row."""
+    failed = _led_nowhere(context)
+    if len(failed) < 3:
+        return context.now
+    return failed[0].ended_at + wait_after(len(failed) - 2, FIRST_PAUSE, LONGEST_PAUSE)
+
+
+def _led_nowhere(context: ReadOnlyContext) -> list[AttemptSummary]:
+    """The attempts just before that were superseded, the last first."""
+    return list(takewhile(lambda past: past.result is AttemptResult.SUPERSEDED, context.status.history))
+
+
+def unfinished_start(context: ReadOnlyContext) -> Start | None:
+    """The decision that began the last attempt, where that led nowhere: the next one goes on with it, if no other loss
+    has come since."""
+    last = context.status.history[0] if context.status.history else None
+    if last is None or last.result is not AttemptResult.SUPERSEDED:
+        return None
+    return last.start if (context.status.quorum.since or last.ended_at) <= last.ended_at else None
+
+
+def new_attempt(context: ReadOnlyContext) -> Attempt:
+    """The attempt that begins now: what is being recovered, on what proof, from which volumes."""
+    status = context.status
+    prior = status.prior_network(Opening.POSSIBLE)
+    base = _from_prior_network(context, prior) if prior is not None else _from_service(context)
+    attempt = Attempt(
+        number=status.start.attempt if status.start is not None else status.counters.next_attempt,
+        phase=AttemptPhase.FENCING,
+        start=status.start or unfinished_start(context),
+        evidence=[e.model_copy() for e in status.quorum.evidence],
+        tried=sorted({past.winner_volume for past in _led_nowhere(context) if past.winner_volume is not None}),
+        timeline=Timeline(suspected_at=status.quorum.unseen_since, proven_at=context.now),
+        **dict(base),
+    )
+    attempt.token = attempt_token(context.uid, attempt)
+    return attempt
+
+
+def _from_service(context: ReadOnlyContext) -> RecoveryBase:
+    """The last open service."""
+    status = context.status
+    service, configuration, mark = status.service, status.configuration, status.high_water_mark
+    assert service.public_key is not None
+    assert service.certificate is not None
+    assert configuration is not None
+    relevant = set(configuration.nodes).union(*configuration.pending)
+    return RecoveryBase(
+        base_service=service.public_key,
+        base_certificate=service.certificate,
+        base_recovery_count=service.recovery_count,
+        base_high_water_mark=mark.tx_id if mark is not None and mark.service == service.public_key else None,
+        configuration=list(configuration.nodes),
+        configuration_seqno=configuration.seqno,
+        pending=[list(p) for p in configuration.pending],
+        node_volumes=(status.adopted.node_volumes if status.adopted is not None else {})
+        | volumes_of(context, relevant),
+        candidates=[
+            Candidate(volume=v.name, claim_uid=v.uid, lineage=list(v.lineage), possibly_opened=list(v.possibly_opened))
+            for v in status.volumes
+            if v.lineage and v.service == service.public_key
+        ],
+    )
+
+
+def volumes_of(context: ReadOnlyContext, node_ids: Set[str]) -> dict[str, str]:
+    """The volumes that hold the ledgers of these CCF nodes, by node id, as far as they are known.
+
+    Of a node whose record is lost the claim of its volume tells.
+    """
+    found = {
+        record.node_id: record.volume
+        for record in context.status.nodes
+        if record.node_id is not None
+        and record.node_id in node_ids
+        and wrote_last(context, record.volume, record.generation)
+    }
+    for volume in context.status.volumes:
+        claim = context.claim(volume.name)
+        said = annotation_on(claim) if claim is not None else None
+        if said is None or said.node_id is None or said.node_id not in node_ids:
+            continue
+        if said.lineage == volume.lineage:
+            found.setdefault(said.node_id, volume.name)
+    return found
+
+
+def wrote_last(context: ReadOnlyContext, volume: str, generation: int) -> bool:
+    """Whether the ledger on a volume ends in this generation."""
+    record = context.status.volume(volume)
+    return record is not None and bool(record.lineage) and record.lineage[-1] == generation
+
+
+def _from_prior_network(context: ReadOnlyContext, prior: PriorNetwork) -> RecoveryBase:
+    """A recovered network that was lost, and of which it is not known whether it had opened."""
+    uid_of = {volume.name: volume.uid for volume in context.status.volumes}
+    return RecoveryBase(
+        base_attempt=prior.attempt,
+        base_service=prior.public_key,
+        base_certificate=prior.certificate,
+        base_recovery_count=prior.recovery_count,
+        configuration=list(prior.configuration.nodes),
+        configuration_seqno=prior.configuration.seqno,
+        pending=[list(p) for p in prior.configuration.pending],
+        node_volumes=dict(prior.node_volumes),
+        candidates=[
+            Candidate(volume=volume, claim_uid=uid_of.get(volume), lineage=list(lineage))
+            for volume, lineage in sorted(prior.lineages.items())
+        ],
+    )

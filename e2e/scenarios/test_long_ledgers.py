@@ -12,7 +12,7 @@ import pytest
 
 from e2e.harness.branches import kill_with_two_branches
 from e2e.harness.client import lengthen_ledger
-from e2e.harness.network import WHOLE, Network, Setting
+from e2e.harness.network import WHOLE, Network, Setting, bent
 from e2e.harness.operator import Operator
 from e2e.harness.tx_ids import tx_id
 from e2e.harness.waiting import eventually
@@ -107,6 +107,46 @@ def test_the_volume_of_the_node_that_made_the_snapshots_is_lost(network: NewNetw
     _every_node_is_spared_the_beginning(bank)
     bank.check_every_node_gives_receipts()
     bank.check_nothing_is_missing()
+
+
+@pytest.mark.extended
+def test_candidates_that_fail_with_a_snapshot_are_tried_without(network: NewNetwork, setting: Setting) -> None:
+    """As CCF does with one that it cannot read."""
+    has_one = """grep -qs '"Recover"' /config/config.json && ls /ledger/current/snapshots/snapshot_*"""
+    bank = network(spec={**SCRUBBED, "command": bent(setting, f"if {has_one}; then exit 1; fi")}).busy()
+    bank.write(3 * EVERY)
+    _wait_for_snapshots_on_every_volume(bank)
+    bank.kill(*bank.trusted())
+    attempt = bank.wait_for_winner()
+    chosen = next(one for one in attempt["candidates"] if one["volume"] == attempt["winner"]["volume"])
+    assert chosen["failedSnapshot"] >= EVERY
+    assert "snapshot" not in chosen
+    bank.let_members_recover()
+    bank.check_every_node_gives_receipts()
+    bank.check_nothing_is_missing()
+
+
+@pytest.mark.extended
+def test_a_joiner_fetches_its_snapshot_from_a_node(network: NewNetwork) -> None:
+    """No pod need be started that sends it one."""
+    bank = network(spec=SCRUBBED).open()
+    bank.write(5 * EVERY)
+    last = tx_id(bank.client.committed[-1].tx_id)[1]
+
+    def is_measured(status: dict[str, Any]) -> bool:
+        return any(tx_id((one.get("check") or {}).get("upTo") or "0.0")[1] >= 0.95 * last for one in status["volumes"])
+
+    bank.wait_for("it is known that the ledger fits on a new volume", is_measured)
+    before = set(bank.trusted())
+    bank.nodes = 4
+    bank.kubectl.apply(bank.manifest())
+    bank.let_members_recover(recoveries=0)
+    (joiner,) = set(bank.trusted()) - before
+    assert bank.interface(joiner).ask(lambda client: client.get("/node/state"))["startup_seqno"] >= EVERY
+    started = {event["involvedObject"]["name"] for event in bank.kubectl.list("events") if event["reason"] == "Started"}
+    assert joiner in started
+    assert f"{joiner}-history" not in started
+    bank.check_every_node_gives_receipts()
 
 
 # What may have become of the volume that has the snapshots

@@ -24,6 +24,7 @@ from ccf_operator.stage.backfill import backfill
 from ccf_operator.stage.history import held_up_to
 from ccf_operator.stage.joining import HistoryRequest, Part
 from ccf_operator.stage.reading import Reading
+from ccf_operator.stage.room import NoRoom
 from ccf_operator.stage.staging import stage
 from contract.sandbox import RunningNode, Sandbox
 from contract.services import newest_snapshot, snapshots_of, write
@@ -70,12 +71,15 @@ class Service:
         (self.root / name / "gen-0" / "manifest.json").write_text(json.dumps(plan_json(0, "Start")))
         return self.root / name
 
-    def joiner(self, generation: int, certificate: str | None = None, **history: Any) -> StagePlan:
+    def joiner(
+        self, generation: int, certificate: str | None = None, size: int | None = 1, **history: Any
+    ) -> StagePlan:
         found = survey([self.root / "source" / "gen-0" / "ledger"])
-        own = {"lineage": [0], "service": found.service_key} if generation else {"backfill": True, "ledgerBytes": 1}
+        own = {"lineage": [0], "service": found.service_key} if generation else {"backfill": True}
         known = {"leastSnapshot": 1, "joins": found.service_key, "snapshotSources": [self.address], **own}
         certificate = certificate or found.service_certificate
-        return plan(generation, "Join", serviceCertificate=certificate, history={**known, **history})
+        sized = {"leastLedgerBytes": size} if size is not None else {}
+        return plan(generation, "Join", serviceCertificate=certificate, **sized, history={**known, **history})
 
     def send(self, request: HistoryRequest, generation: Path) -> bool:
         self.asked.append(request)
@@ -118,7 +122,10 @@ async def another_snapshot(sandbox: Sandbox, node: RunningNode) -> tuple[int, Pa
 async def serving(sandbox: Sandbox, *features: str) -> Service:
     """With the snapshot of its opening and one more; it makes no other by itself."""
     host = sandbox.new_host()
-    node = await sandbox.start(host=host, network=interfaces(host, "SnapshotRead", *features))
+    network = interfaces(host, "SnapshotRead", *features)
+    known = network["rpc_interfaces"]
+    known["unendorsed"] = {**known["primary"], "bind_address": f"{host}:8084", "endorsement": {"authority": "Node"}}
+    node = await sandbox.start(host=host, network=network)
     await sandbox.activate(node)
     await sandbox.open(node)
     await newest_snapshot(node)
@@ -168,8 +175,8 @@ async def test_a_new_volume_asks_a_sender_where_a_fetched_snapshot_will_not_do(s
         "nobody answers": service.joiner(0, snapshotSources=[DEAD]),
         "too old": service.joiner(0, leastSnapshot=service.seqno + 1),
         "another service's": service.joiner(0, generate_member("another").certificate_pem),
-        "the ledger may not fit": service.joiner(0, ledgerBytes=1 << 60),
-        "nobody knows its size": service.joiner(0, ledgerBytes=None),
+        "the ledger may not fit": service.joiner(0, size=1 << 60),
+        "nobody knows its size": service.joiner(0, size=None),
     }
     for why, joiner in cases.items():
         service.asked.clear()
@@ -203,7 +210,7 @@ async def test_a_sender_goes_on_where_nodes_serve_no_more_and_replaces_what_is_d
 
     with monkeypatch.context() as patched:
         patched.setattr(shutil, "disk_usage", lambda _path: SimpleNamespace(free=first.path.stat().st_size))
-        with pytest.raises(OSError, match="are to be fetched"):
+        with pytest.raises(NoRoom):
             await service.backfilled(volumes["full"])
     assert names(volumes["full"] / "gen-0" / "history" / INCOMING / "history") == set()
 
@@ -217,3 +224,17 @@ async def test_a_sender_goes_on_where_nodes_serve_no_more_and_replaces_what_is_d
     shutil.copy(sandbox.root / "source" / "gen-0" / "ledger" / first.path.name, first.path)
     second.path.unlink()
     assert await service.backfilled(volumes["lacking"]) == [first.last]
+
+
+async def test_only_what_the_own_ledger_proves_is_taken_from_a_peer_that_the_service_has_not_endorsed(
+    sandbox: Sandbox,
+) -> None:
+    sandbox.build = Build.of(LATEST)
+    service = await serving(sandbox, "LedgerChunkRead")
+    stranger, new = service.node.node.address("unendorsed"), sandbox.root / "new"
+    assert await service.staged(service.volume("used"), service.joiner(1, snapshotSources=[stranger])) == service.seqno
+    assert service.asked == []
+    assert await service.staged(new, service.joiner(0, snapshotSources=[stranger])) == service.seqno
+    assert [request.part for request in service.asked] == [Part.SNAPSHOT]
+    service.trust(new)
+    assert await service.backfilled(new, stranger) == [0]

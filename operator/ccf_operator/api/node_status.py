@@ -209,6 +209,10 @@ class Backfill(StatusModel):
     failures: int = Field(default=0, description="How many pods that were to copy it have failed.")
     failed_at: Moment | None = Field(default=None, description="When the last of these was seen to have failed.")
     message: str | None = Field(default=None, description="Why it has.")
+    no_room: bool | None = Field(
+        default=None, description="It has failed because the volume is full, and no pod has come further since."
+    )
+    missing_bytes: int | None = Field(default=None, description="How many bytes more it needed, where that is known.")
 
 
 class UnhealthyReason(OpenEnum):

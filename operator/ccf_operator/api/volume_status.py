@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pydantic import Field
 
-from ccf_operator.api.base import Moment, RecordedTxID, StatusModel
+from ccf_operator.api.base import Moment, OpenEnum, RecordedTxID, StatusModel
 
 
 class ClaimedGeneration(StatusModel):
@@ -17,6 +17,15 @@ class ClaimedGeneration(StatusModel):
         description="How many recoveries the service has come through at most whose ledger it may hold; absent: it is "
         "not known.",
     )
+
+
+class ScrubFailure(OpenEnum):
+    """Why a scrubber could not read a volume."""
+
+    DISK_ERROR = "DiskError"
+    """The disk or its file system has failed."""
+    OTHER = "Other"
+    """Anything else."""
 
 
 class LedgerCheck(StatusModel):
@@ -32,6 +41,7 @@ class LedgerCheck(StatusModel):
     up_to: RecordedTxID | None = Field(default=None, description="TxID up to which the ledger was found whole.")
     damage: str | None = Field(default=None, description="What is damaged or missing; absent: nothing.")
     problem: str | None = Field(default=None, description="Why it could not be read, where it could not.")
+    failure: ScrubFailure | None = Field(default=None, description="Of which kind that problem is.")
     snapshots: int = Field(default=0, description="How many snapshots there are.")
     newest_snapshot: int | None = Field(
         default=None, description="Seqno of the newest snapshot that the ledger proves."
@@ -93,7 +103,8 @@ class VolumeRecord(StatusModel):
         description="Generations of failed attempts whose service members may have opened without having been asked.",
     )
     removed: list[int] = Field(
-        default_factory=list, description="Generations whose files were removed, by `spec.storage.retention`."
+        default_factory=list,
+        description="Generations whose files were removed, by `spec.storage.retention`; the newest 64.",
     )
     claimed: list[ClaimedGeneration] = Field(
         default_factory=list,

@@ -9,6 +9,9 @@ from ccf_operator.model.txid import TxID
 
 _DAMAGE_LIMIT = 400
 
+MOST_REMOVED = 64
+"""How many generations that were emptied are told, and kept on record: the newest."""
+
 
 @dataclass(frozen=True)
 class ScrubReport:
@@ -16,7 +19,7 @@ class ScrubReport:
     it was read from its first entry on.
 
     `newest_snapshot` is the seqno of the newest of the `snapshots` that the ledger proves; `proven_snapshots` and
-    `unproven_snapshots` are the seqnos of the newest few of each kind, the newest first. `removed` are all generations
+    `unproven_snapshots` are the seqnos of the newest few of each kind, the newest first. `removed` are generations
     of the volume that scrubbers have emptied, or begun to: one that was killed has told nobody. Sizes are in bytes.
     """
 
@@ -37,7 +40,8 @@ def dump_report(report: ScrubReport) -> str:
     """The report as JSON, short enough for a termination message."""
     damage = report.damage[:_DAMAGE_LIMIT] if report.damage is not None else None
     up_to = str(report.up_to) if report.up_to is not None else None
-    return json.dumps({**asdict(report), "up_to": up_to, "damage": damage}, separators=(",", ":"))
+    removed = sorted(report.removed)[-MOST_REMOVED:]
+    return json.dumps({**asdict(report), "up_to": up_to, "damage": damage, "removed": removed}, separators=(",", ":"))
 
 
 def parse_report(text: str) -> ScrubReport | None:

@@ -55,11 +55,12 @@ class HistoryPlan:
     backfill: bool = False
     """Of a joiner: it may start with a snapshot alone, for what came before is copied while it runs."""
     snapshot_sources: tuple[str, ...] = ()
-    """Of a joiner: `host:port` of the nodes that may serve a snapshot; first whom it joins through."""
+    """Of a joiner: `host:port` of the nodes that may serve a snapshot; first whom it joins through.
+
+    One that is backfilled has them only where `StagePlan.least_ledger_bytes` is of nearly all of the ledger.
+    """
     chunk_sources: tuple[str, ...] = ()
-    """Of a joiner that is backfilled: those of them that may serve files of the ledger, in the order to ask them."""
-    ledger_bytes: int | None = None
-    """Of a joiner that is backfilled: about how large the ledger is; None: nobody knows."""
+    """Of a joiner that is backfilled: the nodes that may serve files of the ledger, in the order to ask them."""
 
     def to_json(self) -> dict[str, Any]:
         """As the plan has it: without what is left at its default."""
@@ -75,7 +76,6 @@ class HistoryPlan:
             "backfill": self.backfill or None,
             "snapshotSources": list(self.snapshot_sources) or None,
             "chunkSources": list(self.chunk_sources) or None,
-            "ledgerBytes": self.ledger_bytes,
         }
         return {key: value for key, value in every.items() if value is not None}
 
@@ -191,7 +191,7 @@ def _history(found: dict[str, Any], generation: int) -> HistoryPlan:
     lineage = tuple(_number(it, "history.lineage") for it in found.get("lineage") or ())
     if list(lineage) != sorted({*lineage}) or any(old >= generation for old in lineage):
         raise BadPlan(f"history.lineage {list(lineage)} is not ascending and below generation {generation}")
-    least, until, size = found.get("leastSnapshot"), found.get("until"), found.get("ledgerBytes")
+    least, until = found.get("leastSnapshot"), found.get("until")
     try:
         return HistoryPlan(
             least_snapshot=None if least is None else _number(least, "history.leastSnapshot"),
@@ -205,7 +205,6 @@ def _history(found: dict[str, Any], generation: int) -> HistoryPlan:
             backfill=bool(found.get("backfill")),
             snapshot_sources=_addresses(found, "snapshotSources"),
             chunk_sources=_addresses(found, "chunkSources"),
-            ledger_bytes=None if size is None else _number(size, "history.ledgerBytes"),
         )
     except (ValueError, TypeError) as error:
         raise BadPlan(f"'history': {error}") from error

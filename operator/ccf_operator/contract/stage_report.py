@@ -42,6 +42,8 @@ class ExitCode(IntEnum):
     OUTDATED = 6
     WRITTEN = 7
     NO_ROOM = 8
+    DISK_ERROR = 9
+    """Of a scrubber: the disk or its file system has failed."""
 
 
 @dataclass(frozen=True)

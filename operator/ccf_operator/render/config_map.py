@@ -78,7 +78,6 @@ def _history(order: NodeOrder, history: LedgerHistory) -> HistoryPlan:
         backfill=bool(history.backfill),
         snapshot_sources=order.snapshot_sources,
         chunk_sources=order.chunk_sources,
-        ledger_bytes=order.ledger_bytes,
     )
 
 

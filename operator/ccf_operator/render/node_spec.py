@@ -11,7 +11,7 @@ from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.releases import ASSUMED, support
 from ccf_operator.ccf.versions.settings import unsupported_settings
 from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
-from ccf_operator.domain.membership.ledger_history import expected_ledger_bytes, file_sources
+from ccf_operator.domain.membership.ledger_history import file_sources, may_fetch_snapshot
 from ccf_operator.domain.observation import SpecReferences
 from ccf_operator.domain.spec_digests import spec_of_node
 from ccf_operator.model import names
@@ -57,9 +57,7 @@ class NodeOrder:
     snapshot_sources: tuple[str, ...] = ()
     """`host:port` of the nodes that a joiner may fetch a snapshot from."""
     chunk_sources: tuple[str, ...] = ()
-    """Those of them that its volume may be backfilled from; last whom it joins through, which has most to do."""
-    ledger_bytes: int | None = None
-    """About how large the ledger is that a joiner's volume is backfilled with; None if nobody knows."""
+    """Those that its volume may be backfilled from; last whom it joins through, which has most to do."""
 
     ccf_version: CCFVersion | None = None
     """Of the CCF in its image; None if nobody knows it."""
@@ -145,9 +143,8 @@ def order(
         possibly_opened=possibly_opened,
         former=former,
         history_token=history_token,
-        snapshot_sources=tuple(_serves_files_at(one) for one in sources),
+        snapshot_sources=tuple(_serves_files_at(one) for one in sources if may_fetch_snapshot(status, record)),
         chunk_sources=tuple(_serves_files_at(one) for one in with_chunks if record.backfill is not None),
-        ledger_bytes=expected_ledger_bytes(status) if record.backfill is not None else None,
         ccf_version=version,
         peer_versions=frozenset(
             (version if one.image == record.image else None) or _reported_version(one)

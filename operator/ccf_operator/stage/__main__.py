@@ -15,6 +15,7 @@ nothing.
 from __future__ import annotations
 
 import argparse
+import errno
 import json
 import sys
 from collections.abc import Sequence
@@ -29,11 +30,15 @@ from ccf_operator.model import names
 from ccf_operator.stage.joining import HistoryRequest, Receive
 from ccf_operator.stage.json_log import say as _say
 from ccf_operator.stage.reading import Reading
+from ccf_operator.stage.room import report_failure
 from ccf_operator.stage.staging import stage
 from ccf_operator.stage.surveying import report_survey, survey_with_progress
 from ccf_operator.stage.termination import exit_on_sigterm
 
 TERMINATION_LOG = Path("/dev/termination-log")
+
+_DISK_ERRORS = (errno.EIO, errno.EBADMSG, 117)
+"""The last two are what file systems answer whose own structures are damaged; 117 is EUCLEAN, which only Linux has."""
 
 
 def main(arguments: Sequence[str]) -> int:
@@ -104,7 +109,8 @@ def _scrub(arguments: Sequence[str]) -> int:
     try:
         report = scrub(options.volume, options.writable, order, _say)
     except OSError as error:
-        return _fail(error, options.termination_log)
+        failed = _fail(error, options.termination_log)
+        return ExitCode.DISK_ERROR if error.errno in _DISK_ERRORS else failed
     options.termination_log.write_text(dump_report(report))
     return ExitCode.STAGED
 
@@ -159,6 +165,10 @@ def _backfill(arguments: Sequence[str]) -> int:
         with _told(reading := Reading(), options.progress):
             backfill(options.volume, options.writable, plan, _say, reading, _receiver(plan, options.progress, reading))
     except (BadPlan, NotFilled, OSError) as error:
+        if isinstance(error, OSError) and (report := report_failure(error, None)).outcome is Outcome.NO_ROOM:
+            _say("failed", **report.to_json())
+            options.termination_log.write_text(termination_message(report))
+            return report.exit_code
         return _fail(error, options.termination_log)
     options.termination_log.write_text("")
     return ExitCode.STAGED

@@ -50,7 +50,7 @@ def backfill(volume: Path, writable: Path, plan: StagePlan, say: Say, reading: R
         incoming = _Incoming(
             writable, history / INCOMING, started_from, plan.history or HistoryPlan(None), say, reading
         )
-        chunks = incoming.fetched(generation / LEDGER) or incoming.received(receive)
+        chunks = incoming.fetched(generation / LEDGER, plan.service_certificate) or incoming.received(receive)
         for chunk in reversed(chunks):
             if chunk.first == 1:  # it stands for all the others, also after a power cut
                 sync_directory(history)
@@ -70,19 +70,19 @@ class _Incoming:
     say: Say
     reading: Reading
 
-    def fetched(self, own_ledger: Path) -> Sequence[LedgerFile] | None:
-        """The files, from nodes that serve them; None: a sender is needed, which goes on from what has come.
+    def fetched(self, own_ledger: Path, service_certificate: str | None) -> Sequence[LedgerFile] | None:
+        """The files, from nodes of this service (PEM); None: a sender is needed, which goes on from what has come.
 
         `own_ledger` is what the volume's node writes: once it is trusted that has the evidence, which others serve only
         when its file is closed.
         """
-        if not self.plan.chunk_sources:
+        if not self.plan.chunk_sources or service_certificate is None:
             return None
         from ccf_operator.stage.fetch_chunks import fetch_chunks
 
         request = self._request()
         with surveying_in_background(self.writable, self.directory / HISTORY, self.say):
-            fetch_chunks(self.plan.chunk_sources, request, self.directory, self.say, self.reading)
+            fetch_chunks(self.plan.chunk_sources, service_certificate, request, self.directory, self.say, self.reading)
         if held_up_to(self.directory / HISTORY) < self.snapshot.seqno:
             return None
         served = read_lineage([self.directory / EVIDENCE]).committed_end

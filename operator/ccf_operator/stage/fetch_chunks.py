@@ -6,7 +6,6 @@ history before the snapshot that it has started from, and no file that is still 
 
 from __future__ import annotations
 
-import errno
 import shutil
 from collections.abc import Sequence
 from contextlib import ExitStack, closing
@@ -19,24 +18,36 @@ from ccf_operator.stage.history import held_up_to
 from ccf_operator.stage.joining import EVIDENCE, PARTIAL, HistoryRequest, remove_what_is_replaced
 from ccf_operator.stage.node_files import AMPLE, NodeFiles, NotToBeHad, Offer
 from ccf_operator.stage.reading import Reading
+from ccf_operator.stage.room import NoRoom
 from ccf_operator.stage.surveying import Say
 
 _CHUNKS = "/node/ledger_chunk"
 
 
-def fetch_chunks(sources: Sequence[str], request: HistoryRequest, generation: Path, say: Say, reading: Reading) -> None:
+def fetch_chunks(
+    sources: Sequence[str],
+    service_certificate: str,
+    request: HistoryRequest,
+    generation: Path,
+    say: Say,
+    reading: Reading,
+) -> None:
     """Fetch what follows the files in a generation's history, up to the evidence of the snapshot at `request.least`.
 
-    It ends at the first file that none of the `sources` (`host:port`, asked in this order) serves, and verifies
-    nothing. A file has its name only once it is whole. Raises OSError: before anything is written, if it will not fit.
+    It ends at the first file that none of the `sources` (`host:port`, asked in this order) serves under a certificate
+    that this service (PEM) has endorsed, and verifies no file. A file has its name only once it is whole. Raises
+    OSError; NoRoom before anything is written, if it will not fit.
     """
     remove_what_is_replaced(generation)
     with ExitStack() as connections:
-        nodes = {source: connections.enter_context(closing(NodeFiles(source, AMPLE))) for source in sources}
+        nodes = {
+            source: connections.enter_context(closing(NodeFiles(source, AMPLE, service_certificate)))
+            for source in sources
+        }
         offers = _offers(list(nodes.values()), held_up_to(generation / HISTORY), request.evidence, say)
         size = sum(offer.size for offer in offers)
         if (free := shutil.disk_usage(generation).free) < size:
-            raise OSError(errno.ENOSPC, f"{size:,} bytes of the ledger are to be fetched, and {free:,} are free")
+            raise NoRoom(size, free)
         reading.expect(size)
         for node in nodes.values():
             node.close()  # its turn may come later than it keeps an idle connection

@@ -49,10 +49,14 @@ class SnapshotFetcher:
             offers = (node.offer(f"{_SNAPSHOTS}/snapshot_{it.seqno}_{it.told_at}.committed", it.seqno) for it in wanted)
             return [offer for offer in offers if offer is not None]
 
-        return self._first(ask, lambda snapshot: is_proven(snapshot, survey)) if wanted else None
+        # Anybody may have it: a candidate that has lost is of another service.
+        return self._first(None, ask, lambda snapshot: is_proven(snapshot, survey)) if wanted else None
 
     def newest_signed(self, service_certificate: str, least: int) -> SnapshotFile | None:
-        """The primary's newest, if it is from the seqno `least` on and this service (PEM) has signed its receipt."""
+        """The primary's newest, if it is from the seqno `least` on and this service (PEM) has signed its receipt.
+
+        Only a node of that service is asked: no receipt vouches for the seqnos in the name of the file.
+        """
 
         def ask(node: NodeFiles) -> list[Offer]:
             named = snapshot_file(Path(node.find(_SNAPSHOTS) or ""))
@@ -61,19 +65,23 @@ class SnapshotFetcher:
             offer = node.offer(f"{_SNAPSHOTS}/{named.path.name}", named.seqno)
             return [offer] if offer is not None else []
 
-        return self._first(ask, lambda snapshot: is_signed_by_service(snapshot, service_certificate))
+        return self._first(
+            service_certificate, ask, lambda snapshot: is_signed_by_service(snapshot, service_certificate)
+        )
 
     def _first(
-        self, ask: Callable[[NodeFiles], Sequence[Offer]], holds: Callable[[SnapshotFile], bool]
+        self, endorser: str | None, ask: Callable[[NodeFiles], Sequence[Offer]], holds: Callable[[SnapshotFile], bool]
     ) -> SnapshotFile | None:
-        for offer in gather_offers(self.sources, ask, self.patience, self.say):
+        for offer in gather_offers(self.sources, endorser, ask, self.patience, self.say):
             wanted = snapshot_file(self.directory / offer.name)
-            if wanted is not None and self._fetch(offer, wanted, holds):
+            if wanted is not None and self._fetch(offer, endorser, wanted, holds):
                 return wanted
         self.say("no-snapshot-fetched", sources=list(self.sources))
         return None
 
-    def _fetch(self, offer: Offer, wanted: SnapshotFile, holds: Callable[[SnapshotFile], bool]) -> bool:
+    def _fetch(
+        self, offer: Offer, endorser: str | None, wanted: SnapshotFile, holds: Callable[[SnapshotFile], bool]
+    ) -> bool:
         """Fetch one snapshot from one node; whether it is there now, and holds."""
         partial = replace(wanted, path=wanted.path.with_name(f".{offer.name}.part"))
         partial.path.unlink(missing_ok=True)  # of a scrubber that was killed
@@ -81,7 +89,7 @@ class SnapshotFetcher:
             if (free := shutil.disk_usage(self.directory).free) < ROOM * offer.size:
                 raise NotToBeHad(f"it has {offer.size:,} bytes, and only {free:,} are free")
             self.reading.expect(offer.size)
-            with closing(NodeFiles(offer.source, AMPLE)) as node:
+            with closing(NodeFiles(offer.source, AMPLE, endorser)) as node:
                 node.download(offer, partial.path, self.reading)
             if not holds(partial):
                 self.say("refused", snapshot=offer.name, source=offer.source, why="nothing proves it")

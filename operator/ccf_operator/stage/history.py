@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 import shutil
 from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -59,8 +60,9 @@ def find_starting_point(
         if snapshot.seqno < least:
             return None
         chunks = chunks_up_to(lineage.committed, snapshot.seqno)
-        if chunks is not None and is_proven(snapshot, found):
-            return StartingPoint(snapshot, chunks)
+        with suppress(OSError):  # one that cannot be read is not proven, and the ledger does without
+            if chunks is not None and is_proven(snapshot, found):
+                return StartingPoint(snapshot, chunks)
     return None
 
 

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 from ccf_operator.ccf.ledger.files import LedgerFile, Lineage, chain, read_lineage
 from ccf_operator.contract.layout import HISTORY, INCOMING, LEDGER, SNAPSHOTS
 from ccf_operator.contract.layout import generation as directory_name
-from ccf_operator.contract.stage_plan import HistoryPlan
+from ccf_operator.contract.stage_plan import HistoryPlan, StagePlan
 from ccf_operator.model.node_command import Command
 from ccf_operator.stage.durable_files import copy_file
 from ccf_operator.stage.generations import generation_numbers, read_manifest
@@ -48,7 +48,7 @@ PARTIAL = ".part"
 """What the name of a file ends with while it is received: it is none of a ledger, and no snapshot, by that."""
 
 AMPLE_ROOM = 1.5
-"""So many times the ledger's expected size is room beyond doubt. With less a sender is asked, who knows the size."""
+"""So many times the ledger's known size is room beyond doubt. With less a sender is asked, who knows the size."""
 
 
 class NoSnapshot(Exception):
@@ -95,22 +95,19 @@ def remove_what_is_replaced(generation: Path) -> None:
     keep_files(generation / HISTORY, chain(read_lineage([generation / HISTORY]).committed))
 
 
-def receive_snapshot(
-    generation: Path, history: HistoryPlan, service_certificate: str, say: Say, reading: Reading, receive: Receive
-) -> int | None:
+def receive_snapshot(generation: Path, plan: StagePlan, say: Say, reading: Reading, receive: Receive) -> int | None:
     """Lay out a snapshot for a joiner, without the ledger before it; its seqno.
 
-    None: there is none whose receipt the service that is joined has signed. Only such a one is sure not to reach beyond
-    the end of its ledger (CCF facts §14.3). Raises OSError.
+    None: it is not to be backfilled, or there is none whose receipt the service that is joined has signed. Only such a
+    one is sure not to reach beyond the end of its ledger (CCF facts §14.3). Raises OSError.
     """
+    history, service_certificate, size = plan.history, plan.service_certificate, plan.least_ledger_bytes
+    if history is None or not history.backfill or service_certificate is None:
+        return None
     from ccf_operator.ccf.ledger.snapshots import complete_snapshots, is_signed_by_service
 
-    least, expected = history.least_snapshot or 0, history.ledger_bytes
-    if (
-        history.snapshot_sources
-        and expected is not None
-        and shutil.disk_usage(generation).free >= AMPLE_ROOM * expected
-    ):
+    least = history.least_snapshot or 0
+    if history.snapshot_sources and size and shutil.disk_usage(generation).free >= AMPLE_ROOM * size:
         fetched = _fetcher(generation, history, say, reading).newest_signed(service_certificate, least)
         if fetched is not None:
             return fetched.seqno

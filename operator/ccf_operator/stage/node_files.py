@@ -1,6 +1,7 @@
 """Asking nodes for the files that they serve to each other: snapshots and chunks of the ledger (CCF facts §1.1, §14.3).
 
-No certificate is checked, for it proves nothing that the ledger does not: whoever answers, the file must prove itself.
+Whoever inherits the address of a pod can answer, and make up a ledger that agrees with itself. So a peer must show a
+certificate that the service has endorsed, unless the volume's own ledger tells the digest of the file.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ from pathlib import Path
 from queue import Empty, SimpleQueue
 from urllib.parse import urlsplit
 
+from ccf_operator.model.identity import BadCertificate, endorsed_by
 from ccf_operator.stage.durable_files import copy_stream_unsynced, sync_file
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.surveying import Say
@@ -60,13 +62,17 @@ class Offer:
 
 
 class NodeFiles:
-    """A connection to the interface of a node at `host:port`, made when it is needed. Questions raise NotToBeHad."""
+    """A connection to the interface of a node at `host:port`, made when it is needed. Questions raise NotToBeHad.
 
-    def __init__(self, source: str, patience: Patience) -> None:
+    `endorser`: the certificate (PEM) of the service that must have issued the peer's, whether that has expired or not.
+    None: anybody may answer.
+    """
+
+    def __init__(self, source: str, patience: Patience, endorser: str | None) -> None:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
         context.set_alpn_protocols(["http/1.1"])
-        self.source, self._context, self._patience = source, context, patience
+        self.source, self._context, self._patience, self._endorser = source, context, patience, endorser
         self._connection = http.client.HTTPConnection(source)
 
     def close(self) -> None:
@@ -115,14 +121,16 @@ class NodeFiles:
                 with socket.create_connection((connection.host, connection.port), self._patience.connection) as plain:
                     plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                     plain.settimeout(self._patience.answer)
-                    connection.sock = self._context.wrap_socket(plain)
+                    connection.sock = secured = self._context.wrap_socket(plain)
+                if self._endorser is not None and not endorsed_by(secured.getpeercert(True) or b"", self._endorser):
+                    raise BadCertificate("the service has not endorsed its certificate")
             connection.request(method, path, headers=headers or {})
             with connection.getresponse() as response:
                 body = response.read(limit)
                 if response.length:
                     self.close()
                 return response, body
-        except (http.client.HTTPException, OSError) as error:
+        except (http.client.HTTPException, OSError, BadCertificate) as error:
             self.close()
             raise NotToBeHad(str(error) or type(error).__name__) from error
 
@@ -142,18 +150,23 @@ class _Pieces:
 
 
 def gather_offers(
-    sources: Sequence[str], ask: Callable[[NodeFiles], Sequence[Offer]], patience: Patience, say: Say
+    sources: Sequence[str],
+    endorser: str | None,
+    ask: Callable[[NodeFiles], Sequence[Offer]],
+    patience: Patience,
+    say: Say,
 ) -> Iterator[Offer]:
     """What nodes offer that are asked side by side: what ends latest first, of equals that of the first source.
 
-    One that is dead or silent holds up nobody who has an offer for longer than `patience.better`.
+    One that is dead or silent holds up nobody who has an offer for longer than `patience.better`. `endorser`: as for
+    `NodeFiles`.
     """
     answers: SimpleQueue[Sequence[Offer] | NotToBeHad] = SimpleQueue()
 
     def ask_one(source: str) -> None:
         answer: Sequence[Offer] | NotToBeHad = ()
         try:
-            with closing(NodeFiles(source, patience)) as node:
+            with closing(NodeFiles(source, patience, endorser)) as node:
                 answer = ask(node)
         except NotToBeHad as error:
             answer = NotToBeHad(f"{source}: {error}")

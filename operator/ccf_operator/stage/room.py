@@ -14,7 +14,7 @@ from pathlib import Path
 from ccf_operator.ccf.ledger.files import LedgerFile, Lineage, chain, read_lineage
 from ccf_operator.contract.layout import HISTORY
 from ccf_operator.contract.stage_plan import StagePlan
-from ccf_operator.contract.stage_report import RoomReport
+from ccf_operator.contract.stage_report import Outcome, Report, RoomReport
 from ccf_operator.stage.history import ledger_directories
 
 WRITTEN_BY_CCF = 256 << 10
@@ -27,6 +27,14 @@ class NoRoom(OSError):
     def __init__(self, needed: int, free: int) -> None:
         super().__init__(f"{needed:,} bytes would be written, and {free:,} are free")
         self.errno, self.missing = errno.ENOSPC, needed - free
+
+
+def report_failure(error: OSError, generation: int | None) -> Report:
+    """What is told of an error: whether it is for want of room, and of how much."""
+    if isinstance(error, NoRoom):
+        return Report(Outcome.NO_ROOM, generation, error=str(error), missing_bytes=error.missing)
+    outcome = Outcome.NO_ROOM if error.errno in (errno.ENOSPC, errno.EDQUOT) else Outcome.FAILED
+    return Report(outcome, generation, error=f"{type(error).__name__}: {error}")
 
 
 def refuse_full_volume(volume: Path, plan: StagePlan) -> None:

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from ccf_operator.ccf.ledger.files import Lineage, read_lineage
-from ccf_operator.ccf.ledger.snapshots import complete_snapshots, is_proven, unfinished_snapshots
+from ccf_operator.ccf.ledger.snapshots import SnapshotFile, complete_snapshots, is_proven, unfinished_snapshots
 from ccf_operator.ccf.ledger.survey import Survey
 from ccf_operator.contract.layout import HISTORY, LEDGER, SNAPSHOTS, VERIFIED
 from ccf_operator.contract.layout import generation as directory_name
@@ -68,7 +68,7 @@ def scrub(volume: Path, writable: Path, order: ScrubOrder, say: Say) -> ScrubRep
     with suppress(OSError):  # a recovery takes longer, no more
         write_verified(writable / VERIFIED, survey.verified)
     snapshots = complete_snapshots(snapshot_directories(volume, lineage))
-    proven = next((one.seqno for one in snapshots if is_proven(one, survey)), None)
+    proven = next((one.seqno for one in snapshots if _is_readable_and_proven(one, survey, say)), None)
     if found.damage is None:
         own = writable / directory_name(order.generation) / SNAPSHOTS
         fetched = SnapshotFetcher(order.snapshot_sources, own, say).newest_proven(survey, proven or 0)
@@ -79,7 +79,7 @@ def scrub(volume: Path, writable: Path, order: ScrubOrder, say: Say) -> ScrubRep
         for number in order.remove:
             _empty(writable / directory_name(number))
     left = complete_snapshots(snapshot_directories(volume, lineage))
-    good = {one.seqno for one in left if one.seqno == proven or is_proven(one, survey)}
+    good = {one.seqno for one in left if one.seqno == proven or _is_readable_and_proven(one, survey, say)}
     room = shutil.disk_usage(volume)
     return ScrubReport(
         whole=order.whole,
@@ -104,6 +104,15 @@ def is_complete_copy(order: ScrubOrder, survey: Survey, damage: str | None) -> b
 def removed_generations(volume: Path) -> tuple[int, ...]:
     """Those of a volume that scrubbers have emptied, or begun to, the oldest first. Raises OSError."""
     return tuple(it for it in sorted(generation_numbers(volume)) if (volume / directory_name(it) / REMOVED).exists())
+
+
+def _is_readable_and_proven(snapshot: SnapshotFile, survey: Survey, say: Say) -> bool:
+    """A snapshot that cannot be read says nothing against the ledger."""
+    try:
+        return is_proven(snapshot, survey)
+    except OSError as error:
+        say("not-read", snapshot=snapshot.path.name, error=str(error))
+        return False
 
 
 def _newest(seqnos: Iterable[int]) -> tuple[int, ...]:
@@ -141,7 +150,10 @@ def _remove_old_snapshots(directories: Sequence[Path], kept: int, proven: int, s
     old = [one.path for one in complete if one.seqno < proven and one.seqno not in newest]
     for path in [*old, *unfinished_snapshots(directories, proven)]:
         say("removing", snapshot=path.name)
-        path.unlink(missing_ok=True)
+        try:
+            path.unlink(missing_ok=True)
+        except OSError as error:
+            say("not-removed", snapshot=path.name, error=str(error))
 
 
 def _empty(generation: Path) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import errno
 import json
 from dataclasses import replace
 from pathlib import Path
@@ -21,7 +20,7 @@ from ccf_operator.stage.joining import NoSnapshot, Receive, lay_out_history, rec
 from ccf_operator.stage.later_services import possible_openings
 from ccf_operator.stage.ownership import BelongsToAnother, refuse_files_of_another
 from ccf_operator.stage.reading import Reading
-from ccf_operator.stage.room import NoRoom, measure_room, refuse_full_volume, require_room_for_ledger
+from ccf_operator.stage.room import measure_room, refuse_full_volume, report_failure, require_room_for_ledger
 from ccf_operator.stage.surveying import Say, report_survey, survey_and_remember, survey_on_volume
 
 if TYPE_CHECKING:
@@ -54,9 +53,7 @@ def stage(
             return _recover(volume, plan, directory, say, reading)
         if plan.history is None:
             return Report(Outcome.STAGED, plan.generation, room=require_room_for_ledger(directory, plan))
-        snapshot = None
-        if plan.history.backfill and plan.service_certificate is not None:
-            snapshot = receive_snapshot(directory, plan.history, plan.service_certificate, say, reading, receive)
+        snapshot = receive_snapshot(directory, plan, say, reading, receive)
         snapshot = snapshot or lay_out_history(volume, directory, plan.history, say, reading, receive)
         return Report(Outcome.STAGED, plan.generation, snapshot=snapshot, room=require_room_for_ledger(directory, plan))
     except Outdated as outdated:
@@ -69,11 +66,8 @@ def stage(
         return Report(Outcome.MISSING, plan.generation, error=str(missing))
     except (NoSnapshot, BelongsToAnother) as reason:
         return Report(Outcome.FAILED, plan.generation, error=str(reason))
-    except NoRoom as full:
-        return Report(Outcome.NO_ROOM, plan.generation, error=str(full), missing_bytes=full.missing)
     except OSError as error:
-        outcome = Outcome.NO_ROOM if error.errno in (errno.ENOSPC, errno.EDQUOT) else Outcome.FAILED
-        return Report(outcome, plan.generation, error=f"{type(error).__name__}: {error}")
+        return report_failure(error, plan.generation)
 
 
 def _recover(volume: Path, plan: StagePlan, directory: Path, say: Say, reading: Reading) -> Report:

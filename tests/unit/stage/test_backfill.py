@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import shutil
 from pathlib import Path
 from types import SimpleNamespace
@@ -10,8 +11,9 @@ import pytest
 
 from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.contract.layout import INCOMING
-from ccf_operator.contract.stage_plan import StagePlan
-from ccf_operator.contract.stage_report import Outcome
+from ccf_operator.contract.stage_plan import StagePlan, dump_plan
+from ccf_operator.contract.stage_report import ExitCode, Outcome, parse_report
+from ccf_operator.stage.__main__ import main
 from ccf_operator.stage.backfill import NotFilled, backfill
 from ccf_operator.stage.history import ledger_directories
 from ccf_operator.stage.joining import HistoryRequest, Part, Receive
@@ -147,3 +149,19 @@ def test_the_next_joiner_on_the_volume_takes_over_what_a_backfill_has_received(t
     assert stage(target, plan(1, "Join", history=history), silent, receive=carried).snapshot == 167
     assert carried.asked == HistoryRequest(42, 1)
     assert (names(target / "gen-0" / "history"), names(target / "gen-1" / "history")) == (set(), COMMITTED)
+
+
+def test_the_command_tells_a_full_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def full(*_arguments: object, **_options: object) -> None:
+        raise OSError(errno.ENOSPC, "No space left on device")
+
+    source, target = started(tmp_path)
+    (planned := tmp_path / "plan").write_text(dump_plan(joiner()))
+    given = {"plan": planned, "volume": target, "writable": target, "termination-log": tmp_path / "log"}
+    with monkeypatch.context() as disk:
+        disk.setattr(Path, "mkdir", full)
+        code = main(["backfill", "--progress=127.0.0.1:0", *(f"--{key}={value}" for key, value in given.items())])
+    told = parse_report((tmp_path / "log").read_text())
+    assert (code, told and told.outcome) == (ExitCode.NO_ROOM, Outcome.NO_ROOM)
+    fill(target, Carried(source))
+    assert names(target / "gen-0" / "history") == COMMITTED

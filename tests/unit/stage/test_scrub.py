@@ -10,6 +10,7 @@ import pytest
 
 from ccf_operator.ccf.ledger.checkpoints import SAMPLE, SAMPLES
 from ccf_operator.contract.scrub_report import dump_report, parse_report
+from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.model.txid import TxID
 from ccf_operator.stage.__main__ import main
 from ccf_operator.stage.reading import Reading
@@ -185,3 +186,23 @@ def test_a_volume_that_cannot_be_read_is_no_damaged_one(tmp_path: Path) -> None:
     arguments = ["--volume", str(tmp_path), "--writable", str(tmp_path), "--generation", "0", "--keep-snapshots", "1"]
     assert main(["scrub", *arguments, "--termination-log", str(log)]) == 1
     assert "FileNotFoundError" in log.read_text()
+
+
+def fail_on_reading(path: Path) -> None:
+    """It is a regular file, and its first byte gives EIO."""
+    path.unlink()
+    path.symlink_to("/proc/self/mem")
+
+
+def test_a_snapshot_that_cannot_be_read_is_not_proven(volume: Path) -> None:
+    fail_on_reading(next((volume / "gen-0" / "snapshots").glob("snapshot_42_*")))
+    found = scrub(volume, volume, ScrubOrder(0, keep_snapshots=3), silent)
+    assert (found.up_to, found.damage, found.unproven_snapshots) == (TxID(2, 167), None, (167, 42))
+    fail_on_reading(next((volume / "gen-0" / "snapshots").glob("snapshot_167_*")))
+    assert stage(volume, plan(1, history={"leastSnapshot": 1}), silent).exit_code is ExitCode.STAGED
+
+
+def test_a_disk_that_fails_is_told_by_the_exit_code(volume: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(shutil, "disk_usage", lambda _path: Path("/proc/self/mem").read_bytes())
+    arguments = ["--volume", str(volume), "--writable", str(volume), "--generation", "0", "--keep-snapshots", "1"]
+    assert main(["scrub", *arguments, "--termination-log", str(volume / "log")]) == ExitCode.DISK_ERROR

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from datetime import timedelta
 
 from ccf_operator.api.node_status import Backfill, NodeRecord
+from ccf_operator.contract.stage_report import ExitCode, parse_report
 from ccf_operator.domain.backoff import wait_after
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import BackfillVolume, DeletePod, Effect
@@ -46,6 +47,15 @@ def updated_backfill(context: ReadOnlyContext, record: NodeRecord) -> Backfill |
     ended = pod.scanner.terminated
     if ended is not None and ended.exit_code == 0:
         return None
+    if ended is not None and ended.exit_code == ExitCode.NO_ROOM:
+        report = parse_report(ended.message)
+        return Backfill(
+            failures=known.failures + 1,
+            failed_at=context.now,
+            message=(report.error if report is not None else None) or "the volume is full",
+            no_room=True,
+            missing_bytes=report.missing_bytes if report is not None else None,
+        )
     if ended is not None:
         why = ended.message[-300:] or f"exit code {ended.exit_code}"
     elif pod.phase == "Failed":
@@ -55,6 +65,8 @@ def updated_backfill(context: ReadOnlyContext, record: NodeRecord) -> Backfill |
     else:
         said = context.observation.read.get(pod.name)
         read = update_read_progress(known.read, said, context.spec.recovery, context.now)
+        if read is not None and read.done:  # a pod checks the room before it receives anything
+            known = known.model_copy(update={"no_room": None, "missing_bytes": None})
         return known.model_copy(update={"read": read})
     return Backfill(failures=known.failures + 1, failed_at=context.now, message=why)
 

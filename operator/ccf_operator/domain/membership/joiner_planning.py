@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 from ccf_operator.api.attempt_status import CandidateResult
 from ccf_operator.api.node_status import Backfill, Command, NodeRecord
@@ -17,7 +17,7 @@ from ccf_operator.domain.cluster.expansion import is_of_another_class
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.backfill import may_backfill
 from ccf_operator.domain.membership.ledger_history import history_for_joiner, is_copying_long_ledger
-from ccf_operator.domain.membership.volume_room import lacks_room
+from ccf_operator.domain.membership.volume_room import lacks_room, refused_for_room_at
 from ccf_operator.domain.nodes.image_refusals import may_start_joiner
 from ccf_operator.domain.nodes.join_interface import port_to_join_through
 from ccf_operator.domain.nodes.new_records import new_node, new_volume
@@ -46,8 +46,8 @@ def free_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
     """Volumes a joiner can write on, without those that are set aside or known to be too full.
 
     Those on machines without another node come first, and none that was last used on a machine that is being drained.
-    One that had no room is tried again, unless the spec gives new ones more by now. One of another storage class
-    will do where a node is missing: that must not wait for a class that may not work.
+    Those that had no room come last, and are tried again in turn, unless the spec gives new ones more by now. One of
+    another storage class will do where a node is missing: that must not wait for a class that may not work.
     """
     failures, wanted = context.status.join_failures, storage_digest(context.spec)
     full = failures.full_volume if failures is not None else None
@@ -63,7 +63,12 @@ def free_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
         and not (volume.name == full and volume.storage != wanted)
     ]
     held = {record.machine.name for record in context.live_nodes() if record.machine is not None}
-    return iter(sorted(found, key=lambda volume: volume.machine in held))
+
+    def order(volume: VolumeRecord) -> tuple[bool, datetime, bool]:
+        refused_at = refused_for_room_at(context, volume)
+        return refused_at is not None, refused_at or context.now, volume.machine in held
+
+    return iter(sorted(found, key=order))
 
 
 def unused_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:

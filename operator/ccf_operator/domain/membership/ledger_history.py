@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from datetime import timedelta
 
-from ccf_operator.api.node_status import Command, LedgerHistory, NodeRecord
+from ccf_operator.api.node_status import Command, LedgerHistory, NodeRecord, StopReason
 from ccf_operator.api.spec import AccessMode, CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import LedgerCheck, VolumeRecord
@@ -80,21 +80,27 @@ def history_for_joiner(
 def file_sources(status: NetworkStatus, joiner: NodeRecord) -> list[NodeRecord]:
     """The nodes that a joiner may fetch files from, first whom it joins through.
 
-    Those that are told to stop are among them: a candidate that has lost may be the only one with a snapshot.
+    Those that are told to stop are among them: a candidate that has lost may be the only one with a snapshot. A joiner
+    that is backfilled has no ledger to prove a file by, and asks only at interfaces that the service has endorsed.
     """
     running = (it for it in status.nodes if it.ended is None and it.pod_ip is not None)
     admitted = (it for it in running if it.command is not Command.JOIN or it.joined_at is not None)
+    if joiner.backfill is not None:
+        admitted = (it for it in admitted if it.join_port is not None and it.stop is not StopReason.LOSER)
     return sorted((it for it in admitted if it is not joiner), key=lambda it: it.name != joiner.join_target)
 
 
-def expected_ledger_bytes(status: NetworkStatus) -> int | None:
-    """About how large the ledger is, by what scrubbers have measured; None: none has seen half of its transactions."""
-    if status.high_water_mark is None:
-        return None
-    now = status.high_water_mark.tx_id.seqno
+def may_fetch_snapshot(status: NetworkStatus, joiner: NodeRecord) -> bool:
+    """Whether a joiner may do without a sender, who knows exactly whether the ledger fits.
+
+    One that is backfilled may where the size that it is told covers a scrubbing of nine tenths of the transactions.
+    """
+    if joiner.backfill is None:
+        return True
+    mark, told = status.high_water_mark, joiner.least_ledger_bytes or 0
     checks = (volume.check for volume in status.volumes if volume.check is not None)
-    measured = ((it.ledger_bytes, it.up_to.seqno) for it in checks if it.ledger_bytes and it.up_to is not None)
-    return max((size * max(now, then) // then for size, then in measured if 2 * then > now), default=None)
+    covered = (it.up_to.seqno for it in checks if it.up_to is not None and 0 < (it.ledger_bytes or 0) <= told)
+    return mark is not None and any(10 * seqno >= 9 * mark.tx_id.seqno for seqno in covered)
 
 
 def is_copying_long_ledger(context: ReadOnlyContext, target: NodeRecord) -> bool:

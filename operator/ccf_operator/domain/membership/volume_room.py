@@ -7,6 +7,7 @@ from datetime import datetime, timedelta
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.ledger_history import least_snapshot
+from ccf_operator.domain.nodes.termination import found_no_room
 from ccf_operator.domain.nodes.volume_use import has_grown_since, known_ledger_bytes, last_measurement
 
 REMEMBERED = timedelta(hours=1)
@@ -23,8 +24,7 @@ def missing_room(context: ReadOnlyContext, volume: VolumeRecord) -> int:
         return 0
     if has_grown_since(context, volume, measured):
         return 0
-    scrubbed = (it.check.ledger_bytes or 0 for it in context.status.volumes if it.check is not None)
-    ledger = max([known_ledger_bytes(context), *scrubbed])
+    ledger = known_ledger_bytes(context)
     damaged = volume.check is not None and volume.check.damage is not None
     has_it = volume.lineage and volume.service == context.status.service.public_key and not damaged
     least, mark = least_snapshot(context.spec), context.status.high_water_mark
@@ -41,3 +41,12 @@ def _is_known(context: ReadOnlyContext, volume: VolumeRecord, measured_at: datet
 def lacks_room(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
     """Whether a node on this volume would fill it."""
     return missing_room(context, volume) > 0
+
+
+def refused_for_room_at(context: ReadOnlyContext, volume: VolumeRecord) -> datetime | None:
+    """When `stage` found no room for the last node on a volume; None: it did not, as far as is on record."""
+    failures = context.status.join_failures
+    if failures is not None and failures.full_volume == volume.name:
+        return failures.last_at
+    last = max(context.nodes_on_volume(volume.name), key=lambda record: record.generation, default=None)
+    return last.ended.at if last is not None and last.ended is not None and found_no_room(last.ended) else None

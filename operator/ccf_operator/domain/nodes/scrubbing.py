@@ -6,16 +6,16 @@ everybody waits for it (`ccf.ledger.checkpoints`).
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Mapping
 from datetime import datetime, timedelta
 
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.spec import AccessMode, CCFNetworkSpec, Retention
 from ccf_operator.api.status import Phase
-from ccf_operator.api.volume_status import LedgerCheck, VolumeRecord
+from ccf_operator.api.volume_status import LedgerCheck, ScrubFailure, VolumeRecord
 from ccf_operator.contract import backup_report
-from ccf_operator.contract.scrub_report import ScrubReport, parse_report
+from ccf_operator.contract.scrub_report import MOST_REMOVED, ScrubReport, parse_report
+from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.domain.changes import Update
 from ccf_operator.domain.cluster.pod_release import claim_held_by
 from ccf_operator.domain.context import ReadOnlyContext
@@ -34,9 +34,6 @@ LEAST_INTERVAL = timedelta(minutes=10)
 AFTER_A_PROBLEM = timedelta(hours=1)
 """The same where the last one could not read the volume, or brought it no snapshot: nodes of an earlier operator give
 none."""
-
-_DISK_ERROR = re.compile(r"\[Errno (5|74|117)\]")
-"""EIO, and what file systems answer whose own structures are damaged (EBADMSG, EUCLEAN), as a scrubber tells them."""
 
 
 def new_ledger_checks(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, LedgerCheck]]:
@@ -64,14 +61,16 @@ def new_ledger_checks(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, 
 
 
 def removed_generations(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, Update[list[int]]]]:
-    """All that is gone from a volume, with an event, where its scrubber tells of generations that are not on record."""
+    """The newest generations that are gone from a volume, with an event, where its scrubber tells of new ones."""
     for record, pod in _scrubbers(context):
         volume, ended = context.status.volume(record.volume), pod.scanner.terminated
         report = parse_report(ended.message) if ended is not None else None
-        if volume is not None and report is not None and (untold := sorted({*report.removed} - {*volume.removed})):
-            gone = ", ".join(f"gen-{number}" for number in untold)
+        if volume is None or report is None:
+            continue
+        removed = sorted({*volume.removed, *report.removed})[-MOST_REMOVED:]
+        if gone := ", ".join(f"gen-{number}" for number in removed if number not in volume.removed):
             event = Event("GenerationsRemoved", f"{volume.name}: {gone}, which its ledger does not need")
-            yield volume, Update(sorted([*volume.removed, *untold]), [event])
+            yield volume, Update(removed, [event])
 
 
 def damage_events(before: Mapping[str, str], damaged: Mapping[str, str]) -> list[Event]:
@@ -252,9 +251,11 @@ def _updated_check(
         ended = pod.scanner.terminated
         said = ended.message[-200:] or f"exit code {ended.exit_code}" if ended is not None else "its pod did not start"
         known = before or LedgerCheck(at=at, generation=record.generation)
-        fails_again = _DISK_ERROR.search(said) and _DISK_ERROR.search(known.problem or "")
+        disk_fails = ended is not None and ended.exit_code == ExitCode.DISK_ERROR
+        failure = ScrubFailure.DISK_ERROR if disk_fails else ScrubFailure.OTHER
+        fails_again = disk_fails and known.failure is ScrubFailure.DISK_ERROR
         damage = known.damage or (f"its disk fails: {said}" if fails_again else None)
-        return known.model_copy(update={"at": at, "problem": said, "damage": damage})
+        return known.model_copy(update={"at": at, "problem": said, "failure": failure, "damage": damage})
     unread_damage = before.damage if before is not None and not report.whole else None
     return LedgerCheck(
         at=at,

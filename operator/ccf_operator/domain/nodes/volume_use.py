@@ -87,16 +87,27 @@ def last_measurement(volume: VolumeRecord) -> LedgerCheck | StagedRoom | None:
 
 
 def known_ledger_bytes(context: ReadOnlyContext) -> int:
-    """How large the ledger is at least that joiners are given, by the volumes of the nodes that stay; 0: nobody knows.
+    """How large the ledger is at least that joiners are given; 0: nobody knows.
 
-    Other volumes may hold a longer one that was not chosen.
+    It is known by the nodes that stay, and outside a recovery by every volume of the service. Other volumes may hold a
+    longer one that was not chosen.
     """
-    sizes = [0]
+    status, sizes = context.status, [0]
     for record in context.live_nodes():
-        volume = context.status.volume(record.volume)
-        measured = last_measurement(volume) if volume is not None and record.stop is None else None
+        if record.stop is not None or (volume := status.volume(record.volume)) is None:
+            continue
+        measured = last_measurement(volume)
         if measured is not None and measured.generation == record.generation:
             sizes.append(measured.ledger_bytes or 0)
+        sizes.append(record.least_ledger_bytes or 0)  # one that copies, or is backfilled, has begun with nothing
+    for volume in status.volumes if status.attempt is None else ():
+        check = volume.check
+        if (
+            check is not None
+            and volume.service == status.service.public_key
+            and check.generation in volume.lineage[-1:]
+        ):
+            sizes.append(check.ledger_bytes or 0)
     return max(sizes)
 
 

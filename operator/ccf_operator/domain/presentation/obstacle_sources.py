@@ -226,6 +226,14 @@ def _full_volumes(context: ReadOnlyContext) -> Iterator[Obstacle]:
             yield _too_full(context, volume.name, words, missing)
 
 
+def _full_backfills(context: ReadOnlyContext) -> Iterator[Obstacle]:
+    """Volumes of running nodes that have no room for the ledger before their snapshots."""
+    for record in context.live_nodes():
+        if (backfill := record.backfill) is not None and backfill.no_room and record.stop is None:
+            words = f"{_TOO_FULL} to backfill the ledger: {backfill.message}"
+            yield _too_full(context, record.volume, words, backfill.missing_bytes)
+
+
 def _too_full(context: ReadOnlyContext, volume: str, words: str, missing_bytes: int | None) -> Obstacle:
     about = f"PersistentVolumeClaim {volume}"
     found = _obstacle(context, ObstacleSource.STORAGE, about, ObstacleReason.VOLUME_TOO_FULL, words)
@@ -286,6 +294,7 @@ _SOURCES = (
     _unanswering_nodes,
     _full_candidates,
     _full_volumes,
+    _full_backfills,
     _nodes_without_room,
     _other_user,
 )

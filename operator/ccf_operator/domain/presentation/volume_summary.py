@@ -74,6 +74,8 @@ def describe_backfills(context: ReadOnlyContext) -> str:
 def advise_on_backfills(context: ReadOnlyContext) -> NextStep | None:
     """What a person can do about a backfill that fails again and again."""
     for record in context.live_nodes():
+        if record.backfill is not None and record.backfill.no_room:
+            continue  # that is an obstacle, with its own advice
         if record.backfill is not None and record.backfill.failures >= TRIES_OF_BACKFILL and record.stop is None:
             delete = f"kubectl -n {context.namespace} delete pod {record.name}"
             words = (

@@ -7,6 +7,7 @@ import pytest
 from ccf_operator.api.node_status import Backfill, LedgerHistory, NodeRecord, StopReason
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import LedgerCheck
+from ccf_operator.contract.stage_report import ExitCode, Outcome, Report, termination_message
 from ccf_operator.domain.backups.sources import choose_node
 from ccf_operator.domain.context import Context
 from ccf_operator.domain.effects import BackfillVolume, CreateNode, DeletePod, Effect, LabelPod, SendHistory
@@ -18,6 +19,7 @@ from ccf_operator.domain.membership.reconfiguration import Membership, NodeChang
 from ccf_operator.domain.membership.scaling import current_membership
 from ccf_operator.domain.nodes.records import label_changes, pod_changes
 from ccf_operator.domain.observation import ContainerView, PodView, ReadProgress
+from ccf_operator.domain.presentation.obstacle_sources import find_obstacles
 from ccf_operator.domain.presentation.volume_summary import advise_on_backfills, describe_backfills
 from ccf_operator.domain.recovery.data_loss import tolerated_volume_losses
 from ccf_operator.domain.restore.rebuild_status import records_from_pods
@@ -274,3 +276,15 @@ def test_a_damaged_ledger_beside_it_goes_before_a_whole_one() -> None:
     work = seen(joiner(), answers=quorum("j", "a", "b"), spec=spec(nodes=2))
     damaged(work.status, "v-a")
     assert ensure_nodes(work, view(work)).spare == (node_id("a"), node_id("b"))
+
+
+def test_a_full_volume_is_an_obstacle_and_is_tried_again() -> None:
+    said = termination_message(Report(Outcome.NO_ROOM, error="too few are free", missing_bytes=7))
+    of = status(A, B, joiner(backfill=Backfill(failures=9), machine=on("m-j")))
+    ended = pod("j-backfill-9", scanner=ended_container(ExitCode.NO_ROOM, message=said))
+    of.nodes[2].backfill = updated_backfill(context(of, pods={ended.name: ended}), of.nodes[2])
+    work = context(of, after=300, pods={"j": pod("j", ccf=RUNS)})
+    told = [(it.object, it.missing_bytes) for it in find_obstacles(work) if "ENOSPC" in it.message]
+    assert told == [("PersistentVolumeClaim v-j", 7)]
+    assert advise_on_backfills(work) is None
+    assert list(backfill_changes(work)) == [BackfillVolume(node="j", pod="j-backfill-10")]

@@ -5,17 +5,17 @@ from typing import Any
 
 import pytest
 
-from ccf_operator.api.node_status import LedgerHistory, StopReason
+from ccf_operator.api.node_status import Backfill, LedgerHistory, StopReason
 from ccf_operator.api.service_status import HighWaterMark, LedgerVersions
 from ccf_operator.api.volume_status import LedgerCheck, StagedRoom
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.effects import DeletePod, Effect, SendHistory
 from ccf_operator.domain.membership.ledger_history import (
     LARGE_LEDGER,
-    expected_ledger_bytes,
     history_for_joiner,
     is_copying_long_ledger,
     least_snapshot_of_candidates,
+    may_fetch_snapshot,
     sender_changes,
 )
 from ccf_operator.domain.observation import ContainerView, PodView, ReadProgress
@@ -251,15 +251,16 @@ def test_one_that_has_started_from_a_snapshot_copies_nothing() -> None:
 
 @pytest.mark.parametrize(
     ("measured", "expected"),
-    [({}, None), ({50: 500}, None), ({80: 800}, 1000), ({110: 900}, 900), ({10: 9000, 100: 700}, 700)],
+    [({}, False), ({89: 900}, False), ({90: 900}, True), ({110: 900}, True), ({50: 900, 100: 901}, False)],
 )
-def test_the_size_of_the_ledger_is_told_from_a_measure_of_most_of_it(
-    measured: dict[int, int], expected: int | None
+def test_a_backfilled_joiner_does_without_a_sender_only_by_a_measure_of_nearly_all_of_the_ledger(
+    measured: dict[int, int], expected: bool
 ) -> None:
+    joiner = record("j", backfill=Backfill(), least_ledger_bytes=900)
     checks = [
         LedgerCheck(at=START, generation=0, up_to=TxID(2, at), ledger_bytes=size) for at, size in measured.items()
     ]
     of = status(LEADER, volumes=[volume(f"v-{index}", check=check) for index, check in enumerate(checks)])
-    assert expected_ledger_bytes(of) is None
+    assert not may_fetch_snapshot(of, joiner)
     of.high_water_mark = HighWaterMark(tx_id=TxID(2, 100), service=OLD, seen_at=START)
-    assert expected_ledger_bytes(of) == expected
+    assert may_fetch_snapshot(of, joiner) is expected

@@ -4,14 +4,15 @@ from typing import Any
 
 import pytest
 
-from ccf_operator.api.node_status import StopReason
+from ccf_operator.api.node_status import NeverRan, StopReason
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.status import JoinFailures
 from ccf_operator.api.volume_status import LedgerCheck, StagedRoom
-from ccf_operator.contract.stage_report import Outcome, Report, RoomReport, termination_message
+from ccf_operator.contract.stage_report import ExitCode, Outcome, Report, RoomReport, termination_message
 from ccf_operator.domain.membership.joiner_planning import WantedJoiners, free_volumes
 from ccf_operator.domain.membership.joiner_records import plan_joiners
 from ccf_operator.domain.membership.volume_room import missing_room
+from ccf_operator.domain.nodes.volume_use import known_ledger_bytes
 from ccf_operator.domain.presentation.obstacle_sources import find_obstacles
 from ccf_operator.domain.presentation.obstacles import advise_on_obstacles
 from ccf_operator.domain.steps import update_records
@@ -123,7 +124,7 @@ def test_the_room_that_a_node_has_found_is_on_record_from_when_it_was_first_seen
     ids=["the longest", "not that of a loser", "nor of a node that has ended", "nor of one before it on its volume"],
 )
 def test_a_joiner_is_told_the_size_of_the_ledger(other: dict[str, Any], expected: int) -> None:
-    volumes = [volume("v-a", room=staged(GIGABYTE, 500)), volume("v-b", check=scrubbed(GIGABYTE, 900))]
+    volumes = [volume("v-a", room=staged(GIGABYTE, 500)), volume("v-b", check=scrubbed(GIGABYTE, 900), service=NEW)]
     work = context(status(record("a"), record("b", **other), volumes=volumes))
     plan_joiners(work, WantedJoiners(1, work.status.nodes[0], "PEM", work.node_spec))
     assert [it.least_ledger_bytes for it in work.status.nodes[2:]] == [expected]
@@ -144,3 +145,23 @@ def test_programs_are_told_how_many_bytes_are_missing(known: dict[str, Any]) -> 
     assert step is not None
     assert step.required is not None
     assert (step.required.targets, step.required.missing_bytes) == (["PersistentVolumeClaim v-b"], 7)
+
+
+def test_the_size_stays_known_when_all_nodes_have_begun_on_empty_volumes() -> None:
+    of = status(record("a", least_ledger_bytes=900), volumes=[volume("v-a", room=staged(GIGABYTE))])
+    assert known_ledger_bytes(context(of)) == 900
+
+
+def test_a_volume_without_a_node_tells_the_size_except_in_a_recovery() -> None:
+    volumes = [volume("v-a", check=scrubbed(0, 900))]
+    assert known_ledger_bytes(context(status(volumes=volumes))) == 900
+    assert known_ledger_bytes(context(status(volumes=volumes, attempt=attempt()))) == 0
+
+
+def test_volumes_that_had_no_room_come_last_and_in_turn() -> None:
+    refused = {"never_ran": NeverRan.STAGE_FAILED, "exit_code": ExitCode.NO_ROOM}
+    nodes = [record(name, ended=end(after=it).model_copy(update=refused)) for name, it in {"a": 9, "b": 5}.items()]
+    names = ("v-a", "v-b", "v-c")
+    work = context(status(*nodes, volumes=[volume(it) for it in names]), claims={it: claim(it) for it in names})
+    work.status.configuration = None
+    assert [it.name for it in free_volumes(work)] == ["v-c", "v-b", "v-a"]

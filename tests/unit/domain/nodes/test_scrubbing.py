@@ -9,12 +9,13 @@ from ccf_operator.api.node_status import StopReason
 from ccf_operator.api.rollout_status import Revision, RolloutPhase, RolloutStatus
 from ccf_operator.api.service_status import HighWaterMark, LedgerVersions, QuorumStatus, Verdict
 from ccf_operator.api.status import NetworkStatus, Phase
-from ccf_operator.api.volume_status import LedgerCheck
+from ccf_operator.api.volume_status import LedgerCheck, ScrubFailure
 from ccf_operator.contract import backup_report
-from ccf_operator.contract.scrub_report import ScrubReport, dump_report
+from ccf_operator.contract.scrub_report import MOST_REMOVED, ScrubReport, dump_report
+from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.domain.context import Context
 from ccf_operator.domain.effects import DeletePod, Effect, ScrubVolume
-from ccf_operator.domain.nodes.scrubbing import damaged_volumes, scrub_changes
+from ccf_operator.domain.nodes.scrubbing import damaged_volumes, removed_generations, scrub_changes
 from ccf_operator.domain.observation import ContainerView, PodView, Terminated
 from ccf_operator.domain.steps import update_ledger_checks
 from ccf_operator.model import labels, names
@@ -231,15 +232,20 @@ def test_one_that_cannot_read_is_not_followed_by_another_at_once(over: PodView, 
     assert work.status.volumes[0].check == found, "nothing is new at the next pass"
 
 
-FAILS, DENIED = "OSError: [Errno 5] Input/output error", "PermissionError: [Errno 13] Permission denied"
-
-
 @pytest.mark.parametrize(
     ("before", "now", "damaged"),
-    [(None, FAILS, False), (FAILS, FAILS, True), (DENIED, FAILS, False), (FAILS, DENIED, False)],
+    [
+        (None, ExitCode.DISK_ERROR, False),
+        (ScrubFailure.DISK_ERROR, ExitCode.DISK_ERROR, True),
+        (ScrubFailure.OTHER, ExitCode.DISK_ERROR, False),
+        (ScrubFailure.DISK_ERROR, ExitCode.FAILED, False),
+    ],
 )
-def test_a_disk_that_fails_twice_in_a_row_holds_a_damaged_ledger(before: str | None, now: str, damaged: bool) -> None:
-    work = looked(network(check(at=at(-5000), problem=before), None), ended(None, now), after=60)
+def test_a_disk_that_fails_twice_in_a_row_holds_a_damaged_ledger(
+    before: ScrubFailure | None, now: ExitCode, damaged: bool
+) -> None:
+    failed = scrubber(phase="Failed", scanner=ContainerView(terminated=Terminated(now, finished_at=at(50))))
+    work = looked(network(check(at=at(-5000), failure=before), None), failed, after=60)
     update_ledger_checks(work)
     assert ("v-a" in damaged_volumes(work)) is damaged
 
@@ -367,3 +373,13 @@ def test_the_volume_of_a_new_node_waits_for_the_rollout_but_not_for_long(
     made, paused = Revision(image="ccf", command=["ccf"]), phase is RolloutPhase.PAUSED
     rollout = RolloutStatus(previous=made, to=made, generation=2, total=2, phase=phase, paused=paused, started_at=START)
     assert changes(network(committed=100, rollout=rollout), after=seconds) == expected
+
+
+def test_only_the_newest_removed_generations_are_told_and_each_once() -> None:
+    many = report(removed=tuple(range(1, 2000)))
+    assert len(dump_report(many)) < 4096
+    work = looked(network(committed=500), ended(many))
+    work.status.volumes[0].removed = [0]
+    update_ledger_checks(work)
+    assert work.status.volumes[0].removed == list(range(2000 - MOST_REMOVED, 2000))
+    assert list(removed_generations(work)) == []

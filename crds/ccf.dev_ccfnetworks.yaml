@@ -2368,6 +2368,13 @@ spec:
                         message:
                           description: Why it has.
                           type: string
+                        noRoom:
+                          description: It has failed because the volume is full, and no pod has come further since.
+                          type: boolean
+                        missingBytes:
+                          description: How many bytes more it needed, where that is known.
+                          type: integer
+                          format: int64
                     startedFrom:
                       description: 'Of a first node: digest of the spec and the files it was started from. Another one is
                         started only when they have changed.'
@@ -2487,7 +2494,7 @@ spec:
                         format: int64
                       x-kubernetes-list-type: atomic
                     removed:
-                      description: Generations whose files were removed, by `spec.storage.retention`.
+                      description: Generations whose files were removed, by `spec.storage.retention`; the newest 64.
                       type: array
                       items:
                         type: integer
@@ -2560,6 +2567,12 @@ spec:
                         problem:
                           description: Why it could not be read, where it could not.
                           type: string
+                        failure:
+                          description: Of which kind that problem is.
+                          type: string
+                          enum:
+                          - DiskError
+                          - Other
                         snapshots:
                           description: How many snapshots there are.
                           type: integer

@@ -78,7 +78,7 @@ class Service:
         own = {"lineage": [0], "service": found.service_key} if generation else {"backfill": True}
         known = {"leastSnapshot": 1, "joins": found.service_key, "snapshotSources": [self.address], **own}
         certificate = certificate or found.service_certificate
-        sized = {"leastLedgerBytes": size} if size is not None else {}
+        sized: dict[str, Any] = {"leastLedgerBytes": size} if size is not None else {}
         return plan(generation, "Join", serviceCertificate=certificate, **sized, history={**known, **history})
 
     def send(self, request: HistoryRequest, generation: Path) -> bool:

@@ -113,8 +113,8 @@ def test_a_backfill_asks_the_nodes_whose_version_serves_chunks_and_the_primary_l
     for number, version in enumerate(("7.0.22", "7.0.22", "6.0.28", "7.0.0-dev7")):
         known = {"pod_ip": f"10.0.0.{number}", "join_port": 8083, "joined_at": orders.NOW, "image_version": version}
         node.nodes.append(record(f"n{number}", **known))
-    for name, unendorsed in {"earlier": {"join_port": None}, "lost": {"stop": StopReason.LOSER}}.items():
-        node.nodes.append(record(name, **{**known, "image_version": "7.0.22", **unendorsed}))
+    known["image_version"] = "7.0.22"
+    node.nodes += [record("earlier", **{**known, "join_port": None}), record("lost", stop=StopReason.LOSER, **known)]
     files = config_map(order(orders.PLATFORM, orders.NETWORK, orders.spec(), node, orders.INPUTS, orders.NODE))
     history = parse_plan(files["data"]["stage.json"]).history
     assert history is not None

@@ -36,7 +36,7 @@ from ccf_operator.domain.nodes.new_records import new_node
 from ccf_operator.domain.quorum import loss
 from ccf_operator.domain.quorum.loss import QuorumLoss
 from ccf_operator.domain.quorum.service import ServiceView
-from ccf_operator.domain.recovery import attempt_steps, lifecycle, recovered_network, results, tokens, winner
+from ccf_operator.domain.recovery import attempt_steps, lifecycle, ranking, recovered_network, results, tokens
 from ccf_operator.domain.recovery.next_attempt import may_begin_attempt
 from ccf_operator.domain.recovery.results import Judgement
 from ccf_operator.domain.recovery.transitions import AttemptState
@@ -169,10 +169,10 @@ def _believe(attempt: Any, answers: Any, report: Any) -> Judgement | None:
 
 
 def _by_seqno(found: Any) -> list[Any]:
-    return sorted(_recovered(found), key=lambda c: -winner.ledger_end(c).seqno)
+    return sorted(_recovered(found), key=lambda c: -ranking.ledger_end(c).seqno)
 
 
-_recovered = winner.recovered_candidates
+_recovered = ranking.recovered_candidates
 
 
 def _anybodys_mark(context: Context, view: ServiceView) -> HighWaterMark | None:
@@ -721,7 +721,7 @@ MUTATIONS = (
     Mutation(
         7,
         "by seqno alone",
-        "domain.recovery.winner.recovered_candidates",
+        "domain.recovery.ranking.recovered_candidates",
         _by_seqno,
         scenarios.a_primary_appends_in_vain,
     ),
@@ -735,7 +735,7 @@ MUTATIONS = (
     Mutation(
         8,
         "a candidate that may recover more is not waited for",
-        "domain.recovery.winner.ends_within",
+        "domain.recovery.ranking.ends_within",
         _yes,
         scenarios.those_that_have_all_recover_last,
     ),
@@ -770,7 +770,7 @@ MUTATIONS = (
     Mutation(
         8,
         "forks are not told",
-        "domain.recovery.winner.find_forks",
+        "domain.recovery.ranking.find_forks",
         lambda _: [],
         scenarios.a_primary_appends_in_vain,
     ),

@@ -26,10 +26,10 @@ from ccf_operator.domain.decisions.rulings import (
     Ruling,
 )
 from ccf_operator.domain.observation import DecisionView
+from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.domain.recovery.recovered_network import may_have_been_accepted, were_members_asked
 from ccf_operator.domain.recovery.tokens import attempt_token, names_attempt, pause_token
 from ccf_operator.domain.recovery.two_services import may_choose
-from ccf_operator.domain.recovery.winner import best_candidate
 from ccf_operator.domain.refused_decision import RefusedDecision
 
 

@@ -1,6 +1,6 @@
 """The steps of one disaster recovery, pass by pass: fence, recover, choose, have nodes join, open.
 
-They write what the modules beside them decide: `fencing`, `candidates`, `choice`, `recovered_network`. Everything
+They write what the modules beside them decide: `fencing`, `candidates`, `winner`, `recovered_network`. Everything
 decided is in the attempt before it has an effect, so that an operator started at any moment goes on.
 """
 
@@ -34,13 +34,6 @@ from ccf_operator.domain.recovery.candidates import (
     running_candidates,
     skip_if_refused,
 )
-from ccf_operator.domain.recovery.choice import (
-    ForgetPriorNetwork,
-    RecoverInstead,
-    choose,
-    is_awaiting_results,
-    the_others_suffice,
-)
 from ccf_operator.domain.recovery.corrected_candidates import retry_if_corrected
 from ccf_operator.domain.recovery.data_loss import assess_data_loss
 from ccf_operator.domain.recovery.fencing import (
@@ -52,6 +45,7 @@ from ccf_operator.domain.recovery.fencing import (
     stop_volume_users,
 )
 from ccf_operator.domain.recovery.loss_sentences import describe_assessment
+from ccf_operator.domain.recovery.ranking import find_forks
 from ccf_operator.domain.recovery.recovered_network import (
     admitting_primary,
     are_joiners_settled,
@@ -74,7 +68,13 @@ from ccf_operator.domain.recovery.results import Judgement
 from ccf_operator.domain.recovery.tokens import attempt_token
 from ccf_operator.domain.recovery.transitions import AttemptState, enter, move
 from ccf_operator.domain.recovery.two_services import has_given_up_the_old
-from ccf_operator.domain.recovery.winner import find_forks
+from ccf_operator.domain.recovery.winner import (
+    ForgetPriorNetwork,
+    RecoverInstead,
+    choose,
+    is_awaiting_results,
+    the_others_suffice,
+)
 
 
 def reconcile_attempt(context: Context, observed: ServiceView, loss: QuorumLoss) -> ServiceView | None:

@@ -37,7 +37,7 @@ from ccf_operator.domain.recovery.loss_assessment import (
     TooFewLedgers,
 )
 from ccf_operator.domain.recovery.next_attempt import volumes_of, wrote_last
-from ccf_operator.domain.recovery.winner import best_candidate, ledger_end, recovered_candidates, surpassed_candidates
+from ccf_operator.domain.recovery.ranking import best_candidate, ledger_end, recovered_candidates, surpassed_candidates
 
 
 def assess_data_loss(context: ReadOnlyContext) -> LossAssessment:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from ccf_operator.api.attempt_status import Attempt
 from ccf_operator.domain.recovery.loss_assessment import LossAssessment
-from ccf_operator.domain.recovery.winner import best_candidate
+from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.model.digests import digest
 
 

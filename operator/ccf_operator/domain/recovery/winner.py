@@ -1,86 +1,177 @@
-"""Which candidate is the best; `data_loss` says what may be missing from its ledger.
-
-`choice` selects it once that is safe, or a person has approved.
-
-The greatest TxID wins, view first: after a partition a greater seqno may belong to a branch that never committed
-(CCF facts §8.3).
-"""
+"""The choice among the candidates: when it can be made, and whether the operator makes it or a person is asked."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from dataclasses import dataclass
 
-from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult, CandidateStage, Survey
-from ccf_operator.model.txid import TxID
+from ccf_operator.api.attempt_status import (
+    Attempt,
+    AttemptPhase,
+    Candidate,
+    CandidateStage,
+    Opening,
+    PriorNetwork,
+    Winner,
+)
+from ccf_operator.api.reasons import Reason
+from ccf_operator.api.spec import RecoveryMode
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.recovery.data_loss import assess_data_loss, assess_ledgers, committed_beside, shows_opening
+from ccf_operator.domain.recovery.fencing import is_spent
+from ccf_operator.domain.recovery.loss_assessment import LossAssessment
+from ccf_operator.domain.recovery.ranking import best_candidate, surpassed_candidates
+from ccf_operator.domain.recovery.tokens import choice_token
+from ccf_operator.domain.recovery.transitions import AttemptState
 
-_WAS_READ = frozenset({CandidateStage.STAGED, CandidateStage.READING})
-"""Stages of a candidate whose present node has read its ledger: what one before it has read may have grown since."""
+
+@dataclass(frozen=True)
+class RecoverInstead:
+    """The attempt is given up for one that recovers a prior network, which had been opened unseen."""
+
+    opened: PriorNetwork
+    why: str
 
 
-def recovered_candidates(candidates: Iterable[Candidate]) -> list[Candidate]:
-    """Candidates that recovered, the greatest TxID first; equal ones by name of volume.
+@dataclass(frozen=True)
+class ForgetPriorNetwork:
+    """The attempt is given up with the prior network that it recovers: the service before that is recovered."""
 
-    What a candidate has started from has no say: with snapshots the same is chosen as without.
+    why: str
+
+
+Choice = Winner | AttemptState | RecoverInstead | ForgetPriorNetwork
+"""What follows from the candidates' results. A state: none is chosen yet."""
+
+
+def is_awaiting_results(context: ReadOnlyContext) -> bool:
+    """Whether a candidate without a result is waited for.
+
+    None is that is surpassed, unless a person is to be asked, or another network may have to be recovered instead: then
+    all there is to know is wanted.
     """
-    found = [c for c in candidates if c.result is CandidateResult.RECOVERED and c.tx_id is not None]
-    return sorted(found, key=lambda c: (*(-part for part in ledger_end(c)), c.volume))
+    attempt = context.attempt
+    waiting, surpassed = [c for c in attempt.candidates if c.result is None], surpassed_candidates(attempt)
+    if not waiting or any(c not in surpassed for c in waiting):
+        return bool(waiting)
+    simple = attempt.base_attempt is None and context.spec.recovery.mode is RecoveryMode.AUTOMATIC
+    return not simple or assess_data_loss(context).loss_possible
 
 
-def ledger_end(recovered: Candidate) -> TxID:
-    """Up to where a candidate has recovered its ledger."""
-    assert recovered.tx_id is not None
-    return recovered.tx_id
-
-
-def best_candidate(attempt: Attempt) -> Candidate | None:
-    """The candidate to choose: the pinned one, if it has recovered; else one with the greatest TxID.
-
-    Of those with the same, one that was not chosen just before in vain: its ledger may show only when it is decrypted
-    that it does not read.
-    """
-    ranking = recovered_candidates(attempt.candidates)
-    if attempt.pinned is not None:
-        return next((c for c in ranking if c.volume == attempt.pinned), None)
-    equal = [c for c in ranking if c.tx_id == ranking[0].tx_id]
-    return next((c for c in equal if c.volume not in attempt.tried), equal[0] if equal else None)
-
-
-def surpassed_candidates(attempt: Attempt) -> list[Candidate]:
-    """Those without a result that could not be chosen any more, whatever they recover.
-
-    `stage` has read and verified their ledgers: whole, of this service, and none goes on beyond the best one that was
-    recovered, be it in an older view.
-    """
-    best = best_candidate(attempt)
-    if best is None or attempt.pinned is not None:
-        return []
-    end = ledger_end(best)
-    in_vain = best.volume in attempt.tried
-    return [
-        c
-        for c in attempt.candidates
-        if (c.result is CandidateResult.SURPASSED or (c.result is None and c.stage in _WAS_READ))
-        and ends_within(c.survey, attempt.base_service, end)
-        # Of equal ones it is the turn of one that was not chosen before.
-        and not (in_vain and c.volume not in attempt.tried and c.survey and c.survey.last_signed == best.tx_id)
-    ]
-
-
-def ends_within(survey: Survey | None, service: str, end: TxID) -> bool:
-    """Whether what was read of a ledger shows that it is a part of one of the same service that ends at `end`."""
-    if survey is None or not survey.sound or survey.last_signed is None or survey.service_key != service:
+def the_others_suffice(context: ReadOnlyContext) -> bool:
+    """Whether volumes that are not fenced, or whose pods are refused, are all that is waited for, and nothing committed
+    can be missing without."""
+    attempt = context.attempt
+    surpassed = surpassed_candidates(attempt)
+    waiting = [c for c in attempt.candidates if c.result is None and c not in surpassed]
+    started = [c for c in waiting if c.node is not None and c.stage is not CandidateStage.REFUSED]
+    if not waiting or started or any(c.volume == attempt.pinned for c in waiting):
         return False
-    return survey.last_signed <= end and survey.last_signed.seqno <= end.seqno
+    return best_candidate(attempt) is not None and not assess_data_loss(context).loss_possible
 
 
-def find_forks(attempt: Attempt) -> list[str]:
-    """Ledgers that go on, in an older view, beyond where a newer view began to differ."""
-    if best_candidate(attempt) is None:
+def choose(context: ReadOnlyContext, assessment: LossAssessment) -> Choice:
+    """All candidates have a result: select the best, ask a person first, or recover another network instead.
+
+    `assessment` is of these results, and is on record in words.
+    """
+    attempt = context.attempt
+    best = best_candidate(attempt)
+    waiting = [c.volume for c in attempt.candidates if c.retry_at is not None and not is_spent(c)]
+    approved = _is_approved(context, assessment)
+    if assessment.loss_possible and waiting and not approved:
+        return AttemptState(AttemptPhase.RECOVERING, Reason.TRYING_AGAIN, f"{', '.join(waiting)} will be tried again")
+    if attempt.base_attempt is None and (opened := _opened_unseen(context)) is not None:
+        why = f"the network of attempt {opened.attempt} had been opened before it was lost, and is recovered instead"
+        return RecoverInstead(opened, why)
+    if attempt.base_attempt is not None and not shows_opening(best):
+        return _resolve_unopened_network(context, assessment)
+    if best is None:
+        return AttemptState(AttemptPhase.AWAITING_APPROVAL, Reason.NOTHING_RECOVERED, "; ".join(attempt.possible_loss))
+    if not approved and (assessment.loss_possible or context.spec.recovery.mode is RecoveryMode.MANUAL):
+        return _ask(context, best, assessment)
+    return _select(context, best)
+
+
+def _is_approved(context: ReadOnlyContext, assessment: LossAssessment) -> bool:
+    """Whether a person has approved this very choice.
+
+    The token of an earlier version of the operator is made otherwise: then what stood beside it must be the same.
+    """
+    attempt = context.attempt
+    approval, best = attempt.approval, best_candidate(attempt)
+    if approval is None:
+        return False
+    if approval.token == choice_token(context.uid, attempt, assessment):
+        return True
+    given = (approval.volume, approval.tx_id, approval.possible_loss)
+    return best is not None and given == (best.volume, best.tx_id, attempt.possible_loss)
+
+
+def _opened_unseen(context: ReadOnlyContext) -> PriorNetwork | None:
+    """The doubtful network, where a candidate's volume shows that it had been opened."""
+    doubtful = context.status.prior_network(Opening.DOUBTFUL)
+    surveys = [c.survey for c in context.attempt.candidates if c.survey is not None]
+    shown = doubtful is not None and any(doubtful.public_key in survey.later_services for survey in surveys)
+    return doubtful if shown else None
+
+
+def _ask(context: ReadOnlyContext, best: Candidate, assessment: LossAssessment) -> AttemptState:
+    """Show a person what would be recovered, and exactly what may be missing from it."""
+    attempt = context.attempt
+    both = attempt.base_attempt is not None and committed_beside(context.status)
+    said = [f"ready to recover {best.tx_id} from {best.volume}", *attempt.possible_loss]
+    if assessment.loss_possible and not both:
+        said += _if_disks_are_trusted(attempt)
+    if attempt.approval is not None:
+        said.append(f"{attempt.approval.decision} has approved something else")
+    reason, token = (
+        Reason.TWO_SERVICES if both else Reason.APPROVAL_REQUIRED,
+        choice_token(context.uid, attempt, assessment),
+    )
+    return AttemptState(AttemptPhase.AWAITING_APPROVAL, reason, "; ".join(said), token)
+
+
+def _if_disks_are_trusted(attempt: Attempt) -> list[str]:
+    """What to add to a possible loss that only disks which do not keep all they were given make possible."""
+    if assess_ledgers(attempt, lambda _node: None).loss_possible:
         return []
-    best, *others = recovered_candidates(attempt.candidates)
-    end = ledger_end(best)
     return [
-        f"{other.volume} ({other.tx_id}) is on another branch than {best.volume} ({end})"
-        for other in others
-        if ledger_end(other).view < end.view and ledger_end(other).seqno > end.seqno
+        "if these disks keep all they were given though their machines go down, set spec.recovery.trustMachineDisks to "
+        "true"
     ]
+
+
+def _resolve_unopened_network(context: ReadOnlyContext, assessment: LossAssessment) -> Choice:
+    """No ledger shows that the members had opened the prior network.
+
+    If no data can be missing from these ledgers, they had not: it is forgotten, and the service before it is recovered.
+    Else a person decides, and may lose with it what its clients had committed.
+    """
+    attempt, approved = context.attempt, _is_approved(context, assessment)
+    if assessment.loss_possible and not approved:
+        message, token = "; ".join(attempt.possible_loss), choice_token(context.uid, attempt, assessment)
+        return AttemptState(AttemptPhase.AWAITING_APPROVAL, Reason.MAY_HAVE_OPENED, message, token)
+    given_up = f"is given up, as {attempt.approval.decision} says" if approved and attempt.approval else ""
+    return ForgetPriorNetwork(f"the network of attempt {attempt.base_attempt} {given_up or 'had not been opened'}")
+
+
+def _select(context: ReadOnlyContext, best: Candidate) -> Choice:
+    record = context.status.node(best.node or "")
+    if record is None or context.answers(record) is None:
+        return AttemptState(
+            AttemptPhase.RECOVERING, Reason.BEST_IS_SILENT, f"waiting for {best.node} to answer once more"
+        )
+    assert best.tx_id is not None
+    assert best.create_tx_id is not None
+    assert best.service_certificate is not None
+    assert best.service_key is not None
+    return Winner(
+        node=record.name,
+        volume=best.volume,
+        tx_id=best.tx_id,
+        create_tx_id=best.create_tx_id,
+        recovery_count=context.attempt.base_recovery_count + 1,
+        service_certificate=best.service_certificate,
+        public_key=best.service_key,
+        chosen_at=context.now,
+    )

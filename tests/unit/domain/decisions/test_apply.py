@@ -5,8 +5,8 @@ import pytest
 from ccf_operator.api.attempt_status import Attempt, AttemptPhase, AttemptResult, CandidateResult, Winner
 from ccf_operator.api.decision import Action
 from ccf_operator.api.status import Phase
+from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.domain.recovery.tokens import attempt_token
-from ccf_operator.domain.recovery.winner import best_candidate
 from ccf_operator.model.digests import digest
 from unit.domain.world import UID, World
 

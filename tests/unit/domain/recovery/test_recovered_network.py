@@ -22,7 +22,7 @@ from ccf_operator.domain.observation import ContainerView
 from ccf_operator.domain.quorum.loss import QuorumLoss
 from ccf_operator.domain.recovery.attempt_steps import reconcile_recovered_network
 from ccf_operator.domain.recovery.lifecycle import begin_attempt
-from ccf_operator.domain.recovery.winner import best_candidate
+from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.model.txid import TxID
 from unit.domain.given import (
     NEW,

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.attempt_status import Attempt, CandidateResult
-from ccf_operator.domain.recovery.winner import best_candidate, find_forks, surpassed_candidates
+from ccf_operator.domain.recovery.ranking import best_candidate, find_forks, surpassed_candidates
 from unit.domain.given import NEW, OLD, attempt, candidate, recovered, survey
 
 

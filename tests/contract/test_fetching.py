@@ -28,7 +28,7 @@ from ccf_operator.stage.room import NoRoom
 from ccf_operator.stage.staging import stage
 from contract.sandbox import RunningNode, Sandbox
 from contract.services import newest_snapshot, snapshots_of, write
-from contract.test_versions import DEV5, LATEST, LTS, interfaces
+from contract.versions import DEV5, LATEST, LTS, interfaces
 from members import generate_member
 from simulator.versions import Build
 from unit.stage.transfers import Carried

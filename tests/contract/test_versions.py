@@ -16,21 +16,10 @@ import pytest
 from ccf_operator.ccf.governance import gov_api
 from contract.sandbox import RunningNode, Sandbox, until
 from contract.services import give_snapshots, newest_snapshot, open_service, snapshots_of, write
+from contract.versions import DEV5, DEV7, FIRST, LATEST, LTS, interfaces
 from simulator import merkle, quote, snapshots
 from simulator.exits import ABORT, NodeExit
 from simulator.versions import Build, LedgerSignMode
-
-LTS, DEV5, DEV7, FIRST, LATEST = "6.0.28", "7.0.0-dev5", "7.0.0-dev7", "7.0.0", "7.0.22"
-
-
-def interfaces(host: str, *features: str) -> dict[str, Any]:
-    """Joiners meet the primary's interface with these features; the operator's has none."""
-    return {
-        "rpc_interfaces": {
-            "primary": {"bind_address": f"{host}:8080", "enabled_operator_features": list(features)},
-            "operator": {"bind_address": f"{host}:8082", "endorsement": {"authority": "Node"}},
-        }
-    }
 
 
 async def service_with_snapshots(sandbox: Sandbox, *features: str, **more: Any) -> RunningNode:

@@ -6,16 +6,11 @@ from typing import Any
 
 from ccf_operator.model import names
 from integration.backups import CHUNKS_OF_10
+from integration.ledger_checks import verified
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
 
 OFTEN = {"scrubInterval": "1s"}
-
-
-def verified(watch: NetworkWatch) -> dict[str, int]:
-    """Up to which entry the ledger on each volume was found whole."""
-    checks = {one["name"]: one.get("check") or {} for one in watch.status.get("volumes") or []}
-    return {name: int(check["upTo"].partition(".")[2]) for name, check in checks.items() if check.get("upTo")}
 
 
 def ledgers_intact(watch: NetworkWatch) -> dict[str, Any]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import shutil
 
 from ccf_operator.model import labels
-from integration.test_scrubbing import verified
+from integration.ledger_checks import verified
 from integration.world.api import Raw
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World

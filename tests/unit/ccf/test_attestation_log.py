@@ -1,18 +1,11 @@
 from __future__ import annotations
 
-import base64
 import json
 
 import pytest
 
 from ccf_operator.ccf.attestation_log import Attested, attested_in
-
-MEASUREMENT, HOST_DATA = "fb" * 48, "ff" * 32
-REPORT = bytes(0x90) + bytes.fromhex(MEASUREMENT + HOST_DATA) + bytes(0x4A0 - 0xE0)
-
-
-def line(quote: bytes = REPORT, platform: str = "AMD_SEV_SNP_v1") -> str:
-    return f'Initial node attestation ("{platform}"): {base64.urlsafe_b64encode(quote).decode()}'
+from unit.ccf.logged_attestation import HOST_DATA, MEASUREMENT, REPORT, line
 
 
 def virtual(host_data: object) -> str:

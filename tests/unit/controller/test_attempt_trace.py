@@ -15,7 +15,7 @@ from ccf_operator.controller.attempt_trace import trace_attempt
 from ccf_operator.model import logs, tracing
 from ccf_operator.model.cancellation import cancel_and_wait
 from collector import Collector, collecting
-from unit.controller.test_network_loops import Built
+from unit.controller.built_loops import Built
 
 START = datetime(2026, 1, 1, tzinfo=UTC)
 

@@ -16,7 +16,7 @@ from ccf_operator.domain.pipeline import decide
 from ccf_operator.domain.presentation.rollout_summary import advise_on_rollout
 from ccf_operator.domain.rollout.host_data import application_file, with_attested_code
 from ccf_operator.domain.spec_digests import pod_spec_digest
-from unit.ccf.test_attestation_log import HOST_DATA, MEASUREMENT, line
+from unit.ccf.logged_attestation import HOST_DATA, MEASUREMENT, line
 from unit.domain.given import START, configuration, context, end, ended_container, pod, record, spec, status
 
 

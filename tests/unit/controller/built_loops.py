@@ -1,0 +1,30 @@
+"""Loops of networks, without an API server."""
+
+from __future__ import annotations
+
+from ccf_operator.controller.executor import Executor
+from ccf_operator.controller.loop import NetworkLoop
+from ccf_operator.controller.observer import Observer
+from ccf_operator.controller.operator_member import OperatorMember
+from ccf_operator.domain.observation import Observation
+from ccf_operator.domain.plan import Plan
+from ccf_operator.kube.gateway import Gateway
+from ccf_operator.render.node_spec import Platform
+
+
+def unreachable(observation: Observation) -> Plan:
+    raise AssertionError(f"nothing of {observation.name} can have been read")
+
+
+class Built:
+    """Loops whose API server cannot be reached, so that they go on looking for it."""
+
+    def __init__(self) -> None:
+        self.loops: list[NetworkLoop] = []
+
+    def __call__(self, namespace: str, name: str, uid: str) -> NetworkLoop:
+        gateway = Gateway(None)
+        member = OperatorMember(gateway.get_secret)
+        observer, executor = Observer(gateway, member=member), Executor(gateway, Platform("operator"), member)
+        self.loops.append(NetworkLoop(gateway, observer, executor, unreachable, namespace, name, uid))
+        return self.loops[-1]

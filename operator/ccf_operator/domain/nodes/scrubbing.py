@@ -31,6 +31,9 @@ from ccf_operator.model import names
 LEAST_INTERVAL = timedelta(minutes=10)
 """Least time between two scrubbings of a volume whose ledger grows."""
 
+DEGRADED_FOR_LONG = timedelta(hours=1)
+"""After how long a network that is degraded is scrubbed all the same: mostly that passes, or a recovery follows."""
+
 AFTER_A_PROBLEM = timedelta(hours=1)
 """The same where the last one could not read the volume, or brought it no snapshot: nodes of an earlier operator give
 none."""
@@ -94,12 +97,13 @@ def scrub_changes(context: ReadOnlyContext) -> Iterator[Effect]:
     pods = [pod for pod in context.observation.pods.values() if is_scrubber(pod) and pod.owner_uid == context.uid]
     wanted = {names.scrubber(record.name) for record in context.live_nodes() if record.stop is None}
     serving = [pod for pod in pods if pod.name in wanted and not pod.deleting and not _is_over(context, pod)]
+    may_read = is_at_rest(context) or _stays_degraded(context)
     for pod in pods:
-        serves = pod in serving and is_at_rest(context)
+        serves = pod in serving and may_read
         holds = pod.machine is not None and claim_held_by(context.observation, pod) is not None
         if not serves and not pod.deleting and not holds:
             yield DeletePod(pod=pod.name, uid=pod.uid)
-    if not serving and is_at_rest(context):
+    if not serving and may_read:
         yield from sorted(_due(context), key=lambda effect: _last_check(context, effect.node))[:1]
 
 
@@ -110,7 +114,7 @@ def damaged_volumes(context: ReadOnlyContext) -> dict[str, str]:
 
 
 def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
-    """Scrubbings that are due."""
+    """Scrubbings that are due; of a network that is not at rest only those by the interval, and no generation goes."""
     storage, mark = context.spec.storage, context.status.high_water_mark
     # A volume that no second pod can mount is read by nobody while its node runs.
     if not storage.scrub_interval or mark is None or storage.access_mode is AccessMode.READ_WRITE_ONCE_POD:
@@ -133,7 +137,12 @@ def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
         grown = grown and not _gives_way_to_rollout(context, since)
         last_whole = check.whole_at if check is not None else None
         due = context.now - (last_whole or since) >= storage.scrub_interval
-        if due or grown or _lacks_snapshot(context, check) or lacks_snapshot_for_upgrade(context, record, context.spec):
+        if not is_at_rest(context):
+            if due:
+                yield ScrubVolume(node=record.name, whole=True)
+        elif (
+            due or grown or _lacks_snapshot(context, check) or lacks_snapshot_for_upgrade(context, record, context.spec)
+        ):
             # Who began this generation passed over what had been verified before: disks lose bits without a word.
             whole = due or (record.generation > 0 and last_whole is None)
             # Damage that a copier has found may lie in what was verified before, too.
@@ -210,9 +219,24 @@ def present_check(context: ReadOnlyContext, record: NodeRecord) -> LedgerCheck |
 
 def is_at_rest(context: ReadOnlyContext) -> bool:
     """Whether nobody waits for anything: a recovery needs processors and disks for itself."""
+    return context.status.phase is Phase.RUNNING and not _is_recovery_near(context)
+
+
+def _is_recovery_near(context: ReadOnlyContext) -> bool:
     status = context.status
-    idle = status.attempt is None and status.start is None and status.quorum.unseen_since is None
-    return idle and status.phase is Phase.RUNNING
+    return status.attempt is not None or status.start is not None or status.quorum.unseen_since is not None
+
+
+def _stays_degraded(context: ReadOnlyContext) -> bool:
+    """Whether a network has long been degraded with its quorum, and no new node needs disks and processors."""
+    status = context.status
+    if status.phase is not Phase.DEGRADED or status.phase_since is None or _is_recovery_near(context):
+        return False
+    for record in context.live_nodes():
+        pod, is_new = context.pod(record), context.now - (record.joined_at or record.planned_at) < LEAST_INTERVAL
+        if is_new or record.backfill is not None or (pod is not None and pod.stage.running):
+            return False
+    return context.now - status.phase_since >= DEGRADED_FOR_LONG
 
 
 def _is_over(context: ReadOnlyContext, pod: PodView) -> bool:

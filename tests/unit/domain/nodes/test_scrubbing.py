@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.attempt_status import Opening, PriorNetwork
-from ccf_operator.api.node_status import StopReason
+from ccf_operator.api.node_status import NodeRecord, StopReason
 from ccf_operator.api.rollout_status import Revision, RolloutPhase, RolloutStatus
 from ccf_operator.api.service_status import HighWaterMark, LedgerVersions, QuorumStatus, Verdict
 from ccf_operator.api.status import NetworkStatus, Phase
@@ -161,6 +161,38 @@ def test_it_is_in_nobodys_way(busy: dict[str, Any]) -> None:
     of = network(committed=500, **busy)
     assert changes(of) == []
     assert changes(of, scrubber()) == [DeletePod(SCRUB, f"uid-{SCRUB}")]
+
+
+def degraded(*others: NodeRecord, **fields: Any) -> NetworkStatus:
+    """Since the start; `a` has a generation that is not needed."""
+    nodes = [record("a", serving=True, joined_at=START, generation=1), *others]
+    of = network(committed=500, nodes=nodes, **{"phase": Phase.DEGRADED, "phase_since": START, **fields})
+    of.volumes[0].lineage = [1]
+    return of
+
+
+@pytest.mark.parametrize(
+    ("of", "reads"),
+    [
+        pytest.param(degraded(), True, id="for an hour"),
+        pytest.param(degraded(record("j")), True, id="a joiner has long waited for the members"),
+        pytest.param(degraded(phase_since=at(1)), False, id="for less"),
+        pytest.param(degraded(record("j", planned_at=at(HOUR - 60))), False, id="a joiner is new"),
+        pytest.param(degraded(record("j", joined_at=at(HOUR - 60))), False, id="one has just joined"),
+        pytest.param(degraded(attempt=attempt()), False, id="in a recovery"),
+        pytest.param(degraded(quorum=QuorumStatus(unseen_since=START)), False, id="without a quorum"),
+    ],
+)
+def test_a_network_that_stays_degraded_is_read_and_no_generation_is_removed(of: NetworkStatus, reads: bool) -> None:
+    tidy = {**HOURLY, "retention": "KeepLineages"}
+    assert changes(of, after=HOUR, storage=tidy) == ([ScrubVolume("a", whole=True)] if reads else [])
+    assert changes(of, scrubber(created_at=at(HOUR)), after=HOUR) == (
+        [] if reads else [DeletePod(SCRUB, f"uid-{SCRUB}")]
+    )
+
+
+def test_growth_alone_has_no_degraded_network_read() -> None:
+    assert changes(degraded(), after=HOUR, storage={"scrubInterval": "24h"}) == []
 
 
 @pytest.mark.parametrize(

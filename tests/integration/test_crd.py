@@ -115,6 +115,14 @@ REFUSED: dict[str, tuple[dict[str, Any], str]] = {
         minimal(consensus={"messageTimeout": "5s", "electionTimeout": "1s"}),
         "electionTimeout must be longer than messageTimeout",
     ),
+    "retention without scrubbing": (
+        minimal(storage={"retention": "KeepLineages", "scrubInterval": "0s"}),
+        "only scrubbing removes anything",
+    ),
+    "retention on volumes of one pod": (
+        minimal(storage={"retention": "KeepLineages", "accessMode": "ReadWriteOncePod"}),
+        "only scrubbing removes anything",
+    ),
     "messages without pause": (minimal(consensus={"messageTimeout": "0s"}), "write for example messageTimeout: 100ms"),
     "a soft limit above CCF's hard one": (
         minimal(clientInterface={"maxOpenSessionsSoft": 2000}),

@@ -204,7 +204,11 @@ class Snapshots(ApiModel):
         "`governance.operatorMember`. Absent: snapshots are made by number of transactions only.",
     )
     keep: int = Field(
-        default=3, ge=1, le=1000, description="How many of a node's snapshots stay; older ones go when it is scrubbed."
+        default=3,
+        ge=1,
+        le=1000,
+        description="How many of a node's snapshots stay; older ones go when it is scrubbed. So all stay with "
+        "`storage.scrubInterval: 0s`, and on `ReadWriteOncePod` volumes.",
     )
     directory: FilePath | None = Field(default=None, description=_OWN_DIRECTORY)
 

@@ -195,6 +195,14 @@ RULES: dict[str, tuple[Rule, ...]] = {
             "example maxOpenSessionsSoft: 2000, maxOpenSessionsHard: 2010",
         ),
     ),
+    ".spec.storage": (
+        Rule(
+            "self.retention != 'KeepLineages' || "
+            "(duration(self.scrubInterval) > duration('0s') && self.accessMode != 'ReadWriteOncePod')",
+            "only scrubbing removes anything, and there is none with scrubInterval: 0s or accessMode: "
+            "ReadWriteOncePod: write retention: KeepAll, or have the volumes scrubbed",
+        ),
+    ),
     ".spec.ledger": (
         Rule(
             "!has(self.directory) && !has(self.readOnlyDirectories)",

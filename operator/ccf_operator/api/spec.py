@@ -172,7 +172,7 @@ class Storage(ApiModel):
         default=Retention.KEEP_ALL,
         description="KeepAll: whatever nodes have written stays. KeepLineages: once the ledger on a volume has been "
         "verified whole, what it does not need is removed there: what nodes wrote that were not chosen, or that later "
-        "ones have a copy of.",
+        "ones have a copy of. That takes scrubbing: it is refused with `scrubInterval: 0s` or `ReadWriteOncePod`.",
     )
 
 

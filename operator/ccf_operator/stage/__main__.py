@@ -17,6 +17,7 @@ from __future__ import annotations
 import argparse
 import errno
 import json
+import os
 import sys
 from collections.abc import Sequence
 from contextlib import AbstractContextManager, nullcontext
@@ -39,6 +40,9 @@ TERMINATION_LOG = Path("/dev/termination-log")
 
 _DISK_ERRORS = (errno.EIO, errno.EBADMSG, 117)
 """The last two are what file systems answer whose own structures are damaged; 117 is EUCLEAN, which only Linux has."""
+
+SCRUB_NICENESS = 5
+"""Nobody waits for a scrubber. Linux derives the priority of its reading from this, too (ioprio_set(2))."""
 
 
 def main(arguments: Sequence[str]) -> int:
@@ -204,4 +208,6 @@ def _told(reading: Reading, address: str | None) -> AbstractContextManager[None]
 
 if __name__ == "__main__":
     exit_on_sigterm()
+    if sys.argv[1:2] == ["scrub"]:
+        os.nice(SCRUB_NICENESS)
     sys.exit(main(sys.argv[1:]))

@@ -1,0 +1,21 @@
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+
+import pytest
+
+PROGRAM = """
+import atexit, os, runpy
+atexit.register(lambda: print(os.nice(0)))
+runpy.run_module("ccf_operator.stage", run_name="__main__")
+"""
+
+
+@pytest.mark.parametrize(("form", "nicer"), [("scrub", 10), ("scan", 0)])
+def test_only_the_scrubber_gives_way_to_other_processes(form: str, nicer: int) -> None:
+    environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}
+    command = [sys.executable, "-c", PROGRAM, form, "--help"]
+    said = subprocess.run(command, env=environment, capture_output=True, text=True, check=True).stdout
+    assert int(said.split()[-1]) == min(19, os.nice(0) + nicer)

@@ -18,7 +18,7 @@ from ccf_operator.api.attempt_status import (
     PriorNetwork,
     Start,
 )
-from ccf_operator.api.base import Moment, StatusModel
+from ccf_operator.api.base import Moment, OpenEnum, StatusModel
 from ccf_operator.api.decision import DecisionState
 from ccf_operator.api.deletion_status import ReportedDeletion
 from ccf_operator.api.governance_status import GovernanceStatus
@@ -71,6 +71,14 @@ class AttestedCode(StatusModel):
     snp_measurement: str | None = Field(default=None, description="On SEV-SNP its measurement, in hexadecimal.")
 
 
+class RefusedAttestation(OpenEnum):
+    """Which part of what a joiner attests the members have not allowed; Other is mostly its host data."""
+
+    UVM_ENDORSEMENT = "UvmEndorsement"
+    MEASUREMENT = "Measurement"
+    OTHER = "Other"
+
+
 class JoinFailures(StatusModel):
     """Joiners that ended before they were part of the service, since the last one that became so."""
 
@@ -81,6 +89,9 @@ class JoinFailures(StatusModel):
     message: str = Field(default="", description="What is known of its end.")
     node: str | None = Field(default=None, description="Name of the last one.")
     said: str | None = Field(default=None, description="Last words of CCF, where the last one gave up by itself.")
+    refused: RefusedAttestation | None = Field(
+        default=None, description="What the members had not allowed of the last one's attestation, if that was it."
+    )
     attested: AttestedCode | None = Field(
         default=None, description="Of the last one whose code the members had not allowed, where its log tells."
     )

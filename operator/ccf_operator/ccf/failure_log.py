@@ -5,6 +5,8 @@ from __future__ import annotations
 import json
 import re
 
+from ccf_operator.api.status import RefusedAttestation
+
 CODE_NOT_ALLOWED = "InvalidQuote"
 """CCF's word for a joiner whose code the members have not allowed (CCF facts §7.1)."""
 
@@ -27,6 +29,15 @@ def failure_in(output: str) -> str:
     errors = [line for line, logged in lines if logged is None]
     said = (*(text for text in failures if text not in errors), *errors)
     return "\n".join(text for text in said if not _SAYS_NOTHING.search(text)) or output
+
+
+def refused_attestation(said: str) -> RefusedAttestation | None:
+    """What the service has not allowed, by a joiner's last words; None where it has ended for another reason."""
+    if CODE_NOT_ALLOWED not in said:
+        return None
+    if "uvm" in said.lower():
+        return RefusedAttestation.UVM_ENDORSEMENT
+    return RefusedAttestation.MEASUREMENT if "measurement" in said.lower() else RefusedAttestation.OTHER
 
 
 def _logged(line: str) -> dict[str, str] | None:

@@ -4,7 +4,8 @@ import json
 
 import pytest
 
-from ccf_operator.ccf.failure_log import failure_in
+from ccf_operator.api.status import RefusedAttestation
+from ccf_operator.ccf.failure_log import failure_in, refused_attestation
 
 REFUSED = (
     'Join request to bank-0.bank-nodes:8444 returned 401 Bad Request: {"error":{"code":"InvalidQuote","message":'
@@ -64,3 +65,16 @@ TO_HOST = logged("fail", "Exception while processing message <AdminMessage::fata
 )
 def test_the_reason_comes_last(output: tuple[str, ...], failure: tuple[str, ...]) -> None:
     assert failure_in("\n".join(output)) == "\n".join(failure)
+
+
+@pytest.mark.parametrize(
+    ("said", "refused"),
+    [
+        (REFUSED, RefusedAttestation.OTHER),
+        ("InvalidQuote: Quote does not contain known enclave measurement", RefusedAttestation.MEASUREMENT),
+        ("InvalidQuote: UVM endorsements are not authorised", RefusedAttestation.UVM_ENDORSEMENT),
+        ("Could not read the UVM endorsements", None),
+    ],
+)
+def test_what_was_refused_of_an_attestation(said: str, refused: RefusedAttestation | None) -> None:
+    assert refused_attestation(said) is refused

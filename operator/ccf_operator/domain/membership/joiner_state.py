@@ -12,6 +12,7 @@ from enum import Enum, auto
 
 from ccf_operator.api.node_status import NodeRecord, PodState, StopReason
 from ccf_operator.api.status import JoinFailures
+from ccf_operator.ccf.failure_log import refused_attestation
 from ccf_operator.ccf.states import StartupState
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import (
@@ -257,12 +258,14 @@ def count_failure(context: ReadOnlyContext, record: NodeRecord, why: str) -> Joi
     failures = context.status.join_failures
     at = record.ended.at if record.ended is not None else context.now
     alike = failures is not None and failures.spec_digest in (None, record.spec_digest)
+    said = describe_ccf_failure(record.ended) if record.ended is not None else None
     return JoinFailures(
         count=failures.count + 1 if failures is not None and alike else 1,
         last_at=at,
         message=f"{record.name}: {why}",
         node=record.name,
-        said=describe_ccf_failure(record.ended) if record.ended is not None else None,
+        said=said,
+        refused=refused_attestation(said or ""),
         attested=failures.attested if failures is not None and alike else None,
         out_of_memory=record.ended is not None and record.ended.out_of_memory,
         full_volume=record.volume if record.ended is not None and found_no_room(record.ended) else None,

@@ -8,6 +8,7 @@ from collections.abc import Callable
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.rollout_status import RolloutPhase, RolloutStatus
+from ccf_operator.api.status import RefusedAttestation
 from ccf_operator.ccf.governance.actions import add_snp_host_data, add_snp_measurement, add_virtual_host_data
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.domain.context import ReadOnlyContext
@@ -63,14 +64,14 @@ def _command_that_proposes(context: ReadOnlyContext, action: Action) -> str:
 def _action_that_allows(context: ReadOnlyContext) -> tuple[str, Action | None]:
     """By what CCF has refused: in words, and itself where its value is known."""
     spec, failures = context.spec, context.status.join_failures
-    said = (failures.said or "").lower() if failures is not None else ""
+    refused = failures.refused if failures is not None else None
     attested = failures.attested if failures is not None else None
     measurement = attested.snp_measurement if attested is not None else None
     host_data = attested.host_data if attested is not None else probed_host_data(context)
     allow: Callable[[str], Action]
-    if "uvm" in said:
+    if refused is RefusedAttestation.UVM_ENDORSEMENT:
         return "add_snp_uvm_endorsement, with did, feed and svn of the machines' utility VM", None
-    if "measurement" in said:
+    if refused is RefusedAttestation.MEASUREMENT:
         words = "add_snp_measurement, with the launch measurement of the machines' utility VM as measurement"
         value, allow = measurement, add_snp_measurement
     elif measurement is not None or (attested is None and not is_virtual(spec)):

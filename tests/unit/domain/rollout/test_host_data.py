@@ -7,9 +7,9 @@ import pytest
 
 from ccf_operator.api.node_status import StopReason
 from ccf_operator.api.rollout_status import Revision, RolloutPhase, RolloutStatus
-from ccf_operator.api.status import JoinFailures
 from ccf_operator.domain.context import Context
 from ccf_operator.domain.effects import ReleasePod
+from ccf_operator.domain.membership.joiner_state import count_failure
 from ccf_operator.domain.nodes.records import pod_changes
 from ccf_operator.domain.observation import ProbeOutput
 from ccf_operator.domain.pipeline import decide
@@ -38,10 +38,11 @@ def test_the_application_is_the_program_or_what_that_loads(command: str, applica
 def refused(why: str, output: ProbeOutput | None, after: float = 0) -> Context:
     """A pass that finds the pod of a joiner that was refused, in a rollout."""
     said, wanted = f"InvalidQuote: {why}", spec(attestation={"snpEndorsementsFile": "/endorsements"})
-    failures = JoinFailures(count=1, last_at=START, node="n", said=said, spec_digest=pod_spec_digest(wanted))
     made = Revision(image="ccf:7", command=wanted.command)
     rollout = RolloutStatus(previous=made, to=made, total=3, phase=RolloutPhase.WAITING, started_at=START)
-    joiner = record("n", ended=end(), stop=StopReason.NOT_JOINED)
+    ended = end().model_copy(update={"exit_code": 134, "message": said})
+    joiner = record("n", ended=ended, stop=StopReason.NOT_JOINED, spec_digest=pod_spec_digest(wanted))
+    failures = count_failure(context(status()), joiner, "it ended")
     known = status(record("a"), joiner, configuration=configuration("a"), join_failures=failures, rollout=rollout)
     pods, probes = {"n": pod("n", ccf=ended_container(134, message=said))}, {"uid-n": output} if output else {}
     return context(known, spec=wanted, pods=pods, probes=probes, after=after)

@@ -12,7 +12,7 @@ from typing import Annotated
 from pydantic import Field, StringConstraints
 
 from ccf_operator.api.backup import CopyOptions, Retention
-from ccf_operator.api.base import Moment, StatusModel
+from ccf_operator.api.base import Moment, RecordedTxID, StatusModel
 from ccf_operator.api.status import Condition
 
 CRON_PATTERN = r"^[0-9A-Za-z*,/#-]+( [0-9A-Za-z*,/#-]+){4}$"
@@ -38,7 +38,7 @@ class VerifiedBackup(StatusModel):
     """A backup that was read back, and is whole."""
 
     name: str = Field(description="Name of the CCFBackup.")
-    tx_id: str = Field(alias="txID", description="The last transaction in it.")
+    tx_id: RecordedTxID = Field(alias="txID", description="The last transaction in it.")
     completed_at: Moment = Field(description="When it was there.")
     first_service_key: str | None = Field(default=None, description="Key of the service that began its ledger.")
 

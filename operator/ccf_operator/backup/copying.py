@@ -74,7 +74,7 @@ def copy_ledger(
             return BackupReport(problem=str(error), damage=error.damage)
         store.add_manifest(made)
         manifests.append(made)
-        say("copied", backup=made.backup, upTo=made.tx_id, sent=sent)
+        say("copied", backup=made.backup, upTo=str(made.tx_id), sent=sent)
     verified = problem is None if order.verify else None
     report = replace(describe_backup(made), sent_bytes=sent, verified=verified, problem=problem)
     if problem is not None:

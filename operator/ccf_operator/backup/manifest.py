@@ -7,7 +7,7 @@ from datetime import UTC
 from pathlib import Path
 from typing import Annotated
 
-from pydantic import AfterValidator, AwareDatetime, ConfigDict, Field, ValidationError
+from pydantic import AfterValidator, AwareDatetime, ConfigDict, Field, PlainSerializer, PlainValidator, ValidationError
 
 from ccf_operator.api.base import ApiModel
 from ccf_operator.api.service_status import LedgerVersions
@@ -34,8 +34,8 @@ def _plain_name(name: str) -> str:
     return name
 
 
-def _tx_id(text: str) -> str:
-    return str(TxID.parse(text))
+def _tx_id(said: object) -> TxID:
+    return TxID.parse(str(said))
 
 
 class _Model(ApiModel):
@@ -85,7 +85,7 @@ class Manifest(_Model):
     network_uid: str
     node: str
     created_at: AwareDatetime
-    tx_id: Annotated[str, AfterValidator(_tx_id)]
+    tx_id: Annotated[TxID, PlainValidator(_tx_id), PlainSerializer(str, return_type=str)]
     recovery_count: int
     services: tuple[ServiceIdentity, ...] = Field(min_length=1)
     chunks: tuple[StoredFile, ...] = Field(min_length=1)

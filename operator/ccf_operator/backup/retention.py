@@ -7,7 +7,6 @@ from datetime import datetime, timedelta
 
 from ccf_operator.backup.manifest import Manifest
 from ccf_operator.contract.backup_order import Retention
-from ccf_operator.model.txid import TxID
 
 GRACE = timedelta(days=1)
 """For how long a file stays that no backup needs, or needed until lately: one that is being made may be about to."""
@@ -27,8 +26,8 @@ def expired(manifests: Iterable[Manifest], newest: Manifest, retention: Retentio
 
 def _goes_on_from(newer: Manifest, older: Manifest) -> bool:
     shared, later = newer.services[: len(older.services)], newer.services[len(older.services) :]
-    in_common = later[0].since - 1 if later else TxID.parse(newer.tx_id).seqno
-    return shared == older.services and TxID.parse(older.tx_id).seqno <= in_common
+    in_common = later[0].since - 1 if later else newer.tx_id.seqno
+    return shared == older.services and older.tx_id.seqno <= in_common
 
 
 def unreferenced(written: Mapping[str, datetime], manifests: Collection[Manifest], now: datetime) -> list[str]:

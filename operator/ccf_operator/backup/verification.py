@@ -74,7 +74,7 @@ def verify_volume(volume: Path, generation: int, say: Say) -> BackupReport:
 def describe_backup(manifest: Manifest) -> BackupReport:
     """What a backup holds, by its manifest."""
     return BackupReport(
-        tx_id=manifest.tx_id,
+        tx_id=str(manifest.tx_id),
         manifest_digest=digest_manifest(manifest),
         recovery_count=manifest.recovery_count,
         service_key=key_fingerprint(manifest.services[-1].certificate),
@@ -185,7 +185,7 @@ def service_chain(chunks: Sequence[LedgerFile]) -> tuple[ServiceIdentity, ...]:
 
 def contradiction(manifest: Manifest, survey: Survey, services: Sequence[ServiceIdentity]) -> str | None:
     """What the manifest says otherwise than the ledger. Nothing signs a manifest: what counts is in the ledger."""
-    if str(survey.last_signed) != manifest.tx_id:
+    if survey.last_signed != manifest.tx_id:
         return f"the ledger ends at {survey.last_signed}, the manifest says {manifest.tx_id}"
     if (survey.recovery_count, tuple(services)) != (manifest.recovery_count, manifest.services) or (
         survey.service_key != key_fingerprint(services[-1].certificate)

@@ -22,7 +22,6 @@ from ccf_operator.controller.node_poller import Ask
 from ccf_operator.controller.sharding import ALL, Shard
 from ccf_operator.domain.presentation.attempt_parts import TITLES, parts
 from ccf_operator.domain.presentation.measurements import METRICS, Sample
-from ccf_operator.model.txid import TxID
 
 _SECONDS = (0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 1800, 7200, 86400)
 _TIMED_STEPS = tuple(step for step in TITLES if step is not AttemptStep.LOSERS_GONE)
@@ -117,12 +116,11 @@ class _Backups(Collector):
             if network not in newest or newest[network].completed_at < backup.completed_at:
                 newest[network] = backup
         for network, backup in newest.items():
-            tx_id = TxID.parse(backup.tx_id)
             completed.add_metric(network, backup.completed_at.timestamp())
-            view.add_metric(network, tx_id.view)
-            seqno.add_metric(network, tx_id.seqno)
+            view.add_metric(network, backup.tx_id.view)
+            seqno.add_metric(network, backup.tx_id.seqno)
             if network in committed:
-                lag.add_metric(network, max(0, committed[network] - tx_id.seqno))
+                lag.add_metric(network, max(0, committed[network] - backup.tx_id.seqno))
         yield from (completed, view, seqno, lag)
 
 

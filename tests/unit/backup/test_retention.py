@@ -7,6 +7,7 @@ from datetime import datetime, timedelta
 from ccf_operator.backup.manifest import Manifest, ServiceIdentity, StoredFile
 from ccf_operator.backup.retention import expired, unreferenced
 from ccf_operator.contract.backup_order import Retention
+from ccf_operator.model.txid import TxID
 from unit.backup.copies import NOON
 
 
@@ -56,12 +57,15 @@ def test_a_file_goes_once_no_backup_needs_it_and_it_is_not_new() -> None:
 
 def test_what_a_restore_has_left_behind_stays() -> None:
     restored, later, newest = (backup(name, NOON + timedelta(hours=hour)) for hour, name in enumerate("abc"))
-    later = later.model_copy(update={"tx_id": "2.90"})
+    later = later.model_copy(update={"tx_id": TxID(2, 90)})
     recovered = ServiceIdentity(certificate="recovered", recovery_count=1, since=2)
-    newest = newest.model_copy(update={"tx_id": "4.100", "services": (*newest.services, recovered)})
+    newest = newest.model_copy(update={"tx_id": TxID(4, 100), "services": (*newest.services, recovered)})
     assert expired([restored, later, newest], newest, Retention(keep_last=1)) == [restored]
 
 
 def test_the_backup_of_a_node_that_lags_ends_none_that_reaches_further() -> None:
-    further, newest = backup("a", NOON).model_copy(update={"tx_id": "2.90"}), backup("b", NOON + timedelta(hours=1))
+    further, newest = (
+        backup("a", NOON).model_copy(update={"tx_id": TxID(2, 90)}),
+        backup("b", NOON + timedelta(hours=1)),
+    )
     assert expired([further, newest], newest, Retention(keep_last=1)) == []

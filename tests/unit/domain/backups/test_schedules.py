@@ -20,6 +20,7 @@ from ccf_operator.domain.backups.schedules import (
     next_due,
     record_refusal,
 )
+from ccf_operator.model.txid import TxID
 
 NOON = datetime(2026, 3, 1, 12, tzinfo=UTC)  # a Sunday
 
@@ -132,7 +133,7 @@ def test_the_newest_verified_backup_is_named() -> None:
         view(backup("b", NOON - hour, "2.20"), backup("a", NOON - 2 * hour), backup("c", tx_id=None))
     )
     assert plan.status.verified is not None
-    assert (plan.status.verified.name, plan.status.verified.tx_id) == ("b", "2.20")
+    assert (plan.status.verified.name, plan.status.verified.tx_id) == ("b", TxID(2, 20))
 
 
 def test_records_go_with_their_copies_and_failures_but_for_the_last() -> None:

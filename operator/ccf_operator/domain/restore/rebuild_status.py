@@ -195,7 +195,7 @@ def _lineage(
 ) -> list[int]:
     """The generations that hold the service's ledger: as the claim says, or what its winner has added to that.
 
-    The generations of joiners are whole copies, and found as ever (`service.update_lineages`).
+    The generations of joiners are whole copies, and found as ever (`quorum.service.updated_volumes`).
     """
     if annotation is None:
         return []

@@ -382,12 +382,17 @@ spec:
                   retention:
                     description: 'KeepAll: whatever nodes have written stays. KeepLineages: once the ledger on a volume has
                       been verified whole, what it does not need is removed there: what nodes wrote that were not chosen,
-                      or that later ones have a copy of.'
+                      or that later ones have a copy of. That takes scrubbing: it is refused with `scrubInterval: 0s` or `ReadWriteOncePod`.'
                     type: string
                     enum:
                     - KeepAll
                     - KeepLineages
                     default: KeepAll
+                x-kubernetes-validations:
+                - rule: self.retention != 'KeepLineages' || (duration(self.scrubInterval) > duration('0s') && self.accessMode
+                    != 'ReadWriteOncePod')
+                  message: 'only scrubbing removes anything, and there is none with scrubInterval: 0s or accessMode: ReadWriteOncePod:
+                    write retention: KeepAll, or have the volumes scrubbed'
               recovery:
                 description: What is done when the majority is gone for good.
                 type: object
@@ -890,15 +895,16 @@ spec:
                     default: 10000
                   timeInterval:
                     description: 'How long what is committed may wait for a snapshot. Before CCF 7.0.0, where the version
-                      is not known, and of nodes that are older than a change of this, the operator proposes it, which takes
-                      `governance.operatorMember`. Absent: snapshots are made by number of transactions only.'
+                      is not known, and of nodes that are older than a change of this, the operator has it made; before 7.0.0
+                      that takes `governance.operatorMember`. Absent: snapshots are made by number of transactions only.'
                     type: string
                     maxLength: 32
                     x-kubernetes-validations:
                     - rule: self.matches(r'^([0-9]+(h|ms|m|s))+$')
                       message: write a number with its unit, h, m, s or ms, for example 30s, 10m or 500ms
                   keep:
-                    description: How many of a node's snapshots stay; older ones go when it is scrubbed.
+                    description: 'How many of a node''s snapshots stay; older ones go when it is scrubbed. So all stay with
+                      `storage.scrubInterval: 0s`, and on `ReadWriteOncePod` volumes.'
                     type: integer
                     minimum: 1
                     maximum: 1000
@@ -3452,6 +3458,13 @@ spec:
                   said:
                     description: Last words of CCF, where the last one gave up by itself.
                     type: string
+                  refused:
+                    description: What the members had not allowed of the last one's attestation, if that was it.
+                    type: string
+                    enum:
+                    - UvmEndorsement
+                    - Measurement
+                    - Other
                   attested:
                     description: Of the last one whose code the members had not allowed, where its log tells.
                     type: object
@@ -3965,6 +3978,20 @@ spec:
                     required:
                     - at
                     - committed
+              requestedSnapshot:
+                description: The last snapshot that the primary was asked for, by `spec.snapshots.timeInterval`.
+                type: object
+                properties:
+                  at:
+                    description: When.
+                    type: string
+                    format: date-time
+                  committed:
+                    description: TxID that was committed by then.
+                    type: string
+                required:
+                - at
+                - committed
               decisions:
                 description: The last decisions, newest first.
                 type: array

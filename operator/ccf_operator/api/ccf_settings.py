@@ -200,7 +200,7 @@ class Snapshots(ApiModel):
     time_interval: Duration | None = Field(
         default=None,
         description="How long what is committed may wait for a snapshot. Before CCF 7.0.0, where the version is not "
-        "known, and of nodes that are older than a change of this, the operator proposes it, which takes "
+        "known, and of nodes that are older than a change of this, the operator has it made; before 7.0.0 that takes "
         "`governance.operatorMember`. Absent: snapshots are made by number of transactions only.",
     )
     keep: int = Field(

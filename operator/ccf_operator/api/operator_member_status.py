@@ -26,7 +26,7 @@ class AwaitedProposal(StatusModel):
 
 
 class ProposedSnapshot(StatusModel):
-    """The last snapshot that the operator has proposed."""
+    """The last snapshot that the operator has proposed, or asked the primary for."""
 
     at: Moment = Field(description="When.")
     committed: RecordedTxID = Field(description="TxID that was committed by then.")

@@ -25,7 +25,7 @@ from ccf_operator.api.governance_status import GovernanceStatus
 from ccf_operator.api.image_status import ImageRecord
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.obstacle_status import Obstacle
-from ccf_operator.api.operator_member_status import OperatorMemberStatus
+from ccf_operator.api.operator_member_status import OperatorMemberStatus, ProposedSnapshot
 from ccf_operator.api.required_action import RequiredAction
 from ccf_operator.api.restore_status import Adopted, OrphanedVolumes, Outdated
 from ccf_operator.api.rollout_status import CurrentRevision, Fallback, RolloutStatus
@@ -245,6 +245,9 @@ class NetworkStatus(StatusModel):
     adopted: Adopted | None = Field(default=None, description="The earlier network that is being recovered.")
     operator_member: OperatorMemberStatus | None = Field(
         default=None, description="The member whose key the operator has, where the spec names one."
+    )
+    requested_snapshot: ProposedSnapshot | None = Field(
+        default=None, description="The last snapshot that the primary was asked for, by `spec.snapshots.timeInterval`."
     )
     decisions: list[DecisionRecord] = Field(default_factory=list, description="The last decisions, newest first.")
     history: list[AttemptSummary] = Field(default_factory=list, description="The last attempts, newest first.")

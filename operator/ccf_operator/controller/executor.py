@@ -18,7 +18,7 @@ from ccf_operator.api.decision import CCFRecoveryDecisionStatus
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf import node_client
-from ccf_operator.ccf.node_client import RemoveRefused
+from ccf_operator.ccf.node_client import RemoveRefused, SnapshotRefused
 from ccf_operator.contract.volume_annotation import read_annotation
 from ccf_operator.controller.network_object import Unreadable, network_ref, status_of
 from ccf_operator.controller.operator_member import NotSigned, OperatorMember, Recipient
@@ -39,6 +39,7 @@ from ccf_operator.domain.effects import (
     BackfillVolume,
     CreateClaim,
     CreateNode,
+    CreateSnapshot,
     CreateVolumeSnapshot,
     DeleteConfigMap,
     DeletePod,
@@ -209,12 +210,23 @@ class Executor:
         log = _log.bind(effect=type(effect).__name__, node=_node_of(effect))
         try:
             outcome = await self._do(effect, raw, observation, status)
-        except (KubeError, RemoveRefused, NotSigned, NotRenderable, Unreadable, ClaimWouldGo, ValueError) as error:
+        except (
+            KubeError,
+            RemoveRefused,
+            SnapshotRefused,
+            NotSigned,
+            NotRenderable,
+            Unreadable,
+            ClaimWouldGo,
+            ValueError,
+        ) as error:
             told = isinstance(effect, PublishEvent)  # an event about an event that could not be published helps nobody
             log.log(
                 logging.INFO if told else logging.WARNING, "effect failed", error=str(error), detail=_detail(effect)
             )
-            passing = told or isinstance(error, (Unavailable, Conflict, RemoveRefused, NotSigned, ClaimWouldGo))
+            passing = told or isinstance(
+                error, (Unavailable, Conflict, RemoveRefused, SnapshotRefused, NotSigned, ClaimWouldGo)
+            )
             if not isinstance(error, NameTaken | ClaimWouldGo):
                 self._refusals.refuse(
                     refusal(effect, error, observation, passing=passing),
@@ -338,6 +350,8 @@ class Executor:
                 )
             case DeleteRetiredNode(through, node_id):
                 return await self._remove_row(observation, status, through, node_id)
+            case CreateSnapshot(through):
+                return await self._create_snapshot(observation, status, through)
             case AcknowledgeState() | Propose() | Withdraw():
                 return await self._sign(effect, network, observation, status)
             case AnswerDecision(decision, uid, state, message, at):
@@ -499,6 +513,13 @@ class Executor:
         await node_client.remove_row(pod.ip, names.OPERATOR_PORT, record.node_id, node_id)
         return "removed"
 
+    async def _create_snapshot(self, observation: Observation, status: NetworkStatus, through: str) -> str:
+        record, pod = status.node(through), observation.pods.get(through)
+        if record is None or record.node_id is None or pod is None or pod.ip is None:
+            raise SnapshotRefused(f"{through} cannot be reached")
+        await node_client.create_snapshot(pod.ip, names.OPERATOR_PORT, record.node_id)
+        return "requested"
+
     async def _sign(
         self, message: SignAsMember, network: NetworkRef, observation: Observation, status: NetworkStatus
     ) -> str:
@@ -590,7 +611,13 @@ def _node_of(effect: Effect) -> str | None:
             return name
         case DeleteConfigMap(name):
             return name
-        case DeleteRetiredNode(through) | AcknowledgeState(through) | Propose(through) | Withdraw(through):
+        case (
+            DeleteRetiredNode(through)
+            | CreateSnapshot(through)
+            | AcknowledgeState(through)
+            | Propose(through)
+            | Withdraw(through)
+        ):
             return through
     return None
 

@@ -11,7 +11,7 @@ from collections.abc import Callable, Hashable, Iterable
 from dataclasses import dataclass, field, replace
 
 from ccf_operator.api.obstacle_status import ObstacleSource
-from ccf_operator.ccf.node_client import RemoveRefused
+from ccf_operator.ccf.node_client import RemoveRefused, SnapshotRefused
 from ccf_operator.domain.effects import (
     AcknowledgeState,
     AnnotateClaim,
@@ -20,6 +20,7 @@ from ccf_operator.domain.effects import (
     BackfillVolume,
     CreateClaim,
     CreateNode,
+    CreateSnapshot,
     DeleteConfigMap,
     DeletePod,
     DeleteRetiredNode,
@@ -176,7 +177,7 @@ def refusal(effect: Effect, error: Exception, observation: Observation, *, passi
 def _whose(error: Exception) -> tuple[ObstacleSource, str]:
     if isinstance(error, KubeError):
         return ObstacleSource.API_SERVER, reason_of(error)
-    if isinstance(error, RemoveRefused):
+    if isinstance(error, (RemoveRefused, SnapshotRefused)):
         return ObstacleSource.CCF, "Refused"
     return ObstacleSource.API_SERVER, "NotRenderable"
 
@@ -205,6 +206,7 @@ def _object(effect: Effect, network: str) -> str:
             | HoldPod(name)
             | ProbeImage(name)
             | DeleteRetiredNode(name)
+            | CreateSnapshot(name)
         ):
             return f"Pod {name}"
         case DeleteConfigMap(name):

@@ -227,6 +227,13 @@ class DeleteRetiredNode:
 
 
 @dataclass(frozen=True)
+class CreateSnapshot:
+    """Have the primary make a snapshot of the service's state, without a proposal."""
+
+    through: str
+
+
+@dataclass(frozen=True)
 class AcknowledgeState:
     """Acknowledge the service's state as the operator's member, at a node of it, which makes the member active.
 
@@ -314,6 +321,7 @@ Effect = (
     | RemoveRecoveryBudget
     | ApplyIdentity
     | DeleteRetiredNode
+    | CreateSnapshot
     | SignAsMember
     | AnswerDecision
     | RemoveFinalizer
@@ -347,6 +355,7 @@ __all__ = [
     "BackfillVolume",
     "CreateClaim",
     "CreateNode",
+    "CreateSnapshot",
     "CreateVolumeSnapshot",
     "DeleteConfigMap",
     "DeletePod",

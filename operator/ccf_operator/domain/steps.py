@@ -36,6 +36,7 @@ from ccf_operator.domain.decisions.apply import apply_decisions
 from ccf_operator.domain.effects import ApplyIdentity, ApplyServices, Effect
 from ccf_operator.domain.governance.members import updated_governance
 from ccf_operator.domain.governance.proposals import member_with_refusal, sign_what_is_due, updated_operator_member
+from ccf_operator.domain.governance.snapshots import proposed_snapshot, snapshot_request
 from ccf_operator.domain.membership.backfill import backfill_changes, backfill_events, updated_backfill
 from ccf_operator.domain.membership.first_node import identified_service, plan_first_node, retry_first_node
 from ccf_operator.domain.membership.joiner_planning import WantedJoiners, service_joiners
@@ -518,6 +519,9 @@ def reconcile_governance(context: Context, service: ServiceView, outcome: NodesO
     context.status.operator_member = updated_operator_member(context)
     signed = sign_what_is_due(context, service, outcome.recovering, outcome.decisions)
     context.status.operator_member = context.take(signed)
+    if (request := snapshot_request(context, service)) is not None:
+        context.status.requested_snapshot = proposed_snapshot(context)
+        context.apply(request)
 
 
 def ensure_kubernetes_objects(context: Context, service: ServiceView, outcome: NodesOutcome) -> None:

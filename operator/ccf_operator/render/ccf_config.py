@@ -28,7 +28,7 @@ FOR_OTHER_NODES = (OperatorFeature.SNAPSHOT_READ, OperatorFeature.LEDGER_CHUNK_R
 """What the interface offers where nodes have snapshots from each other."""
 
 FOR_THE_OPERATOR = (OperatorFeature.SNAPSHOT_CREATE,)
-"""What the operator's interface offers: a snapshot closes the open chunk for a backup."""
+"""What the operator's interface offers: snapshots that are due by time, or close the open chunk for a backup."""
 
 LARGEST_SNAPSHOT = "10GB"
 """As large a snapshot as a joiner takes by CCF's default; a backup's default of 200MB is soon outgrown."""

@@ -138,7 +138,7 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
     Capability.SNAPSHOT_CREATION: Row(
         since("7.0.0-rc0"),
         "`POST /node/snapshot:create` makes a snapshot without a proposal, where `SnapshotCreate` is enabled. An "
-        "operator without a member closes the open chunk for a backup so.",
+        "operator without a member closes the open chunk for a backup so, and keeps `spec.snapshots.timeInterval`.",
         "#7767",
     ),
     Capability.LEDGER_CHUNKS: Row(

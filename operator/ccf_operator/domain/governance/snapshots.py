@@ -1,14 +1,19 @@
-"""When the operator's member proposes a snapshot: for a backup, and for nodes that make none by time themselves.
+"""When the operator has a snapshot made: for a backup, and for nodes that make none by time themselves.
 
 A snapshot closes the chunk that nodes write (CCF facts §4.1), so that a backup can take it. Nodes that make none by
 time are of a version that cannot (CCF facts §5), or were planned while the spec let snapshots wait for longer.
+The operator's member proposes it; without one the primary is asked, where its version can be.
 """
 
 from __future__ import annotations
 
 from ccf_operator.api.operator_member_status import ProposedSnapshot
+from ccf_operator.ccf.versions.capabilities import Capability, supports
+from ccf_operator.ccf.versions.version import version_or_none
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.effects import CreateSnapshot
 from ccf_operator.domain.observation import is_copier
+from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.model.durations import milliseconds
 from ccf_operator.model.labels import AWAITED_SEQNO
 
@@ -32,7 +37,7 @@ def is_snapshot_due(context: ReadOnlyContext, primary: str) -> bool:
     """Whether what was committed since the last snapshot proposed is awaited by a backup, or has waited for as long as
     the spec lets it, unless the primary, a node's name, sees to that by itself.
     """
-    interval, own = context.spec.snapshots.time_interval, context.status.operator_member
+    own = context.status.operator_member
     mark, opened_at = context.status.high_water_mark, context.status.service.opened_at
     if own is None or mark is None or opened_at is None:
         return False
@@ -41,20 +46,43 @@ def is_snapshot_due(context: ReadOnlyContext, primary: str) -> bool:
     # Not before the mark has reached it: by the mark it is known afterwards that this one was proposed.
     if any(closed < seqno <= mark.tx_id.seqno for seqno in _awaited_seqnos(context)):
         return True
-    if not interval:
+    return _is_due_by_time(context, primary, last)
+
+
+def snapshot_request(context: ReadOnlyContext, service: ServiceView) -> CreateSnapshot | None:
+    """One that is due by time, and that no member of the operator proposes. It is to be recorded as
+    `status.requestedSnapshot`: one that fails is not asked for again before the next is due.
+    """
+    status = context.status
+    if status.operator_member is not None and status.operator_member.usable:
+        return None
+    primary = status.node(service.primary or "")
+    if primary is None or not service.is_open() or status.attempt is not None or status.start is not None:
+        return None
+    if not _is_due_by_time(context, primary.name, status.requested_snapshot):
+        return None
+    version = version_or_none(primary.ccf_version)
+    can_be_asked = version is not None and supports(version, Capability.SNAPSHOT_CREATION)
+    return CreateSnapshot(through=primary.name) if can_be_asked else None
+
+
+def _is_due_by_time(context: ReadOnlyContext, primary: str, last: ProposedSnapshot | None) -> bool:
+    interval = context.spec.snapshots.time_interval
+    mark, opened_at = context.status.high_water_mark, context.status.service.opened_at
+    if not interval or mark is None or opened_at is None:
         return False
     leader = context.status.node(primary)
     own_interval = leader.snapshot_interval_ms if leader is not None else None
     if own_interval is not None and own_interval <= milliseconds(interval):
         return False
-    if last is None:
+    if last is None or last.at < opened_at:
         return context.now - opened_at >= interval
-    grown = mark.tx_id.seqno - closed
+    grown = mark.tx_id.seqno - last.committed.seqno
     return grown >= LEAST and context.now - last.at >= interval
 
 
 def proposed_snapshot(context: ReadOnlyContext) -> ProposedSnapshot | None:
-    """That one is proposed in this pass, for the status."""
+    """That one is proposed or requested in this pass, for the status."""
     mark = context.status.high_water_mark
     return ProposedSnapshot(at=context.now, committed=mark.tx_id) if mark is not None else None
 

@@ -5,9 +5,12 @@ import pytest
 from ccf_operator.api.node_status import Command
 from ccf_operator.api.operator_member_status import OperatorMemberStatus, ProposedSnapshot
 from ccf_operator.api.service_status import HighWaterMark
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.domain.effects import CreateSnapshot
 from ccf_operator.domain.governance.snapshots import is_snapshot_due, is_snapshot_wanted
 from ccf_operator.domain.nodes.new_records import new_node, new_volume
-from unit.domain.given import OLD, START, at, context, pod, record, spec, status
+from ccf_operator.domain.pipeline import decide
+from unit.domain.given import OLD, START, at, configuration, context, observation, pod, quorum, record, spec, status
 
 HOUR = 3600
 
@@ -63,3 +66,30 @@ def test_one_is_proposed_for_a_backup_that_awaits_transaction_100(
     assert is_snapshot_due(copying, "a") is due
     assert is_snapshot_wanted(copying)
     assert not is_snapshot_wanted(context(of)), "the backup is over"
+
+
+def asked(of: NetworkStatus, after: float, commit: str = "2.20") -> tuple[int, NetworkStatus]:
+    """How many snapshots a pass asks of the primary, and the status that it leaves."""
+    wanted = spec(snapshots={"timeInterval": "1h"})
+    plan = decide(observation(of, after=after, spec=wanted, answers=quorum(*"abc", commit=commit)))
+    return sum(isinstance(effect, CreateSnapshot) for effect in plan.effects), plan.status
+
+
+def running(version: str, own: int | None = None) -> NetworkStatus:
+    nodes = [record(name, ccf_version=version, snapshot_interval_ms=own) for name in "abc"]
+    return status(*nodes, configuration=configuration(*"abc"))
+
+
+def test_without_a_member_the_primary_is_asked_once_and_again_when_more_was_written() -> None:
+    assert asked(running("ccf-7.0.22"), HOUR - 1)[0] == 0
+    count, after = asked(running("ccf-7.0.22"), HOUR)
+    assert count == 1
+    assert asked(after, HOUR + 1)[0] == 0
+    assert asked(after, 9 * HOUR)[0] == 0, "nothing was written"
+    assert asked(after, 2 * HOUR - 1, "2.500")[0] == 0
+    assert asked(after, 2 * HOUR, "2.500")[0] == 1
+
+
+@pytest.mark.parametrize(("version", "own"), [("ccf-6.0.28", None), ("ccf-7.0.22", HOUR * 1000)])
+def test_no_primary_is_asked_that_cannot_be_or_makes_them_in_time(version: str, own: int | None) -> None:
+    assert asked(running(version, own), HOUR)[0] == 0

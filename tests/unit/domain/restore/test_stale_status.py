@@ -68,6 +68,7 @@ TOUCHES = (
     | fx.HoldPod
     | fx.ApplyIdentity
     | fx.DeleteRetiredNode
+    | fx.CreateSnapshot
 )
 
 

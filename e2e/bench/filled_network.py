@@ -82,6 +82,7 @@ def fill_ledger(network: Network, size: int) -> None:
     began = time.monotonic()
     lengthen_ledger(network.interface(network.primary()), size // ENTRY, ENTRY)
     network.write(5)
+    network.wait_for("every node has caught up", lambda status: status["readyNodes"] == "3/3", within=300)
     say(f"written in {time.monotonic() - began:.0f} s")
 
 

@@ -6,6 +6,7 @@ Volumes and processes are looked at where they are, so it takes the project's ow
 
 from __future__ import annotations
 
+import os
 import sys
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
@@ -69,6 +70,7 @@ def _describe(found: Result) -> str:
 
 
 def _recover(network: Network) -> Result:
+    os.sync()  # else the recovery waits for the disk to take the ledger
     primary = network.primary()
     backups = sorted(set(network.serving()) - {primary})
     with Recorder(network.kubectl) as recorder:

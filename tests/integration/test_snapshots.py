@@ -88,9 +88,9 @@ async def add_node(world: World) -> Raw:
 async def test_a_new_volume_that_the_ledger_is_known_to_fit_on_is_joined_without_a_sender(world: World) -> None:
     await world.operator()
     await world.open(snapshots=EVERY_10, pods={"hostSpread": "Preferred"}, storage={"scrubInterval": "1s"})
-    for _ in range(12):
+    for _ in range(80):  # so many that the chunk which is still open is less than a tenth
         last = await world.write()
-    most = int(last.tx_id.partition(".")[2]) * 2 // 3
+    most = (int(last.tx_id.partition(".")[2]) + 4) * 9 // 10 + 1
     await world.watch.until("most of it is measured", lambda s: max(verified(s).values(), default=0) >= most)
     await world.api.patch(world.path, {"spec": {"storage": {"scrubInterval": "24h"}}})
     world.kubelet.trouble.held_roles.add(labels.Role.SENDER.value)

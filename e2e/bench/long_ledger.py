@@ -72,7 +72,7 @@ def _describe(found: Result) -> str:
 def _recover(network: Network) -> Result:
     os.sync()  # else the recovery waits for the disk to take the ledger
     primary = network.primary()
-    backups = sorted(set(network.serving()) - {primary})
+    backups = sorted(set(network.trusted()) - {primary})
     with Recorder(network.kubectl) as recorder:
         setup = Setup(network, recorder, network.object(), killed=[primary, backups[0]], survivor=backups[1])
         before = {claim: _used(network, claim) for claim in network.volumes()}

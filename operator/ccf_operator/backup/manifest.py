@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+from collections.abc import Iterable
 from datetime import UTC
 from pathlib import Path
 from typing import Annotated
@@ -69,6 +70,15 @@ class ServiceIdentity(_Model):
     since: int
 
 
+def distinct_services(rows: Iterable[ServiceIdentity]) -> tuple[ServiceIdentity, ...]:
+    """Each service once: a later chunk may happen to begin with its opening, or with a renewal of its certificate."""
+    found: list[ServiceIdentity] = []
+    for row in rows:
+        if not found or row.recovery_count != found[-1].recovery_count or row.since <= found[-1].since:
+            found.append(row)
+    return tuple(found)
+
+
 class Manifest(_Model):
     """A backup. `tx_id` is the last transaction in it, `services` all that wrote it, the oldest first.
 
@@ -87,7 +97,7 @@ class Manifest(_Model):
     created_at: AwareDatetime
     tx_id: Annotated[TxID, PlainValidator(_tx_id), PlainSerializer(str, return_type=str)]
     recovery_count: int
-    services: tuple[ServiceIdentity, ...] = Field(min_length=1)
+    services: Annotated[tuple[ServiceIdentity, ...], AfterValidator(distinct_services)] = Field(min_length=1)
     chunks: tuple[StoredFile, ...] = Field(min_length=1)
     snapshots: tuple[StoredFile, ...] = ()
     versions: LedgerVersions | None = None

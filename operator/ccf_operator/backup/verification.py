@@ -10,7 +10,14 @@ from dataclasses import replace
 from pathlib import Path
 
 from ccf_operator.backup.incremental import NO_BASE, Base
-from ccf_operator.backup.manifest import BadManifest, Manifest, ServiceIdentity, StoredFile, digest_manifest
+from ccf_operator.backup.manifest import (
+    BadManifest,
+    Manifest,
+    ServiceIdentity,
+    StoredFile,
+    digest_manifest,
+    distinct_services,
+)
 from ccf_operator.backup.object_store import BackupStore, Corrupted
 from ccf_operator.backup.parallel import map_in_parallel
 from ccf_operator.ccf.ledger.checkpoints import VerifiedLedger
@@ -166,7 +173,10 @@ def _batches(chunks: tuple[StoredFile, ...]) -> Iterator[list[StoredFile]]:
 
 
 def service_chain(chunks: Sequence[LedgerFile]) -> tuple[ServiceIdentity, ...]:
-    """The services that wrote a ledger: each begins a chunk with the transaction that creates it. Raises OSError."""
+    """The services that wrote a ledger: each begins a chunk with the transaction that creates it. Raises OSError.
+
+    One may be there several times (`distinct_services`).
+    """
     found: list[ServiceIdentity] = []
     for chunk in chunks:
         with chunk.path.open("rb") as reading:
@@ -187,7 +197,7 @@ def contradiction(manifest: Manifest, survey: Survey, services: Sequence[Service
     """What the manifest says otherwise than the ledger. Nothing signs a manifest: what counts is in the ledger."""
     if survey.last_signed != manifest.tx_id:
         return f"the ledger ends at {survey.last_signed}, the manifest says {manifest.tx_id}"
-    if (survey.recovery_count, tuple(services)) != (manifest.recovery_count, manifest.services) or (
+    if (survey.recovery_count, distinct_services(services)) != (manifest.recovery_count, manifest.services) or (
         survey.service_key != key_fingerprint(services[-1].certificate)
     ):
         return "the ledger is of another service than the manifest says"

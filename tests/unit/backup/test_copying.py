@@ -275,3 +275,14 @@ def test_no_more_backups_are_ended_than_the_report_names(volume: Path, tmp_path:
     said = dump_report(copy(volume, store, last, NOON + timedelta(hours=1)))
     assert len(said) < 4096
     assert set(json.loads(said)["removed"]) == before - set(store.manifest_names()) != set()
+
+
+def test_a_chunk_that_begins_with_a_change_of_the_service_begins_no_other(tmp_path: Path) -> None:
+    """As it does where a chunk is closed just before the service opens, or its certificate is renewed."""
+    store = store_in(tmp_path / "store")
+    with written_on(tmp_path / "volume") as service:
+        chunk(service, 5)
+        service.service_status("Open")
+        chunk(service, 5)
+        assert copy(tmp_path / "volume", store, order("first")).verified
+    assert [one.since for one in store.manifest("first").services] == [1]

@@ -74,6 +74,7 @@ def distinct_services(rows: Iterable[ServiceIdentity]) -> tuple[ServiceIdentity,
     """Each service once: a later chunk may happen to begin with its opening, or with a renewal of its certificate."""
     found: list[ServiceIdentity] = []
     for row in rows:
+        # A row that is no later than the one before comes from no ledger: it stays, for verification to refuse it.
         if not found or row.recovery_count != found[-1].recovery_count or row.since <= found[-1].since:
             found.append(row)
     return tuple(found)

@@ -130,7 +130,8 @@ def order(
     version = version_or_none(record.image_version or planned.ccf_version)
     _check_version(planned, version)
     sources = file_sources(status, record) if record.command is Command.JOIN else []
-    with_chunks = [one for one in reversed(sources) if supports(_reported_version(one), Capability.LEDGER_CHUNKS)]
+    backfill_sources = reversed(sources) if record.backfill is not None else ()
+    with_chunks = (one for one in backfill_sources if supports(_reported_version(one), Capability.LEDGER_CHUNKS))
     return NodeOrder(
         platform=platform,
         network=network,
@@ -143,8 +144,8 @@ def order(
         possibly_opened=possibly_opened,
         former=former,
         history_token=history_token,
-        snapshot_sources=tuple(_serves_files_at(one) for one in sources if may_fetch_snapshot(status, record)),
-        chunk_sources=tuple(_serves_files_at(one) for one in with_chunks if record.backfill is not None),
+        snapshot_sources=tuple(map(_serves_files_at, sources)) if may_fetch_snapshot(status, record) else (),
+        chunk_sources=tuple(map(_serves_files_at, with_chunks)),
         ccf_version=version,
         peer_versions=frozenset(
             (version if one.image == record.image else None) or _reported_version(one)

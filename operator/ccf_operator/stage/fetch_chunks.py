@@ -6,7 +6,6 @@ history before the snapshot that it has started from, and no file that is still 
 
 from __future__ import annotations
 
-import shutil
 from collections.abc import Sequence
 from contextlib import ExitStack, closing
 from pathlib import Path
@@ -18,7 +17,7 @@ from ccf_operator.stage.history import held_up_to
 from ccf_operator.stage.joining import EVIDENCE, PARTIAL, HistoryRequest, remove_what_is_replaced
 from ccf_operator.stage.node_files import AMPLE, NodeFiles, NotToBeHad, Offer
 from ccf_operator.stage.reading import Reading
-from ccf_operator.stage.room import NoRoom
+from ccf_operator.stage.room import require_room
 from ccf_operator.stage.surveying import Say
 
 _CHUNKS = "/node/ledger_chunk"
@@ -46,8 +45,7 @@ def fetch_chunks(
         }
         offers = _offers(list(nodes.values()), held_up_to(generation / HISTORY), request.evidence, say)
         size = sum(offer.size for offer in offers)
-        if (free := shutil.disk_usage(generation).free) < size:
-            raise NoRoom(size, free)
+        require_room(generation, size)
         reading.expect(size)
         for node in nodes.values():
             node.close()  # its turn may come later than it keeps an idle connection

@@ -37,6 +37,12 @@ def report_failure(error: OSError, generation: int | None) -> Report:
     return Report(outcome, generation, error=f"{type(error).__name__}: {error}")
 
 
+def require_room(directory: Path, size: int) -> None:
+    """Raise NoRoom unless so many bytes are free for files that are about to be received. Raises OSError."""
+    if (free := shutil.disk_usage(directory).free) < size:
+        raise NoRoom(size, free)
+
+
 def refuse_full_volume(volume: Path, plan: StagePlan) -> None:
     """Raise NoRoom where a candidate would not even find room for what it copies. Raises OSError."""
     if not plan.recovers or (free := _free_bytes(volume)) is None:

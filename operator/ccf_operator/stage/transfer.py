@@ -12,7 +12,6 @@ import hashlib
 import hmac
 import json
 import os
-import shutil
 import socket
 import ssl
 import time
@@ -39,7 +38,7 @@ from ccf_operator.stage.joining import (
 from ccf_operator.stage.listening import listen
 from ccf_operator.stage.ownership import refuse_files_of_another
 from ccf_operator.stage.reading import Reading
-from ccf_operator.stage.room import NoRoom
+from ccf_operator.stage.room import require_room
 from ccf_operator.stage.surveying import Say
 
 PATIENCE = 120.0
@@ -205,8 +204,7 @@ class Receiver:
                 raise TransferFailed("whoever connected does not know the token")
             files, size = _number(said, "files"), _number(said, "bytes")
             remove_what_is_replaced(generation)
-            if (free := shutil.disk_usage(generation).free) < size:
-                raise NoRoom(size, free)
+            require_room(generation, size)
             self._receive_files(stream, files, generation)
             for name in (HISTORY, SNAPSHOTS, EVIDENCE):
                 sync_directory(generation / name)

@@ -18,7 +18,7 @@ from e2e.harness.waiting import eventually
 PAUSE = 0.2
 """Seconds between two entries, and before another node is tried."""
 LOOK_FOR_NODES_EVERY = 2.0
-"""Seconds after which a client that finds no node to write to asks anew which there are."""
+"""Seconds after which a client whose node fails asks anew which there are."""
 POLLED_AT_ONCE = 8
 TIMEOUT = 3.0
 
@@ -75,15 +75,20 @@ class Writer:
 
     async def _run(self) -> None:
         numbers = itertools.count(1)
+        failed_at: dict[str, float] = {}
         while not self._stopped.is_set():
             looked = time.monotonic()
-            for interface in self._known():
+            for interface in sorted(self._known(), key=lambda one: failed_at.get(one.pod, 0.0)):
                 if self._stopped.is_set():
                     return
                 try:
                     await self._use(interface, numbers)
                 except Exception as problem:
                     self.trouble = f"{interface.pod}: {problem!r}"
+                failed_at[interface.pod] = time.monotonic()
+                # As a Service does, it sends nothing to a pod that has gone since it last looked.
+                if time.monotonic() >= looked + LOOK_FOR_NODES_EVERY:
+                    break
                 await asyncio.sleep(PAUSE)
             await asyncio.sleep(max(0.0, looked + LOOK_FOR_NODES_EVERY - time.monotonic()))
 

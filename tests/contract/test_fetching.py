@@ -15,7 +15,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.ccf.governance import gov_api
-from ccf_operator.ccf.ledger.files import read_lineage
+from ccf_operator.ccf.ledger.files import LedgerFile, read_lineage
 from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.contract.layout import INCOMING
 from ccf_operator.contract.stage_plan import StagePlan
@@ -167,6 +167,26 @@ async def test_a_used_volume_takes_only_what_its_ledger_proves_and_is_recent(san
         joiner = service.joiner(1, None, **{bound: before + 1})
         assert await service.staged(service.volume(bound), joiner) == service.seqno
         assert service.asked.pop().part is Part.ALL
+
+
+async def test_a_recent_snapshot_gives_way_to_one_that_spares_more_bytes_than_it_has(sandbox: Sandbox) -> None:
+    service = await serving(sandbox)
+
+    async def staged_beside_own(name: str) -> int | None:
+        (snapshots := service.volume(name) / "gen-0" / "snapshots").mkdir()
+        shutil.copy(service.snapshot, snapshots)
+        return await service.staged(sandbox.root / name, service.joiner(1))
+
+    newest, _ = await another_snapshot(sandbox, service.node)
+    assert await staged_beside_own("little") == service.seqno
+    while sum(file.path.stat().st_size for file in _after(service)) <= service.snapshot.stat().st_size:
+        newest, _ = await another_snapshot(sandbox, service.node)
+    assert await staged_beside_own("much") == newest
+    assert service.asked == []
+
+
+def _after(service: Service) -> list[LedgerFile]:
+    return [file for file in read_lineage([service.node.ledger]).committed if file.first > service.seqno]
 
 
 async def test_a_new_volume_asks_a_sender_where_a_fetched_snapshot_will_not_do(sandbox: Sandbox) -> None:

@@ -12,6 +12,7 @@ import shutil
 from collections.abc import Callable, Iterator, Sequence, Set
 from dataclasses import dataclass, replace
 from enum import StrEnum
+from itertools import accumulate
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -133,10 +134,11 @@ def lay_out_history(
     ledger = _own_ledger(volume, history, say, reading)
     own = _own_starting_point(volume, generation, history, ledger, say, reading)
     _clear_what_joiners_left(volume, {directory_name(number) for number in history.lineage} | {generation.name})
-    if own is None or own.snapshot.seqno < history.recent_snapshot:
-        fetched = _fetched(generation, history, *ledger, say, reading) if ledger is not None else None
+    if ledger is not None and (worth := _worth_fetching(history, ledger[0], own)) is not None:
+        fetched = _fetched(generation, history, *ledger, worth, say, reading)
         if fetched is not None:
             return fetched
+    if own is None or own.snapshot.seqno < history.recent_snapshot:
         wanted = least if own is None else own.snapshot.seqno + 1
         received = _received(generation, history, wanted, say, reading, receive)
         if received is not None:
@@ -158,15 +160,28 @@ def _fetcher(generation: Path, history: HistoryPlan, say: Say, reading: Reading)
     return SnapshotFetcher(history.snapshot_sources, generation / SNAPSHOTS, say, BRIEF, reading)
 
 
+def _worth_fetching(history: HistoryPlan, ledger: Lineage, own: StartingPoint | None) -> int | None:
+    """The least seqno of a snapshot that is fetched; None: the volume's `own` will do.
+
+    One that is recent gives way to another that spares the joiner more bytes of the ledger than a snapshot has.
+    """
+    if own is None or own.snapshot.seqno < history.recent_snapshot:
+        return max(history.least_snapshot or 0, history.recent_snapshot)
+    cost = own.snapshot.path.stat().st_size
+    later = [file for file in chain(ledger.committed) if file.first > own.snapshot.seqno]
+    spared = accumulate(file.path.stat().st_size for file in later)
+    return next((file.last for file, size in zip(later, spared, strict=True) if size > cost), None)
+
+
 def _fetched(
-    generation: Path, history: HistoryPlan, own: Lineage, found: Survey, say: Say, reading: Reading
+    generation: Path, history: HistoryPlan, own: Lineage, found: Survey, least: int, say: Say, reading: Reading
 ) -> int | None:
-    """The seqno of a recent snapshot that a node serves and the volume's `own` ledger proves; both are laid out."""
+    """The seqno of a snapshot from `least` on that a node serves and the volume's `own` ledger proves; both are laid
+    out."""
     from ccf_operator.ccf.ledger.snapshots import chunks_up_to
 
     if not history.snapshot_sources:
         return None
-    least = max(history.least_snapshot or 0, history.recent_snapshot)
     snapshot = _fetcher(generation, history, say, reading).newest_proven(found, least - 1)
     if snapshot is None or (chunks := chunks_up_to(own.committed, snapshot.seqno)) is None:
         return None

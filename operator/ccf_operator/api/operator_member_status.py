@@ -45,6 +45,4 @@ class OperatorMemberStatus(StatusModel):
         default=None, description="What is proposed about nodes and waits for the members' votes."
     )
     last_signed: LastSigned | None = Field(default=None, description="What the operator has signed last.")
-    snapshot: ProposedSnapshot | None = Field(
-        default=None, description="The last snapshot it has proposed, where the spec sets a time for them."
-    )
+    snapshot: ProposedSnapshot | None = Field(default=None, description="The last snapshot it has proposed.")

@@ -247,7 +247,7 @@ class NetworkStatus(StatusModel):
         default=None, description="The member whose key the operator has, where the spec names one."
     )
     requested_snapshot: ProposedSnapshot | None = Field(
-        default=None, description="The last snapshot that the primary was asked for, by `spec.snapshots.timeInterval`."
+        default=None, description="The last snapshot that the primary was asked for, by time or for a rollout."
     )
     decisions: list[DecisionRecord] = Field(default_factory=list, description="The last decisions, newest first.")
     history: list[AttemptSummary] = Field(default_factory=list, description="The last attempts, newest first.")

@@ -1,4 +1,4 @@
-"""When the operator has a snapshot made: for a backup, and for nodes that make none by time themselves.
+"""When the operator has a snapshot made: for a backup, for a rollout, and for nodes that make none by time themselves.
 
 A snapshot closes the chunk that nodes write (CCF facts §4.1), so that a backup can take it. Nodes that make none by
 time are of a version that cannot (CCF facts §5), or were planned while the spec let snapshots wait for longer.
@@ -8,10 +8,12 @@ The operator's member proposes it; without one the primary is asked, where its v
 from __future__ import annotations
 
 from ccf_operator.api.operator_member_status import ProposedSnapshot
+from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.version import version_or_none
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import CreateSnapshot
+from ccf_operator.domain.membership.ledger_history import least_snapshot
 from ccf_operator.domain.observation import is_copier
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.model.durations import milliseconds
@@ -23,7 +25,7 @@ LEAST = 20
 
 def is_snapshot_wanted(context: ReadOnlyContext) -> bool:
     """Whether a proposal of one may stay open: members are not asked to vote for a backup that is over."""
-    return bool(context.spec.snapshots.time_interval or _awaited_seqnos(context))
+    return bool(context.spec.snapshots.time_interval or _awaited_seqnos(context)) or _would_spare_joiner(context)
 
 
 def _awaited_seqnos(context: ReadOnlyContext) -> list[int]:
@@ -34,8 +36,8 @@ def _awaited_seqnos(context: ReadOnlyContext) -> list[int]:
 
 
 def is_snapshot_due(context: ReadOnlyContext, primary: str) -> bool:
-    """Whether what was committed since the last snapshot proposed is awaited by a backup, or has waited for as long as
-    the spec lets it, unless the primary, a node's name, sees to that by itself.
+    """Whether what was committed since the last snapshot proposed is awaited by a backup or a rollout, or has waited
+    for as long as the spec lets it, unless the primary, a node's name, sees to that by itself.
     """
     own = context.status.operator_member
     mark, opened_at = context.status.high_water_mark, context.status.service.opened_at
@@ -46,11 +48,11 @@ def is_snapshot_due(context: ReadOnlyContext, primary: str) -> bool:
     # Not before the mark has reached it: by the mark it is known afterwards that this one was proposed.
     if any(closed < seqno <= mark.tx_id.seqno for seqno in _awaited_seqnos(context)):
         return True
-    return _is_due_by_time(context, primary, last)
+    return _is_due_for_rollout(context, last) or _is_due_by_time(context, primary, last)
 
 
 def snapshot_request(context: ReadOnlyContext, service: ServiceView) -> CreateSnapshot | None:
-    """One that is due by time, and that no member of the operator proposes. It is to be recorded as
+    """One that is due by time or for a rollout, and that no member of the operator proposes. It is to be recorded as
     `status.requestedSnapshot`: one that fails is not asked for again before the next is due.
     """
     status = context.status
@@ -59,11 +61,25 @@ def snapshot_request(context: ReadOnlyContext, service: ServiceView) -> CreateSn
     primary = status.node(service.primary or "")
     if primary is None or not service.is_open() or status.attempt is not None or status.start is not None:
         return None
-    if not _is_due_by_time(context, primary.name, status.requested_snapshot):
+    last = status.requested_snapshot
+    if not _is_due_for_rollout(context, last) and not _is_due_by_time(context, primary.name, last):
         return None
     version = version_or_none(primary.ccf_version)
     can_be_asked = version is not None and supports(version, Capability.SNAPSHOT_CREATION)
     return CreateSnapshot(through=primary.name) if can_be_asked else None
+
+
+def _is_due_for_rollout(context: ReadOnlyContext, last: ProposedSnapshot | None) -> bool:
+    """Once: each new node copies what came after its snapshot, while it counts in the quorum already."""
+    rollout = context.status.rollout
+    return rollout is not None and _would_spare_joiner(context) and (last is None or last.at < rollout.started_at)
+
+
+def _would_spare_joiner(context: ReadOnlyContext) -> bool:
+    """Whether a rollout starts a node, and the ledger is long enough for nodes to start from snapshots."""
+    rollout, mark, least = context.status.rollout, context.status.high_water_mark, least_snapshot(context.spec)
+    starts_node = rollout is not None and rollout.phase is RolloutPhase.STARTING_NODE
+    return starts_node and least is not None and mark is not None and mark.tx_id.seqno >= least
 
 
 def _is_due_by_time(context: ReadOnlyContext, primary: str, last: ProposedSnapshot | None) -> bool:

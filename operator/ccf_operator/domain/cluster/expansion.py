@@ -83,11 +83,21 @@ def _too_small(context: ReadOnlyContext) -> Iterator[ClaimView]:
         return
     for volume in context.status.volumes:
         claim = context.claim(volume.name)
-        if claim is None or claim.deleting or claim.phase != "Bound":
+        if claim is None or claim.deleting or claim.phase != "Bound" or _is_left_behind(context, volume):
             continue
         capacity = to_bytes(claim.capacity)
         if capacity is not None and capacity < wanted:
             yield claim
+
+
+def _is_left_behind(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
+    """Whether a volume is kept for its ledger alone: where it cannot grow, its node was perhaps replaced for just that.
+
+    Not in a recovery, which may need room on any volume, nor one on which nodes could not start: it is tried again.
+    """
+    if context.status.attempt is not None or any(record.volume == volume.name for record in context.live_nodes()):
+        return False
+    return (volume.set_aside is not None and volume.unstarted == 0) or is_of_another_class(context, volume.name)
 
 
 def _may_expand(context: ReadOnlyContext) -> bool:

@@ -13,7 +13,7 @@ from ccf_operator.domain.observation import RefusedEffect
 from ccf_operator.domain.presentation.volume_summary import summarize_expansion
 from ccf_operator.domain.spec_digests import storage_digest
 from ccf_operator.domain.steps import update_node_and_claim_records
-from unit.domain.given import START, claim, context, end, record, spec, status, volume
+from unit.domain.given import START, attempt, claim, context, end, record, spec, status, volume
 
 GROWS = ExpandClaim("v-a", "uid-v-a", "20Gi")
 
@@ -55,6 +55,23 @@ def network(size: str = "20Gi", *, ended: bool = False, service: ServiceStatus |
 )
 def test_claims_are_asked_to_grow(of: dict[str, Any], expected: list[ExpandClaim]) -> None:
     assert list(expansion_changes(network(**of))) == expected
+
+
+@pytest.mark.parametrize("why", [{"set_aside": "a person has had a replaced"}, {"storage_class": "old"}])
+@pytest.mark.parametrize(
+    ("ended", "recovers", "grows"), [(True, False, False), (False, False, True), (True, True, True)]
+)
+def test_a_volume_that_is_left_behind_grows_only_for_a_recovery(
+    why: dict[str, Any], ended: bool, recovers: bool, grows: bool
+) -> None:
+    node = record("a", ended=end() if ended else None)
+    work = context(
+        status(node, volumes=[volume("v-a", **why)], attempt=attempt() if recovers else None),
+        spec=spec(storage={"size": "20Gi", "storageClassName": "new"}),
+        claims={"v-a": claim("v-a", requested="10Gi", capacity="10Gi", storage_class="old")},
+    )
+    assert list(expansion_changes(work)) == ([GROWS] if grows else [])
+    assert bool(pending_expansions(work)) is grows
 
 
 def refused() -> RefusedEffect:

@@ -35,6 +35,12 @@ def abort_patch(network: Network) -> Patch:
             f"no rollout of {network.name} is in progress",
             "to go back, change the spec: kubectl edit ccf",
         )
+    if rollout.rollback and rollout.failure is None:
+        raise Failure(
+            Exit.REFUSED,
+            f"the rollout of {network.name} goes back already, to {rollout.to.image}",
+            f"see how far it is: kubectl ccf rollout status {network.name}",
+        )
     if (refused := refused_return(network.status, rollout.previous.image)) is not None:
         raise Failure(Exit.REFUSED, *_no_way_back(network, rollout, refused))
     changed: Patch = {}

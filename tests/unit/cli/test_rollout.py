@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.image_status import ImageRecord
-from ccf_operator.api.rollout_status import CurrentRevision, Revision, RolloutStatus
+from ccf_operator.api.rollout_status import CurrentRevision, Revision, RolloutFailure, RolloutStatus
 from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.cli.errors import Failure
 from ccf_operator.cli.network import Network
@@ -39,6 +39,14 @@ def test_to_abort_names_what_was_before_and_nothing_else() -> None:
 def test_there_must_be_something_to_go_back_to(found: RolloutStatus | None) -> None:
     with pytest.raises(Failure):
         abort_patch(network(found))
+
+
+def test_to_abort_twice_does_not_name_again_what_was_aborted() -> None:
+    back = rollout(previous=NEW, to=OLD, rollback=True, phase="StartingNode")
+    with pytest.raises(Failure, match="goes back already"):
+        abort_patch(network(back))
+    back.failure = RolloutFailure(message="its nodes do not join", revision="digest")
+    assert abort_patch(network(back))["spec"]["image"] == "ccf:8"
 
 
 def test_there_is_no_way_back_to_an_older_major_version_once_the_newer_has_joined() -> None:

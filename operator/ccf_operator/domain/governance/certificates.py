@@ -1,8 +1,8 @@
 """Certificates that run out: of the service, and of the nodes that are part of it.
 
 An expired certificate stops neither consensus nor governance nor the operator, but whoever wants to join: such a node
-aborts (CCF facts §7.4, §8.8). Members renew them, while the service is being recovered as well as when it is open; of
-an open one the operator's own member proposes it.
+aborts (CCF facts §7.4, §8.8). Members renew them, while the service is being recovered as well as when it is open; the
+operator's own member proposes it.
 """
 
 from __future__ import annotations

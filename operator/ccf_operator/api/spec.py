@@ -322,7 +322,8 @@ class Rollout(ApiModel):
         default=Evictions.ONE_AT_A_TIME,
         description="What evictions may take away. OneAtATime: one node while all are well, as tools need that refuse "
         "to begin under a budget that allows nothing; but none once a machine with a node is seen to be drained, until "
-        "another has taken its place, and none of one or two nodes. AfterReplacement: never one before that.",
+        "another has taken its place, and none of one or two nodes. AfterReplacement: none before that. "
+        "With either, one may go where no new node can take its place.",
     )
 
 

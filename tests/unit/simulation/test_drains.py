@@ -7,6 +7,8 @@ from datetime import timedelta
 import pytest
 
 from unit.simulation.governed import GovernedHistory, opened
+from unit.simulation.kubernetes_model import CRASHING_IMAGE
+from unit.simulation.platform_events import BROKEN_IMAGE
 from unit.simulation.scenarios import commits, ends_whole, names
 
 
@@ -65,3 +67,21 @@ def test_where_no_machine_is_left_one_node_goes_after_a_while_and_no_second() ->
     history.heal()
     ends_whole(history)
     assert history.status.recoveries == 0
+
+
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_after_a_rollout_has_failed_a_drained_node_is_still_replaced_first(nodes: int) -> None:
+    history = opened(nodes)
+    history.correct_image(CRASHING_IMAGE)
+    while history.status.reason != "RolloutStopped":
+        assert history.status.join_failures is None or history.status.join_failures.count <= 3
+        history.pass_time(5)
+        history.reconcile()
+    drain(history, history.cluster.pods[names(history)[0]].machine or "", least=nodes)
+    assert history.status.recoveries == 0
+
+
+def test_no_drain_waits_for_ever_for_an_image_that_cannot_be_pulled() -> None:
+    history = opened(3)
+    history.correct_image(BROKEN_IMAGE)
+    assert drain(history, history.cluster.pods[names(history)[0]].machine or "", least=2) < timedelta(minutes=5)

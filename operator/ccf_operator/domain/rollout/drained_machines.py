@@ -14,8 +14,10 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import is_cordoned, service_joiners
 from ccf_operator.domain.nodes.image_refusals import joiner_refusal
 from ccf_operator.domain.nodes.pod_progress import UNTIL_IT_RUNS
+from ccf_operator.domain.nodes.records import current_configuration
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.quorum.loss import majority
+from ccf_operator.domain.rollout.failures import describe_failure_to_join, has_way_back
 
 PATIENCE = timedelta(minutes=3)
 """How long a new node may wait for its machine, or for what it needs there, before a drain no longer waits for it.
@@ -47,10 +49,14 @@ def evictable_nodes(context: ReadOnlyContext) -> int:
 
     None where a drain goes on by itself as soon as its node is replaced. One where nothing would replace it, for else
     no machine could ever be drained; and while none is, unless the spec says otherwise: tools that upgrade clusters do
-    not begin under a budget that allows nothing. A network of one or two nodes can spare none.
+    not begin under a budget that allows nothing. A network of one or two nodes can spare none, nor can one
+    in which a trusted node has not caught up: the budget counts it, though it may not have heard of its trust yet.
     """
+    trusted = configuration.nodes if (configuration := current_configuration(context)) is not None else ()
+    if any(record.node_id in trusted for record in _coming(context)):
+        return 0
     rollout, wanted = context.status.rollout, context.spec.rollout
-    has_stopped = wanted.paused or (rollout is not None and rollout.failure is not None)
+    has_stopped = wanted.paused or (rollout is not None and rollout.failure is not None and not has_way_back(context))
     if has_stopped or context.observation.machines is None or not _do_new_nodes_come(context):
         return 1
     if joiner_refusal(context) is not None:
@@ -76,7 +82,10 @@ def describe_obstructed_drain(context: ReadOnlyContext) -> str | None:
 def _do_new_nodes_come(context: ReadOnlyContext) -> bool:
     """Whether a new node can be expected: none has waited too long, nor have too many failed in a row."""
     failures = context.status.join_failures
-    if failures is not None and failures.count >= TRIES:
+    if has_way_back(context):  # new nodes are made as before: how those of the spec have failed says nothing of them
+        if describe_failure_to_join(context, context.node_spec) is not None:
+            return False
+    elif failures is not None and failures.count >= TRIES:
         return False
     return not any(_waits_in_vain(context, record) for record in _coming(context))
 

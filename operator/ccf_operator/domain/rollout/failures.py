@@ -6,13 +6,13 @@ from collections.abc import Set
 from datetime import datetime
 
 from ccf_operator.api.node_status import NodeRecord, UnhealthyReason
-from ccf_operator.api.rollout_status import RolloutFailure
+from ccf_operator.api.rollout_status import FallbackReason, RolloutFailure
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.ccf.failure_log import CODE_NOT_ALLOWED
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long
-from ccf_operator.domain.spec_digests import pod_spec_digest
+from ccf_operator.domain.spec_digests import pod_spec_digest, revision_digest
 
 TRIES = 3
 """How many new nodes in a row may fail to join: one may have had bad luck."""
@@ -38,6 +38,14 @@ def awaits_permission(context: ReadOnlyContext) -> bool:
         and failures.spec_digest == pod_spec_digest(context.spec)
         and CODE_NOT_ALLOWED in (failures.said or "")
     )
+
+
+def has_way_back(context: ReadOnlyContext) -> bool:
+    """Whether the rollout has failed, and nodes can be made as they were before it."""
+    fallback, rollout = context.fallback, context.status.rollout
+    if rollout is None or rollout.failure is None or fallback is None or fallback.reason is not FallbackReason.FAILED:
+        return False
+    return revision_digest(context.node_spec) != context.revision
 
 
 def describe_failure_to_join(context: ReadOnlyContext, spec: CCFNetworkSpec) -> str | None:

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
 from ccf_operator.api.node_status import NodeRecord
-from ccf_operator.api.rollout_status import FallbackReason, Revision, RolloutFailure, RolloutPhase, RolloutStatus
+from ccf_operator.api.rollout_status import Revision, RolloutFailure, RolloutPhase, RolloutStatus
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.ccf.versions.upgrades import Refusal, Refused
 from ccf_operator.domain.changes import Update
@@ -24,7 +24,7 @@ from ccf_operator.domain.nodes.unreported import unreported_end
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.rollout.drained_machines import describe_obstructed_drain, drained_machines
-from ccf_operator.domain.rollout.failures import awaits_permission, describe_failure_to_join, find_failure
+from ccf_operator.domain.rollout.failures import awaits_permission, describe_failure_to_join, find_failure, has_way_back
 from ccf_operator.domain.rollout.revisions import (
     is_to_be_rolled_back,
     nodes_to_replace,
@@ -32,7 +32,7 @@ from ccf_operator.domain.rollout.revisions import (
     wanted_revision,
 )
 from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long
-from ccf_operator.domain.spec_digests import pod_spec_digest, revision_digest
+from ccf_operator.domain.spec_digests import pod_spec_digest
 
 _RECONFIGURING = RolloutPhase.REPLACING_NODE, "a change of the nodes is under way"
 
@@ -63,7 +63,7 @@ class NodesLeft:
 
 def find_nodes_left(context: ReadOnlyContext, observed: ServiceView) -> NodesLeft:
     """What is left to do for the rollout of an open service that has a primary."""
-    return NodesLeft(nodes_to_replace(context, observed), _has_way_back(context))
+    return NodesLeft(nodes_to_replace(context, observed), has_way_back(context))
 
 
 def plan_rollout(context: ReadOnlyContext, observed: ServiceView, left: NodesLeft) -> RolloutPlan:
@@ -86,17 +86,9 @@ def plan_rollout(context: ReadOnlyContext, observed: ServiceView, left: NodesLef
     return RolloutPlan(surge, ids, True, Replacement(ids, joined, _joins_through(context)), unhealthy)
 
 
-def _has_way_back(context: ReadOnlyContext) -> bool:
-    """Whether the rollout has failed, and nodes can be made as they were before it."""
-    fallback, rollout = context.fallback, context.status.rollout
-    if rollout is None or rollout.failure is None or fallback is None or fallback.reason is not FallbackReason.FAILED:
-        return False
-    return revision_digest(context.node_spec) != context.revision
-
-
 def _describe_failed_rollback(context: ReadOnlyContext) -> str | None:
     """Why no more nodes are tried on the way back, but for those that are missing; None while they are."""
-    why = describe_failure_to_join(context, context.node_spec) if _has_way_back(context) else None
+    why = describe_failure_to_join(context, context.node_spec) if has_way_back(context) else None
     return f"nodes as they were before fail, too: {why}" if why is not None else None
 
 
@@ -221,8 +213,9 @@ def _begun(
     in_progress = before is not None and before.phase is not RolloutPhase.COMPLETE
     rollback = False
     if before is not None and in_progress:
-        rollback = before.previous.is_same(to)
-        previous = before.to if rollback else before.previous
+        good = before.to if before.rollback else before.previous
+        rollback = good.is_same(to)
+        previous = before.to if rollback else good
     return RolloutStatus(
         previous=previous,
         to=to,

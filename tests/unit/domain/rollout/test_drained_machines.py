@@ -155,6 +155,12 @@ def test_no_node_is_evicted_that_is_replaced_first() -> None:
     assert least(drain("m-b", nodes=[*ABC, UNPLACED], after=20)[0]) == 3
 
 
+@pytest.mark.parametrize("paused", [False, True])
+def test_none_is_evicted_while_a_trusted_node_has_not_caught_up(paused: bool) -> None:
+    known = status(*ABC[:2], NEW, configuration=configuration("a", "b", "n"))
+    assert least(context(known, spec=spec(rollout={"paused": paused}), machines={})) == 3
+
+
 def test_one_may_be_evicted_where_nothing_replaces_it_first() -> None:
     assert least(drain("m-b", paused=True)[0]) == 2
 

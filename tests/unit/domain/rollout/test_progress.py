@@ -189,6 +189,14 @@ def test_to_go_back_is_a_rollout_too() -> None:
     assert (work.status.rollout.rollback, work.status.rollout.failure) == (True, None)
 
 
+@pytest.mark.parametrize("image", ["ccf:8", "ccf:9"])
+def test_what_a_person_has_gone_back_from_is_not_what_the_next_rollout_goes_back_to(image: str) -> None:
+    half = [made_of("a", "ccf:8", joined_at=at(0)), *ABC[1:]]
+    work, _ = roll_out(half, before=rollout(previous=NEW_KIND, to=OLD_KIND, rollback=True), image=image)
+    assert work.status.rollout is not None
+    assert (work.status.rollout.previous, work.status.rollout.rollback) == (OLD_KIND, False)
+
+
 def test_it_is_complete_when_no_old_node_is_left() -> None:
     new = [made_of(name, "ccf:8", joined_at=at(0)) for name in "abc"]
     work, _ = roll_out(new, before=rollout())

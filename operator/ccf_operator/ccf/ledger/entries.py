@@ -34,8 +34,9 @@ _DIGEST = 32
 # Entry types with (claims digest, commit evidence digest).
 _TYPES = {0: (False, False), 2: (True, False), 3: (False, True), 4: (True, True)}
 _BOTH_DIGESTS = 4
-_BEGINNING = struct.Struct("<Q16xQIQBq")
-"""What an entry begins with: header, seqno, view, size of the public domain; of that the entry type, seqno again."""
+_BEGINNING = struct.Struct("<BxIH16xQIQBq32s32s")
+"""What an entry begins with: version, size (its low four bytes, its high two), seqno, view, size of the public domain;
+of that the entry type, seqno again, and two digests, as far as the type has them."""
 _SHORTEST = [1 + 2 * _I64.size + _DIGEST * sum(_TYPES[it]) if it in _TYPES else 1 << 64 for it in range(256)]
 """The least size of a public domain by entry type; of a type that there is not, none is long enough."""
 
@@ -116,41 +117,45 @@ class _Walk:
                 yield self._entry()
 
     def _plain_entries(self) -> list[bytes]:
-        """Digests of the next entries, as far as they are regular, whole in the block and without a table asked for.
+        """Digests of the next entries, as far as they are regular, of the same view, whole in the block and without a
+        table asked for.
 
-        Nine tenths of the time that a ledger takes are spent here.
+        Most of the time that a ledger takes is spent here, and each operation on a number shows in it.
         """
         block, offset, seqno, view = self._block, self._offset, self._seqno, self._view
-        unpack, find, sha256, memory = _BEGINNING.unpack_from, block.find, hashlib.sha256, memoryview(block)
-        end, before = len(block), self._at - offset
+        unpack, find, sha256 = _BEGINNING.unpack_from, block.find, hashlib.sha256
+        end, last, before = len(block), len(block) - _BEGINNING.size, self._at - offset
         leaves: list[bytes] = []
         positions: list[int] = []
-        while offset + _BEGINNING.size <= end:
-            header, iv_seqno, iv_view, public_size, kind, public_seqno = unpack(block, offset)
-            stop = offset + ENTRY_HEADER + (header >> 16)
-            private = offset + _PUBLIC + public_size
-            iv_view &= _VIEW_BITS
+        while offset <= last:
+            version, body, huge, iv_seqno, iv_view, public, kind, public_seqno, first, second = unpack(block, offset)
+            stop = offset + (ENTRY_HEADER + body)
             if (
-                not private <= stop <= end
-                or not iv_seqno == public_seqno == seqno
-                or iv_view < view
-                or header & 0xFF != LEDGER_ENTRY
-                or public_size < _SHORTEST[kind]
-                or (public_size != _SHORTEST[kind] and find(_TABLES_OF_CCF, offset, private) >= 0)
+                version != LEDGER_ENTRY
+                or huge
+                or stop > end
+                or iv_seqno != seqno
+                or public_seqno != seqno
+                or iv_view != view
+                or _FIXED_BODY + public > body
+                or (
+                    public != _SHORTEST[kind]
+                    and (public < _SHORTEST[kind] or find(_TABLES_OF_CCF, offset, offset + _PUBLIC + public) >= 0)
+                )
             ):
                 break
-            leaf = sha256(memory[offset:stop]).digest()
-            if kind:
-                digests = offset + _BEGINNING.size
-                middle = digests + _DIGEST
-                if kind == _BOTH_DIGESTS:
-                    leaf += block[middle : middle + _DIGEST]
-                leaf = sha256(leaf + block[digests:middle]).digest()
+            # A copy of a small entry costs less than a view of it.
+            leaf = sha256(block[offset:stop]).digest()
+            if kind == _BOTH_DIGESTS:
+                leaf = sha256(leaf + second + first).digest()
+            elif kind:
+                leaf = sha256(leaf + first).digest()
             leaves.append(leaf)
-            positions.append(offset)
-            offset, seqno, view = stop, seqno + 1, iv_view
-        self.positions += [before + position for position in positions]
-        self._at, self._offset, self._seqno, self._view = before + offset, offset, seqno, view
+            positions.append(before + offset)
+            offset = stop
+            seqno += 1
+        self.positions += positions
+        self._at, self._offset, self._seqno = before + offset, offset, seqno
         return leaves
 
     def _is_in_block(self) -> bool:

@@ -23,7 +23,6 @@ class MerkleRoot:
 
     def extend(self, leaves: Sequence[bytes]) -> None:
         """Add the digests of the next entries."""
-        sha256 = hashlib.sha256
         height, nodes = 0, list(leaves)
         odd: list[tuple[int, bytes]] = []
         while nodes:
@@ -31,8 +30,7 @@ class MerkleRoot:
                 nodes.insert(0, self._peaks.pop()[1])
             if len(nodes) % 2:
                 odd.append((height, nodes.pop()))
-            pairs = iter(nodes)
-            nodes = [sha256(left + right).digest() for left, right in zip(pairs, pairs, strict=True)]
+            nodes = _parents(nodes)
             height += 1
         self._peaks += reversed(odd)
 
@@ -42,3 +40,14 @@ class MerkleRoot:
         for _, peak in reversed(self._peaks[:-1]):
             root = hashlib.sha256(peak + root).digest()
         return root
+
+
+def _parents(nodes: Sequence[bytes]) -> list[bytes]:
+    # A copy of a digest that has begun costs less than a new one, for which OpenSSL sets the algorithm up again.
+    begin, pairs = hashlib.sha256().copy, iter(nodes)
+    parents: list[bytes] = []
+    for left, right in zip(pairs, pairs, strict=True):
+        digest = begin()
+        digest.update(left + right)
+        parents.append(digest.digest())
+    return parents

@@ -15,8 +15,7 @@ from hashlib import sha256
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from ccf_operator.ccf.governance.cose import KEY_ID, Sign1, ToSign, is_signed_by, read_sign1
-from ccf_operator.ccf.ledger.signatures import BadSignature
-from ccf_operator.model.identity import key_fingerprint, load_certificate
+from ccf_operator.ccf.ledger.signatures import BadSignature, signing_key
 from ccf_operator.model.txid import TxID
 
 SERVICE_SIGNATURES_TABLE = "public:ccf.internal.cose_signatures"
@@ -63,10 +62,9 @@ def endorsed_key(row: bytes, certificate: str) -> str:
 
 
 def _verify(message: Sign1, payload: bytes, certificate: str) -> None:
-    fingerprint = key_fingerprint(certificate)
+    fingerprint, key = signing_key(certificate)
     if message.header.get(KEY_ID, fingerprint.encode()) != fingerprint.encode():
         raise BadSignature(f"another service than {fingerprint[:8]} has signed this")
-    key = load_certificate(certificate).public_key()
     if not isinstance(key, ec.EllipticCurvePublicKey):
         raise BadSignature("not an elliptic curve key")
     if not is_signed_by(key, ToSign(message.protected, payload), message.signature):

@@ -9,13 +9,14 @@ from __future__ import annotations
 import base64
 import json
 from dataclasses import dataclass
+from functools import lru_cache
 
-from cryptography import x509
 from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives.asymmetric import ec, utils
+from cryptography.hazmat.primitives.asymmetric.types import CertificatePublicKeyTypes
 from cryptography.hazmat.primitives.hashes import SHA256
 
-from ccf_operator.model.identity import BadCertificate, key_fingerprint
+from ccf_operator.model.identity import BadCertificate, key_fingerprint, load_certificate
 from ccf_operator.model.txid import TxID
 
 SIGNATURES_TABLE = "public:ccf.internal.signatures"
@@ -51,12 +52,22 @@ def parse_signature(row: bytes) -> Signature:
         raise BadSignature(f"unreadable signature: {error!r}") from error
 
 
+@lru_cache(maxsize=4)
+def signing_key(certificate: str) -> tuple[str, CertificatePublicKeyTypes]:
+    """The fingerprint of the key of a certificate (PEM), and the key. Raises BadCertificate.
+
+    The last ones are remembered: the same node and service sign again and again, and to read a certificate takes half
+    as long as to verify a signature.
+    """
+    return key_fingerprint(certificate), load_certificate(certificate).public_key()
+
+
 def verify_signature(signature: Signature) -> None:
     """Check that the node it names has signed the root it gives. Raises BadSignature."""
     try:
-        if key_fingerprint(signature.certificate) != signature.signer:
+        fingerprint, key = signing_key(signature.certificate)
+        if fingerprint != signature.signer:
             raise BadSignature(f"the certificate is not of node {signature.signer[:8]}")
-        key = x509.load_pem_x509_certificate(signature.certificate.encode()).public_key()
         if not isinstance(key, ec.EllipticCurvePublicKey):
             raise BadSignature("not an elliptic curve key")
         key.verify(signature.value, signature.root, ec.ECDSA(utils.Prehashed(SHA256())))

@@ -25,12 +25,12 @@ from ccf_operator.backup.verification import (
     verify,
 )
 from ccf_operator.ccf.ledger.files import Lineage, chain, read_lineage
-from ccf_operator.ccf.ledger.snapshots import complete_snapshots, is_proven
+from ccf_operator.ccf.ledger.snapshots import complete_snapshots
 from ccf_operator.ccf.ledger.survey import Survey
 from ccf_operator.contract.backup_order import CopyOrder
 from ccf_operator.contract.backup_report import MOST_REMOVED, BackupReport
 from ccf_operator.stage.generations import recorded_lineage
-from ccf_operator.stage.history import ledger_directories, snapshot_directories
+from ccf_operator.stage.history import is_readable_and_proven, ledger_directories, snapshot_directories
 from ccf_operator.stage.ownership import refuse_files_of_another
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.surveying import Say, survey_on_volume, survey_whole, survey_with_progress
@@ -242,7 +242,7 @@ def _send(
 ) -> tuple[Manifest, int]:
     """Send what is missing; the manifest, and how many bytes were sent."""
     snapshots = complete_snapshots(snapshot_directories(volume, recorded_lineage(volume, order.generation)))
-    snapshot = next((one.path for one in snapshots if is_proven(one, survey)), None)
+    snapshot = next((one.path for one in snapshots if is_readable_and_proven(one, survey, say)), None)
     sent: list[int] = []
 
     def stored(path: Path) -> StoredFile:

@@ -9,7 +9,6 @@ from __future__ import annotations
 import os
 import shutil
 from collections.abc import Callable, Iterable, Sequence
-from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -22,6 +21,7 @@ from ccf_operator.stage.durable_files import NO_LINKS, copy_file, link_file, mak
 if TYPE_CHECKING:
     from ccf_operator.ccf.ledger.snapshots import SnapshotFile
     from ccf_operator.ccf.ledger.survey import Survey
+    from ccf_operator.stage.surveying import Say
 
 
 @dataclass(frozen=True)
@@ -48,22 +48,32 @@ def snapshot_directories(volume: Path, lineage: Iterable[int]) -> list[Path]:
 
 
 def find_starting_point(
-    directories: Sequence[Path], lineage: Lineage, found: Survey, least: int
+    directories: Sequence[Path], lineage: Lineage, found: Survey, least: int, say: Say
 ) -> StartingPoint | None:
     """The newest snapshot at or after the seqno `least` that a node can start from; None: there is none.
 
     `found` is the survey of `lineage`. Raises OSError.
     """
-    from ccf_operator.ccf.ledger.snapshots import chunks_up_to, complete_snapshots, is_proven
+    from ccf_operator.ccf.ledger.snapshots import chunks_up_to, complete_snapshots
 
     for snapshot in complete_snapshots(directories):
         if snapshot.seqno < least:
             return None
         chunks = chunks_up_to(lineage.committed, snapshot.seqno)
-        with suppress(OSError):  # one that cannot be read is not proven, and the ledger does without
-            if chunks is not None and is_proven(snapshot, found):
-                return StartingPoint(snapshot, chunks)
+        if chunks is not None and is_readable_and_proven(snapshot, found, say):
+            return StartingPoint(snapshot, chunks)
     return None
+
+
+def is_readable_and_proven(snapshot: SnapshotFile, found: Survey, say: Say) -> bool:
+    """Whether the surveyed ledger proves a snapshot. One that cannot be read is not proven: the ledger does without."""
+    from ccf_operator.ccf.ledger.snapshots import is_proven
+
+    try:
+        return is_proven(snapshot, found)
+    except OSError as error:
+        say("not-read", snapshot=snapshot.path.name, error=str(error))
+        return False
 
 
 def held_up_to(directory: Path) -> int:

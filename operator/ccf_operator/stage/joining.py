@@ -207,7 +207,7 @@ def _own_starting_point(
         return None
     lineage, found = own
     return find_starting_point(
-        snapshot_directories(volume, history.lineage), lineage, found, history.least_snapshot or 0
+        snapshot_directories(volume, history.lineage), lineage, found, history.least_snapshot or 0, say
     )
 
 
@@ -294,13 +294,14 @@ def _received(
                 break
         lineage = read_lineage([before, evidence])
         found = survey_and_remember(generation.parent, lineage, say, reading)
-        start = find_starting_point([snapshots], lineage, found, least) if found.service_key == history.joins else None
+        is_joined = found.service_key == history.joins
+        start = find_starting_point([snapshots], lineage, found, least, say) if is_joined else None
         if start is not None:
             keep_files(before, start.chunks)
             seqno = start.snapshot.seqno
             break
         say("refused", why="what was received proves no snapshot of this service", problems=list(found.problems))
-        if found.sound and found.service_key == history.joins:
+        if found.sound and is_joined:
             refused = min(snapshot.seqno for snapshot in complete_snapshots([snapshots]))
             request = replace(request, after=held_up_to(before), before=refused)
             continue

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from ccf_operator.ccf.ledger.files import Lineage, read_lineage
-from ccf_operator.ccf.ledger.snapshots import SnapshotFile, complete_snapshots, is_proven, unfinished_snapshots
+from ccf_operator.ccf.ledger.snapshots import complete_snapshots, unfinished_snapshots
 from ccf_operator.ccf.ledger.survey import Survey
 from ccf_operator.contract.layout import HISTORY, LEDGER, SNAPSHOTS, VERIFIED
 from ccf_operator.contract.layout import generation as directory_name
@@ -23,7 +23,7 @@ from ccf_operator.stage.checkpoint_file import write_verified
 from ccf_operator.stage.durable_files import create_file
 from ccf_operator.stage.fetch_snapshot import SnapshotFetcher
 from ccf_operator.stage.generations import generation_numbers, recorded_lineage
-from ccf_operator.stage.history import ledger_directories, snapshot_directories
+from ccf_operator.stage.history import is_readable_and_proven, ledger_directories, snapshot_directories
 from ccf_operator.stage.ownership import refuse_files_of_another
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.surveying import Say, survey_on_volume, survey_whole
@@ -68,7 +68,7 @@ def scrub(volume: Path, writable: Path, order: ScrubOrder, say: Say) -> ScrubRep
     with suppress(OSError):  # a recovery takes longer, no more
         write_verified(writable / VERIFIED, survey.verified)
     snapshots = complete_snapshots(snapshot_directories(volume, lineage))
-    proven = next((one.seqno for one in snapshots if _is_readable_and_proven(one, survey, say)), None)
+    proven = next((one.seqno for one in snapshots if is_readable_and_proven(one, survey, say)), None)
     if found.damage is None:
         own = writable / directory_name(order.generation) / SNAPSHOTS
         fetched = SnapshotFetcher(order.snapshot_sources, own, say).newest_proven(survey, proven or 0)
@@ -79,7 +79,7 @@ def scrub(volume: Path, writable: Path, order: ScrubOrder, say: Say) -> ScrubRep
         for number in order.remove:
             _empty(writable / directory_name(number))
     left = complete_snapshots(snapshot_directories(volume, lineage))
-    good = {one.seqno for one in left if one.seqno == proven or _is_readable_and_proven(one, survey, say)}
+    good = {one.seqno for one in left if one.seqno == proven or is_readable_and_proven(one, survey, say)}
     room = shutil.disk_usage(volume)
     return ScrubReport(
         whole=order.whole,
@@ -104,15 +104,6 @@ def is_complete_copy(order: ScrubOrder, survey: Survey, damage: str | None) -> b
 def removed_generations(volume: Path) -> tuple[int, ...]:
     """Those of a volume that scrubbers have emptied, or begun to, the oldest first. Raises OSError."""
     return tuple(it for it in sorted(generation_numbers(volume)) if (volume / directory_name(it) / REMOVED).exists())
-
-
-def _is_readable_and_proven(snapshot: SnapshotFile, survey: Survey, say: Say) -> bool:
-    """A snapshot that cannot be read says nothing against the ledger."""
-    try:
-        return is_proven(snapshot, survey)
-    except OSError as error:
-        say("not-read", snapshot=snapshot.path.name, error=str(error))
-        return False
 
 
 def _newest(seqnos: Iterable[int]) -> tuple[int, ...]:

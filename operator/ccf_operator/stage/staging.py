@@ -85,7 +85,7 @@ def _recover(volume: Path, plan: StagePlan, directory: Path, say: Say, reading: 
         possible_later_services=tuple(one.why for one in later),
     )
     copied = generations.copy_tail(lineage, directory)
-    snapshot = _spare_what_came_before(volume, plan, lineage, survey, directory)
+    snapshot = _spare_what_came_before(volume, plan, lineage, survey, directory, say)
     refuse_what_lives(volume, plan, first)
     room = measure_room(volume, lineage)
     report = Report(Outcome.STAGED, plan.generation, survey=found, copied=tuple(copied), snapshot=snapshot, room=room)
@@ -94,7 +94,7 @@ def _recover(volume: Path, plan: StagePlan, directory: Path, say: Say, reading: 
 
 
 def _spare_what_came_before(
-    volume: Path, plan: StagePlan, lineage: Lineage, survey: Survey, directory: Path
+    volume: Path, plan: StagePlan, lineage: Lineage, survey: Survey, directory: Path, say: Say
 ) -> int | None:
     """Lay out the committed files for a candidate, and the newest snapshot that it can start from; its seqno."""
     if plan.history is None:
@@ -102,7 +102,7 @@ def _spare_what_came_before(
     link_files(lineage.committed, directory / HISTORY, link_by_path)
     if (least := least_snapshot_to_recover_from(plan.history.least_snapshot, survey)) is None:
         return None
-    start = find_starting_point(snapshot_directories(volume, plan.lineage), lineage, survey, least)
+    start = find_starting_point(snapshot_directories(volume, plan.lineage), lineage, survey, least, say)
     return start_from(start.snapshot, directory) if start is not None else None
 
 

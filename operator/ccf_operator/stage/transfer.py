@@ -84,13 +84,25 @@ def _offer(volume: Path, generation: int, request: HistoryRequest) -> _Offered:
         chunks = chunks_up_to(ledger.committed, snapshot.seqno)
         if snapshot.seqno < request.least:
             break
-        if chunks is not None and (request.before == 0 or snapshot.seqno < request.before):
+        is_wanted = request.before == 0 or snapshot.seqno < request.before
+        if chunks is not None and is_wanted and _is_readable(snapshot.path):
             if request.part is Part.SNAPSHOT:  # no node starts on a volume that the rest will not fit on
                 rest = sum(file.path.stat().st_size for file in chain(ledger.committed))
                 return _Offered([(SNAPSHOTS, snapshot.path)], rest)
             later = [file for file in ledger.committed if (file.last or 0) > snapshot.seqno]
             return _Offered([(SNAPSHOTS, snapshot.path), *lacking(chunks, [*later, *ledger.tail])])
     return _Offered()
+
+
+def _is_readable(snapshot: Path) -> bool:
+    """A joiner asks for an older one only after it has received this one: else every sender would fail at it."""
+    try:
+        with snapshot.open("rb") as file:
+            while file.read(PIECE):
+                pass
+    except OSError:
+        return False
+    return True
 
 
 def send(volume: Path, generation: int, token: str, address: tuple[str, int], say: Say) -> None:

@@ -23,7 +23,7 @@ from ccf_operator.stage.scan import scan_volume
 from ccf_operator.stage.surveying import survey_and_remember
 from unit.backup.copies import NOON, chunk, copy, order, store_in, wanted, written_on
 from unit.ccf.written_service import WrittenService
-from unit.stage.volumes import COMMITTED, fingerprints, put_ledger, silent, with_snapshots
+from unit.stage.volumes import COMMITTED, fail_on_reading, fingerprints, put_ledger, silent, with_snapshots
 
 
 @pytest.fixture
@@ -286,3 +286,10 @@ def test_a_chunk_that_begins_with_a_change_of_the_service_begins_no_other(tmp_pa
         chunk(service, 5)
         assert copy(tmp_path / "volume", store, order("first")).verified
     assert [one.since for one in store.manifest("first").services] == [1]
+
+
+def test_a_snapshot_that_cannot_be_read_is_left_out(volume: Path, tmp_path: Path) -> None:
+    fail_on_reading(next((volume / "gen-0" / "snapshots").glob("snapshot_42_*")))
+    store = store_in(tmp_path / "store")
+    assert copy(volume, store, order("first")).verified
+    assert not store.manifest("first").snapshots

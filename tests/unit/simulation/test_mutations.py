@@ -345,7 +345,7 @@ def _owned(*args: Any) -> dict[str, Any]:
 _claim = claim.claim
 
 
-def _starts_from_any(directories: Any, lineage: Any, _found: Any, _least: int) -> StartingPoint | None:
+def _starts_from_any(directories: Any, lineage: Any, *_others: Any) -> StartingPoint | None:
     return next((StartingPoint(one, lineage.committed) for one in complete_snapshots(directories)), None)
 
 

@@ -285,6 +285,13 @@ def test_a_file_that_is_closed_while_others_are_sent_comes_all_the_same(source: 
     assert (joined(target, 0, EMPTY, carried).snapshot, carried.failure) == (167, None)
 
 
+def test_for_a_snapshot_that_cannot_be_read_the_one_before_it_is_sent(source: Path, target: Path) -> None:
+    newest = next((source / "gen-0" / "snapshots").glob("snapshot_167_*"))
+    newest.unlink()
+    newest.symlink_to("/proc/sys/vm/drop_caches")  # a regular file that not even root may read
+    assert joined(target, 0, EMPTY, Carried(source, patience=5)).snapshot == 42
+
+
 def test_for_a_damaged_snapshot_the_one_before_it_is_sent(source: Path, target: Path) -> None:
     newest = source / "gen-0" / "snapshots" / "snapshot_167_174.committed"
     newest.write_bytes(newest.read_bytes()[:-1])

@@ -16,7 +16,7 @@ from ccf_operator.stage.__main__ import main
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.scrub import ScrubOrder, scrub
 from ccf_operator.stage.staging import stage
-from unit.stage.volumes import fingerprints, names, plan, put_ledger, silent, with_snapshots
+from unit.stage.volumes import fail_on_reading, fingerprints, names, plan, put_ledger, silent, with_snapshots
 
 
 @pytest.fixture
@@ -186,12 +186,6 @@ def test_a_volume_that_cannot_be_read_is_no_damaged_one(tmp_path: Path) -> None:
     arguments = ["--volume", str(tmp_path), "--writable", str(tmp_path), "--generation", "0", "--keep-snapshots", "1"]
     assert main(["scrub", *arguments, "--termination-log", str(log)]) == 1
     assert "FileNotFoundError" in log.read_text()
-
-
-def fail_on_reading(path: Path) -> None:
-    """It is a regular file, and its first byte gives EIO."""
-    path.unlink()
-    path.symlink_to("/proc/self/mem")
 
 
 def test_a_snapshot_that_cannot_be_read_is_not_proven(volume: Path) -> None:

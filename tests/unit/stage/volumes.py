@@ -71,3 +71,9 @@ def fingerprints(directory: Path) -> dict[str, str]:
 
 def silent(_event: str, **_facts: object) -> None:
     """Nobody listens."""
+
+
+def fail_on_reading(path: Path) -> None:
+    """It is a regular file, and its first byte gives EIO."""
+    path.unlink()
+    path.symlink_to("/proc/self/mem")

@@ -4,8 +4,12 @@ from __future__ import annotations
 
 import shutil
 
+from ccf_operator.ccf.ledger.snapshots import complete_snapshots
+from ccf_operator.domain.governance.snapshots import LEAST
 from ccf_operator.model import labels
+from ccf_operator.model.txid import TxID
 from integration.ledger_checks import verified
+from integration.objects import until
 from integration.world.api import Raw
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
@@ -62,6 +66,24 @@ async def test_new_volumes_join_a_service_that_was_recovered_from_a_snapshot(wor
     await world.recovered()
     assert min(starts(world).values()) > 10
     await has_all(world)
+
+
+async def test_without_a_member_the_primary_is_asked_for_snapshots_that_are_due_by_time(world: World) -> None:
+    """Its node was planned before the spec had an interval, and so makes none by itself."""
+    await world.operator()
+    await world.open(nodes=1, image="registry.example/ccf-simulator:7.0.22", ccfVersion="7.0.22")
+    await world.api.patch(world.path, {"spec": {"snapshots": {"timeInterval": "1s"}}})
+    first = await world.watch.until("one is asked for", lambda s: s.status.get("requestedSnapshot"))
+    for _ in range(LEAST):
+        await world.write()
+    await world.watch.until("and another", lambda s: s.status["requestedSnapshot"] != first)
+    committed = TxID.parse(world.watch.status["requestedSnapshot"]["committed"])
+
+    async def is_made() -> bool:
+        made = complete_snapshots((world.kubelet.root / "volumes").glob("*/gen-0/snapshots"))
+        return any(one.seqno > committed.seqno for one in made)
+
+    await until("the snapshot is made", is_made)
 
 
 async def add_node_whose_backfill_waits(world: World) -> Raw:

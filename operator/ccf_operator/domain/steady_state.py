@@ -14,6 +14,8 @@ from datetime import datetime, timedelta
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.service_status import HighWaterMark, Verdict
 from ccf_operator.ccf.node_responses import ConsensusDetails
+from ccf_operator.ccf.versions.capabilities import Capability, supports
+from ccf_operator.ccf.versions.version import version_or_none
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import (
     ApplyIdentity,
@@ -26,6 +28,7 @@ from ccf_operator.domain.effects import (
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.pipeline import decide
 from ccf_operator.domain.requeue import STEADY, requeue_after
+from ccf_operator.model.durations import milliseconds
 
 LONGEST_REST = timedelta(minutes=15)
 """After how long the clock is looked at: what is due by it alone is late by no more than that."""
@@ -68,7 +71,7 @@ def steady_network(context: ReadOnlyContext) -> SteadyNetwork | None:
         return None
     if any(decision.state is None for decision in observation.decisions):
         return None
-    if _may_have_to_propose(context):
+    if _may_have_to_propose(context) or _keeps_snapshot_interval(context):
         return None
     records = list(context.live_nodes())
     if len(records) != context.spec.nodes or _is_due_soon(context):
@@ -113,10 +116,26 @@ def _may_have_to_propose(context: ReadOnlyContext) -> bool:
     if context.spec.governance.operator_member is None:
         return False
     own, said = context.status.operator_member, context.observation.governance
-    if own is None or not own.usable or own.proposal is not None or said is None or said.problem or said.proposals:
+    if own is None or not own.usable or own.proposal is not None:
         return True
-    makes_none = any(record.snapshot_interval_ms is None for record in context.live_nodes())
-    return bool(context.spec.snapshots.time_interval) and makes_none
+    return said is None or bool(said.problem or said.proposals)
+
+
+def _keeps_snapshot_interval(context: ReadOnlyContext) -> bool:
+    """Whether snapshots by time are left to the operator, and it can have them made: by its member, or by asking.
+
+    Neither that the time is over nor that more is committed shows by a sign.
+    """
+    interval = context.spec.snapshots.time_interval
+    if not interval:
+        return False
+    has_member = context.spec.governance.operator_member is not None
+    for record in context.live_nodes():
+        own, version = record.snapshot_interval_ms, version_or_none(record.ccf_version)
+        can_be_asked = version is not None and supports(version, Capability.SNAPSHOT_CREATION)
+        if (own is None or own > milliseconds(interval)) and (has_member or can_be_asked):
+            return True
+    return False
 
 
 def _is_due_soon(context: ReadOnlyContext) -> bool:

@@ -76,6 +76,30 @@ def test_one_with_a_member_of_the_operators_may_while_nobody_proposes_anything(
     assert (steady_network(ReadOnlyContext(observed, known)) is not None) is rests
 
 
+@pytest.mark.parametrize(
+    ("version", "own_ms", "member", "rests"),
+    [
+        pytest.param("7.0.22", None, False, False, id="the primary is to be asked"),
+        pytest.param("7.0.22", 60_001, False, False, id="nodes were planned with a longer interval"),
+        pytest.param("7.0.22", 60_000, False, True, id="nodes keep it themselves"),
+        pytest.param("6.0.28", None, False, True, id="nobody can have one made"),
+        pytest.param("6.0.28", None, True, False, id="the member is to propose it"),
+        pytest.param("7.0.22", 60_001, True, False, id="the member is to shorten it"),
+    ],
+)
+def test_nor_may_one_whose_snapshots_by_time_are_left_to_the_operator(
+    version: str, own_ms: int | None, member: bool, rests: bool
+) -> None:
+    governance = {"operatorMember": {"secretRef": {"name": "operator"}}} if member else {}
+    world = at_rest(snapshots={"timeInterval": "1m"}, governance=governance)
+    observed = replace(world.observe(), governance=GovernanceState())
+    known = observed.status.model_copy(deep=True)
+    known.operator_member = OperatorMemberStatus(usable=True) if member else None
+    for record in known.nodes:
+        record.ccf_version, record.snapshot_interval_ms = f"ccf-{version}", own_ms
+    assert (steady_network(ReadOnlyContext(observed, known)) is not None) is rests
+
+
 def test_nor_may_one_whose_volumes_are_read_more_often() -> None:
     assert steady(at_rest(storage={"scrubInterval": "1m"})) is None
 

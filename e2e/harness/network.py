@@ -323,10 +323,19 @@ class Network:
         return lost[-1]
 
     def check_every_node_gives_receipts(self) -> None:
-        """Of the oldest transaction that `write` has committed, of the newest, and of one in the middle."""
+        """Of what `write` has committed: the oldest, the one nearest the middle of the ledger, the last, and a new one.
+
+        A node that lacks old files proves no new transaction either (CCF facts §14.3).
+        """
+        self.write(1)
         written = self.client.committed
-        for node in self.serving():
-            for entry in (written[0], written[len(written) // 2], written[-1]):
+        half = tx_id(written[-1].tx_id)[1] // 2
+        middle = min(written, key=lambda entry: abs(tx_id(entry.tx_id)[1] - half))
+        nodes = eventually(
+            "all nodes serve", lambda: it if len(it := self.serving()) >= self.nodes else None, within=30
+        )
+        for node in nodes:
+            for entry in (written[0], middle, *written[-2:]):
                 self.client.wait_for_receipt(self.interface(node), entry.tx_id)
 
     def write(self, number: int = 3) -> None:

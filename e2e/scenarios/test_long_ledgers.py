@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from e2e.harness.branches import kill_with_two_branches
-from e2e.harness.client import lengthen_ledger
+from e2e.harness.client import lengthen_ledger, missing
 from e2e.harness.network import WHOLE, Network, Setting, bent
 from e2e.harness.operator import Operator
 from e2e.harness.tx_ids import tx_id
@@ -193,6 +193,15 @@ def _remove_the_first_file(bank: Network, volume: str) -> None:
         path.unlink()
 
 
+def _remove_the_file_before_the_snapshot(bank: Network, volume: str) -> None:
+    """A candidate that started from the newest one would not notice."""
+    newest = _snapshots_of_the_present_service(bank, volume)[-1]
+    before = _files(bank, volume, f"ledger_*-{_seqno(newest)}.committed")
+    assert before
+    for path in before:
+        path.unlink()
+
+
 def _remove_a_file_after_the_snapshot(bank: Network, volume: str) -> None:
     """The one that follows the oldest snapshot of the service that runs, which alone is left."""
     oldest, *newer = _snapshots_of_the_present_service(bank, volume)
@@ -226,6 +235,7 @@ DAMAGES = {
     _remove_a_file_after_the_snapshot: frozenset({"Damaged", "WrongService"}),
     _cut_the_ledger_before_the_newest_snapshot: WHOLE,
     _remove_all_after_the_first_file: frozenset({"WrongService"}),
+    _remove_the_file_before_the_snapshot: frozenset({"Damaged", "WrongService"}),
 }
 
 
@@ -287,6 +297,37 @@ def test_files_of_a_lost_branch_stay_out_of_later_recoveries(network: NewNetwork
     _recover_from_one_alone(bank, operator, lost, recoveries=2)
 
 
+@pytest.mark.extended
+@pytest.mark.alone
+def test_closed_files_of_a_lost_branch_stay_out_of_later_recoveries(network: NewNetwork, operator: Operator) -> None:
+    """A person has a shorter ledger chosen. CCF would go by the names of what the others had committed beyond it."""
+    manual = {**LONG, "recovery": {"mode": "Manual"}}
+    bank = network(spec={**manual, "ledger": {"chunkSize": "10KB"}}).open()
+    bank.write(5 * EVERY)
+    short = bank.volume_of(bank.primary())
+    longer = min(bank.volumes() - {short})
+    with operator.away():
+        bank.kill(*bank.trusted())
+        _cut_the_ledger_before_the_newest_snapshot(bank, short)
+        bank.spec = {**manual, "ledger": {"chunkSize": "25KB"}}
+        bank.kubectl.apply(bank.manifest())
+    token = bank.wait_for_phase("Blocked")["attempt"]["token"]
+    assert bank.decide("Pin", token, short)["status"]["state"] == "Applied"
+    bank.wait_for("its loss is told", lambda s: s["reason"] == "ApprovalRequired" and s["attempt"]["possibleLoss"])
+    bank.approve_as_told()
+    past = bank.let_members_recover()["history"][0]
+    assert past["winnerVolume"] == short
+    end = tx_id(past["txID"])
+    lost = [entry for entry in bank.client.committed if tx_id(entry.tx_id) > end]
+    bank.client.committed = [entry for entry in bank.client.committed if entry not in lost]
+    old = bank.setting.faults.volume_path(bank.kubectl, longer) / "gen-0" / "ledger"
+    assert max(int(re.findall(r"\d+", path.name)[1]) for path in old.glob("ledger_*.committed")) > end[1]
+    assert longer in {bank.volume_of(node) for node in bank.serving()}
+    bank.writer.start()
+    _recover_from_one_alone(bank, operator, longer, recoveries=2)
+    assert missing(bank.interface(), lost) == lost
+
+
 def _recover_from_one_alone(bank: Network, operator: Operator, left: str, recoveries: int = 1) -> None:
     """All other volumes are lost: the one that is left has everything that was committed up to its end."""
     bank.check_every_node_gives_receipts()
@@ -336,15 +377,21 @@ ENTRIES, SIZE = 5000, 4000
 """A ledger of 25 MB, with all that CCF writes around the entries."""
 
 
+def _open_with_long_ledger(bank: Network, size: int) -> None:
+    """Of `ENTRIES` entries of so many bytes. Those that receipts are asked of lie before, amid and after them."""
+    bank.busy().write()
+    for _ in range(2):
+        lengthen_ledger(bank.interface(bank.primary()), ENTRIES // 2, size)
+        bank.write()
+
+
 @pytest.mark.extended
 @pytest.mark.alone
 def test_five_recoveries_on_volumes_that_could_not_hold_the_ledger_twice(network: NewNetwork, setting: Setting) -> None:
     """They have room for 1.35 times the ledger."""
     small = {"storage": {"storageClassName": setting.faults.small_volumes("32m")}}
     bank = network(spec={**LONG, "snapshots": {"txCount": 1000}, "ledger": {"chunkSize": "1MB"}, **small})
-    bank.busy().write()
-    lengthen_ledger(bank.interface(bank.primary()), ENTRIES, SIZE)
-    bank.write()
+    _open_with_long_ledger(bank, SIZE)
     for number in range(1, 6):
         bank.kill(*bank.trusted())
         bank.let_members_recover(number)
@@ -358,9 +405,7 @@ def test_a_new_volume_without_room_for_the_ledger(network: NewNetwork, setting: 
     """Nothing is written to it; how much it would take is told, and once there is room its node joins."""
     spec = {**LONG, "snapshots": {"txCount": 1000}, "ledger": {"chunkSize": "1MB"}}
     bank = network(spec={**spec, "storage": {"storageClassName": setting.faults.small_volumes("64m")}})
-    bank.busy().write()
-    lengthen_ledger(bank.interface(bank.primary()), ENTRIES, SIZE)
-    bank.write()
+    _open_with_long_ledger(bank, SIZE)
     before = bank.volumes()
     setting.faults.small_volumes("8m")
     bank.nodes = 4
@@ -402,9 +447,7 @@ def _freeze_while_it_receives(bank: Network, role: str, container: str, volume: 
 
 def _grown_by_a_node(bank: Network) -> tuple[str, str]:
     """Write a ledger and add a node; its volume, and the pod that stands still in the middle of backfilling that."""
-    bank.busy().write()
-    lengthen_ledger(bank.interface(bank.primary()), ENTRIES, LARGE)
-    bank.write()
+    _open_with_long_ledger(bank, LARGE)
     before = bank.volumes()
     bank.nodes = 4
     bank.kubectl.apply(bank.manifest())
@@ -442,9 +485,7 @@ def test_a_disk_that_fills_while_a_joiner_of_a_recovery_is_sent_the_ledger(
 ) -> None:
     storage = {"storageClassName": setting.faults.small_volumes("512m"), "scrubInterval": "5s"}
     bank = network(spec={**LONG, "snapshots": {"txCount": 1000}, "storage": storage})
-    bank.busy().write()
-    lengthen_ledger(bank.interface(bank.primary()), ENTRIES, LARGE)
-    bank.write()
+    _open_with_long_ledger(bank, LARGE)
     _wait_for_snapshots_on_every_volume(bank)
     volume = min(bank.volumes())
     with operator.away():

@@ -44,7 +44,7 @@ spec:
   storage:
     size: 50Gi
     storageClassName: fast
-    accessMode: ReadWriteOncePod
+    accessMode: ReadWriteOnce # ReadWriteOncePod costs scrubbing, and starting from snapshots
 
   recovery:
     mode: Automatic

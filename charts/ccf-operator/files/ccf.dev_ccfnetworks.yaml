@@ -364,7 +364,9 @@ spec:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                       message: 'write the name of an object: lower-case letters, digits, ''-'' and ''.'''
                   accessMode:
-                    description: 'ReadWriteOncePod where the storage driver knows it: then two pods can never hold one volume.'
+                    description: 'With ReadWriteOncePod, where the storage driver knows it, two pods can never hold one volume.
+                      The price: no ledger is verified while its node runs, no node starts from a snapshot, each joiner writes
+                      the whole ledger anew, nothing is ever removed, and backups must be VolumeSnapshots.'
                     type: string
                     enum:
                     - ReadWriteOnce
@@ -372,7 +374,7 @@ spec:
                     default: ReadWriteOnce
                   scrubInterval:
                     description: 'How often the ledger on each volume is read whole and verified, beside the node that writes
-                      it. 0s: never.'
+                      it. 0s: never; nor are `ReadWriteOncePod` volumes, whatever this says.'
                     type: string
                     maxLength: 32
                     default: 24h
@@ -896,7 +898,8 @@ spec:
                   timeInterval:
                     description: 'How long what is committed may wait for a snapshot. Before CCF 7.0.0, where the version
                       is not known, and of nodes that are older than a change of this, the operator has it made; before 7.0.0
-                      that takes `governance.operatorMember`. Absent: snapshots are made by number of transactions only.'
+                      that takes `governance.operatorMember`. The operator waits for 20 transactions since the last. Absent:
+                      snapshots are made by number of transactions only.'
                     type: string
                     maxLength: 32
                     x-kubernetes-validations:

@@ -201,7 +201,8 @@ class Snapshots(ApiModel):
         default=None,
         description="How long what is committed may wait for a snapshot. Before CCF 7.0.0, where the version is not "
         "known, and of nodes that are older than a change of this, the operator has it made; before 7.0.0 that takes "
-        "`governance.operatorMember`. Absent: snapshots are made by number of transactions only.",
+        "`governance.operatorMember`. The operator waits for 20 transactions since the last. Absent: snapshots are "
+        "made by number of transactions only.",
     )
     keep: int = Field(
         default=3,

@@ -161,12 +161,14 @@ class Storage(ApiModel):
     )
     access_mode: AccessMode = Field(
         default=AccessMode.READ_WRITE_ONCE,
-        description="ReadWriteOncePod where the storage driver knows it: then two pods can never hold one volume.",
+        description="With ReadWriteOncePod, where the storage driver knows it, two pods can never hold one volume. The "
+        "price: no ledger is verified while its node runs, no node starts from a snapshot, each joiner writes the "
+        "whole ledger anew, nothing is ever removed, and backups must be VolumeSnapshots.",
     )
     scrub_interval: Duration = Field(
         default=Duration("24h"),
         description="How often the ledger on each volume is read whole and verified, beside the node that writes it. "
-        "0s: never.",
+        "0s: never; nor are `ReadWriteOncePod` volumes, whatever this says.",
     )
     retention: Retention = Field(
         default=Retention.KEEP_ALL,

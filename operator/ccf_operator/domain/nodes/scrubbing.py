@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 from datetime import datetime, timedelta
 
 from ccf_operator.api.node_status import NodeRecord
-from ccf_operator.api.spec import AccessMode, CCFNetworkSpec, Retention
+from ccf_operator.api.spec import AccessMode, CCFNetworkSpec, Retention, Storage
 from ccf_operator.api.status import Phase
 from ccf_operator.api.volume_status import LedgerCheck, ScrubFailure, VolumeRecord
 from ccf_operator.contract import backup_report
@@ -107,6 +107,11 @@ def scrub_changes(context: ReadOnlyContext) -> Iterator[Effect]:
         yield from sorted(_due(context), key=lambda effect: _last_check(context, effect.node))[:1]
 
 
+def is_scrubbed(storage: Storage) -> bool:
+    """Whether such volumes are ever scrubbed: one that no second pod can mount is read by nobody beside its node."""
+    return bool(storage.scrub_interval) and storage.access_mode is not AccessMode.READ_WRITE_ONCE_POD
+
+
 def damaged_volumes(context: ReadOnlyContext) -> dict[str, str]:
     """What is damaged, by volume, in the ledgers that nodes write at present."""
     checks = {record.volume: present_check(context, record) for record in context.live_nodes()}
@@ -116,8 +121,7 @@ def damaged_volumes(context: ReadOnlyContext) -> dict[str, str]:
 def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
     """Scrubbings that are due; of a network that is not at rest only those by the interval, and no generation goes."""
     storage, mark = context.spec.storage, context.status.high_water_mark
-    # A volume that no second pod can mount is read by nobody while its node runs.
-    if not storage.scrub_interval or mark is None or storage.access_mode is AccessMode.READ_WRITE_ONCE_POD:
+    if mark is None or not is_scrubbed(storage):
         return
     committed = mark.tx_id.seqno
     for record in context.live_nodes():

@@ -22,7 +22,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.governance.certificates import describe_expiry, expiring_certificates, operator_renews
 from ccf_operator.domain.governance.operator_member import member_standing
 from ccf_operator.domain.nodes.records import receives_traffic
-from ccf_operator.domain.nodes.scrubbing import damaged_volumes, present_check
+from ccf_operator.domain.nodes.scrubbing import damaged_volumes, is_scrubbed, present_check
 from ccf_operator.domain.presentation.obstacles import add_obstacles
 from ccf_operator.domain.presentation.reasons import Health, health_of
 from ccf_operator.domain.presentation.summary import plugin_of
@@ -30,6 +30,7 @@ from ccf_operator.domain.presentation.volume_summary import (
     ExpansionReason,
     FillingReason,
     describe_backfills,
+    describe_no_scrubbing,
     summarize_expansion,
     summarize_filling,
 )
@@ -116,8 +117,9 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
     ConditionMeaning(
         ConditionType.LEDGERS_INTACT,
         "no ledger was found damaged when it was [read last](../explanation/ledgers-and-snapshots.md#what-rots); "
-        "Unknown: not all have been read yet, or one cannot be. False: the message says what to do",
-        _these("Verified", "Damaged", "NotVerifiedYet", "NotReadable"),
+        "Unknown: not all have been read yet, one cannot be, or none ever is (`ReadWriteOncePod`, `scrubInterval: "
+        "0s`). False: the message says what to do",
+        _these("Verified", "Damaged", "NotVerifiedYet", "NotReadable", "NotScrubbed"),
     ),
     ConditionMeaning(
         ConditionType.RECOVERY_IN_PROGRESS,
@@ -313,6 +315,8 @@ def _ledgers(context: ReadOnlyContext) -> _Desired:
         return _Desired(
             ConditionType.LEDGERS_INTACT, False, "Damaged", f"{volume}{others}: {what}. {_replace(context, node)}"
         )
+    if not is_scrubbed(context.spec.storage):
+        return _Desired(ConditionType.LEDGERS_INTACT, None, "NotScrubbed", describe_no_scrubbing(context.spec.storage))
     checks = {record.volume: present_check(context, record) for record in context.live_nodes() if record.serving}
     for volume, check in sorted(checks.items()):
         if check is not None and check.problem is not None:

@@ -43,7 +43,7 @@ _API, _STORAGE, _SCHEDULER, _KUBELET, _CCF, _NETWORK = (
 _POLICIES = "kubectl get networkpolicy -n {namespace}"
 _GROW = (
     "make room on {name} (ENOSPC): raise spec.storage.size, which has volumes grow where their storage class allows "
-    "it; or set spec.storage.retention to KeepLineages, so that what no ledger needs goes"
+    "it; new volumes have that size in any case"
 )
 _DESCRIBE = "kubectl -n {namespace} describe {kind} {name}"
 

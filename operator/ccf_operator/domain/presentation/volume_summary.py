@@ -6,8 +6,10 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from ccf_operator.api.required_action import ActionKind
+from ccf_operator.api.spec import AccessMode, Storage
 from ccf_operator.domain.cluster.expansion import pending_expansions
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.nodes.scrubbing import is_scrubbed
 from ccf_operator.domain.nodes.volume_use import VolumeUse, volumes_in_use
 from ccf_operator.domain.presentation.next_step import NextStep, for_person
 from ccf_operator.model.quantities import readable_size
@@ -51,10 +53,23 @@ def summarize_filling(context: ReadOnlyContext) -> StorageSummary:
         reason = FillingReason.NEARLY_FULL if fullest[0].is_nearly_full else FillingReason.FILLING
         words = "; ".join(map(describe_use, fullest))
         return StorageSummary(True, reason, f"{words}. A node whose volume is full ends. {advise_growth(context)}")
+    if not is_scrubbed(context.spec.storage):
+        return StorageSummary(None, FillingReason.NOT_MEASURED, describe_no_scrubbing(context.spec.storage))
     unknown = [volume for volume, use in measured.items() if use is None]
     if unknown or not measured:
         return StorageSummary(None, FillingReason.NOT_MEASURED, ", ".join(unknown))
     return StorageSummary(False, FillingReason.ROOM_LEFT, "")
+
+
+def describe_no_scrubbing(storage: Storage) -> str:
+    """Why volumes that are not scrubbed are not, and what goes without that."""
+    lacking = "damage shows only in a recovery, free room is not watched, and old snapshots stay"
+    if storage.access_mode is AccessMode.READ_WRITE_ONCE_POD:
+        return (
+            f"no second pod can read a ReadWriteOncePod volume: {lacking}; no node starts from a snapshot, so each "
+            "joiner writes the whole ledger anew"
+        )
+    return f"spec.storage.scrubInterval is 0s: {lacking}"
 
 
 def describe_backfills(context: ReadOnlyContext) -> str:

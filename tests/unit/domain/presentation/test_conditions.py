@@ -17,6 +17,7 @@ from unit.domain.given import (
     context,
     record,
     service,
+    spec,
     status,
     volume,
 )
@@ -77,6 +78,21 @@ def test_ledgers_are_intact_once_all_were_read() -> None:
     assert ledgers(a={}, b={}, c=None).reason == "NotVerifiedYet"
     found = ledgers(a={}, b={"problem": "PermissionError"}, c={})
     assert (found.status, found.reason) == ("Unknown", "NotReadable")
+
+
+@pytest.mark.parametrize(
+    ("storage", "named"),
+    [({"accessMode": "ReadWriteOncePod"}, "no node starts from a snapshot"), ({"scrubInterval": "0s"}, "is 0s")],
+)
+def test_what_nobody_reads_any_more_passes_neither_for_intact_nor_for_roomy(
+    storage: dict[str, str], named: str
+) -> None:
+    once = LedgerCheck.model_validate({"at": at(0), "generation": 0, "upTo": "2.5", "freeBytes": 9, "sizeBytes": 10})
+    network = running(nodes=[record("a", serving=True)], volumes=[volume("v-a", check=once)])
+    found = conditions(network, spec=spec(storage=storage))
+    for kind, reason in (("LedgersIntact", "NotScrubbed"), ("VolumeFilling", "NotMeasured")):
+        assert (found[kind].status, found[kind].reason) == ("Unknown", reason)
+        assert named in found[kind].message
 
 
 def test_a_node_with_a_damaged_ledger_is_ended_only_where_the_others_have_it_whole() -> None:

@@ -1,15 +1,18 @@
 """How fast ledgers are read: `python -m integration.reader_speed [ENTRIES [MEGABYTES [ROUNDS]]]`.
 
 One file of so many small entries is read by our reader, by that of the checkout which `EARLIER_OPERATOR` names, and by
-that of PyPI's `ccf` 7: each in a process of its own on one core, in turn. What counts is the least processor time of
-the rounds, less that for a ledger of a few entries, which is the start of the program. Then a ledger of so many
-megabytes is surveyed twice. Not a test: its numbers are for docs/performance.md.
+that of PyPI's `ccf` 7: each in a process of its own on one core, in turn; as a committed file, and as one that is still
+written. What counts is the least processor time of the rounds, less that for a ledger of a few entries, which is the
+start of the program. Then a ledger of so many megabytes is surveyed twice. Not a test: its numbers are for
+docs/performance.md.
 """
 
 from __future__ import annotations
 
+import itertools
 import os
 import resource
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -67,18 +70,23 @@ def _readers(place: Path) -> Iterator[Reader]:
 
 
 def _compare_readers(place: Path, entries: int, rounds: int) -> None:
-    readers, short, long = list(_readers(place)), place / "short", place / "long"
+    readers, short = list(_readers(place)), place / "short"
+    committed, uncommitted = place / "committed", place / "uncommitted"
     _opened(short).close()
-    service = _opened(long)
+    service = _opened(committed)
     for written in range(0, entries, SIGNED_EVERY):
         service.business(min(SIGNED_EVERY, entries - written))
         service.sign()
+    shutil.copytree(committed, uncommitted)
+    service.sign(end_chunk=True)
     service.close()
-    runs = [{(it, on): it.processor_seconds(on) for it in readers for on in (short, long)} for _ in range(rounds)]
-    for reader in readers:
+    ledgers = (short, committed, uncommitted)
+    runs = [{(it, on): it.processor_seconds(on) for it in readers for on in ledgers} for _ in range(rounds)]
+    for long, reader in itertools.product((committed, uncommitted), readers):
         start, whole = (min(run[reader, on] for run in runs) for on in (short, long))
         rate = entries / (whole - start)
-        print(f"{reader.name:30} {whole:6.2f} s, of which {start:4.2f} s to start: {rate:9,.0f} entries a second")
+        took = f"{whole:6.2f} s, of which {start:4.2f} s to start"
+        print(f"{long.name:12}{reader.name:30} {took}: {rate:9,.0f} entries a second")
 
 
 def _survey_twice(volume: Path, megabytes: int) -> None:

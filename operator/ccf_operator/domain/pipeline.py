@@ -5,44 +5,56 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, get_type_hints
 
-from ccf_operator.domain import steps
 from ccf_operator.domain.context import Context, ReadOnlyContext
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.plan import Plan
+from ccf_operator.domain.steps import (
+    decisions,
+    events,
+    governance,
+    kubernetes_objects,
+    network_deletion,
+    nodes,
+    obstacles,
+    records,
+    service,
+    status_repair,
+    summary,
+)
 
 STEPS: tuple[Callable[..., object], ...] = (
     # Events of earlier passes come before those of this one.
-    steps.publish_pending_events,
+    events.publish_pending_events,
     # Nothing may be decided from a status that volumes, claims or running pods prove old.
-    steps.repair_status,
+    status_repair.repair_status,
     # Every verdict counts ends of nodes, so they are on record before any.
-    steps.update_node_and_claim_records,
+    records.update_node_and_claim_records,
     # Nodes have just told their versions, and none is planned before it is known of which image.
-    steps.update_image_records,
+    records.update_image_records,
     # What is being deleted concerns networks that are deleted, too, and those whose status is out of date.
-    steps.update_obstacles,
+    obstacles.update_obstacles,
     # Of a network that goes, nothing of what follows is wanted any more.
-    steps.terminate_deleted_network,
+    network_deletion.terminate_deleted_network,
     # All that follows acts on the strength of the status.
-    steps.decide_on_outdated_status,
+    decisions.decide_on_outdated_status,
     # What people decide may forbid what would be done next.
-    steps.apply_decisions_of_people,
+    decisions.apply_decisions_of_people,
     # People may just have decided that the network goes on from volumes that were found: then no service is made.
-    steps.ensure_first_node,
+    nodes.ensure_first_node,
     # The service is viewed once its nodes and its identity are settled: all that follows rests on the same answers.
-    steps.view_open_service,
+    service.view_open_service,
     # A loss is judged by the configuration that the view has brought up to date, and once for all who ask.
-    steps.judge_loss_of_quorum,
+    service.judge_loss_of_quorum,
     # The marks of the service are on record before an attempt begins that is measured by them.
-    steps.update_service_records,
+    service.update_service_records,
     # One alone takes care of the nodes: an attempt, a recovery that a person has started, or scaling.
-    steps.reconcile_nodes,
+    nodes.reconcile_nodes,
     # What members are asked for follows from what the nodes are to become.
-    steps.reconcile_governance,
+    governance.reconcile_governance,
     # Last of all that acts, for every step before may have planned or stopped nodes.
-    steps.ensure_kubernetes_objects,
+    kubernetes_objects.ensure_kubernetes_objects,
     # People read what all the other steps have decided.
-    steps.summarize_for_people,
+    summary.summarize_for_people,
 )
 """What a pass does, one after the other. The first step that returns a plan is its last.
 

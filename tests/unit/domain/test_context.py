@@ -11,7 +11,6 @@ import pytest
 from ccf_operator import domain
 
 WRITERS = {
-    "steps.py",
     "decisions/apply.py",
     "membership/joiner_records.py",
     "recovery/attempt_steps.py",
@@ -117,7 +116,8 @@ CHANGERS = {function.name: function for function in functions(*MODULES.values())
 
 def test_only_the_steps_and_their_writers_have_a_context_to_write_on() -> None:
     having = {name for name, tree in MODULES.items() if "Context" in mentioned(tree)}
-    assert having == WRITERS | {"context.py", "pipeline.py"}
+    steps = {name for name in MODULES if name.startswith("steps/")} - {"steps/__init__.py"}
+    assert having == steps | WRITERS | {"context.py", "pipeline.py"}
 
 
 def test_who_is_given_one_to_read_changes_nothing_but_what_is_marked_so() -> None:

@@ -4,10 +4,11 @@ from typing import Any
 
 from ccf_operator.api.governance_status import GovernanceStatus, MembersStatus
 from ccf_operator.api.status import Phase
+from ccf_operator.domain.cluster.deletions import find_deletion
 from ccf_operator.domain.context import Context
 from ccf_operator.domain.effects import AnnotateClaim, DeletePod, Effect, PublishEvent, ReleasePod, RemoveFinalizer
 from ccf_operator.domain.observation import ContainerView, PodView
-from ccf_operator.domain.steps import terminate_network
+from ccf_operator.domain.steps.network_deletion import terminate_network
 from unit.domain.given import OLD, attempt, candidate, context, end, ended_container, machine, pod, record, status
 
 STUCK = {"ccf": ContainerView(), "stage": ContainerView(waiting_reason="ImagePullBackOff")}
@@ -15,7 +16,7 @@ STUCK = {"ccf": ContainerView(), "stage": ContainerView(waiting_reason="ImagePul
 
 def down(*pods: PodView, **seen: Any) -> Context:
     work = context(status(record("a"), record("b", ended=end())), pods={p.name: p for p in pods}, **seen)
-    terminate_network(work)
+    terminate_network(work, find_deletion(work))
     return work
 
 
@@ -59,19 +60,19 @@ def test_it_is_said_and_nothing_runs_on() -> None:
     assert work.status.phase is Phase.DELETING
     assert {r.name: r.stop for r in work.status.nodes} == {"a": "Deleted", "b": "Deleted"}
     again = context(work.status, pods={"a": pod("a", deleting=True)}, after=60)
-    terminate_network(again)
+    terminate_network(again, find_deletion(again))
     assert again.status == work.status
     assert [event.reason for event in again.status.pending_events] == ["Deleting"]
 
 
 def test_in_the_middle_of_a_recovery_too() -> None:
     work = context(status(record("r-a", attempt=1), attempt=attempt(candidate("a"))), pods={"r-a": pod("r-a")})
-    terminate_network(work)
+    terminate_network(work, find_deletion(work))
     assert to_pods(work) == [DeletePod("r-a", "uid-r-a")]
 
 
 def test_members_are_not_waited_for_any_more() -> None:
     people = MembersStatus(active=1, total=2, not_active=["bob"])
     work = context(status(record("a"), governance=GovernanceStatus(service=OLD, members=people)))
-    terminate_network(work)
+    terminate_network(work, find_deletion(work))
     assert work.status.governance is None

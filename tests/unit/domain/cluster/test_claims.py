@@ -11,7 +11,7 @@ from ccf_operator.domain.cluster.claims import claim_changes
 from ccf_operator.domain.context import Context
 from ccf_operator.domain.effects import RecreateClaim, ScanVolume
 from ccf_operator.domain.observation import ContainerView, PersistentVolumeView, PodView, Terminated
-from ccf_operator.domain.steps import update_claims
+from ccf_operator.domain.steps.records import update_claims
 from ccf_operator.model import names
 from unit.domain.given import UID, attempt, candidate, claim, context, end, pod, record, status, volume
 

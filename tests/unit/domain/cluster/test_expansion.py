@@ -12,7 +12,7 @@ from ccf_operator.domain.effects import ExpandClaim
 from ccf_operator.domain.observation import RefusedEffect
 from ccf_operator.domain.presentation.volume_summary import summarize_expansion
 from ccf_operator.domain.spec_digests import storage_digest
-from ccf_operator.domain.steps import update_node_and_claim_records
+from ccf_operator.domain.steps.records import update_node_and_claim_records
 from unit.domain.given import START, claim, context, end, record, spec, status, volume
 
 GROWS = ExpandClaim("v-a", "uid-v-a", "20Gi")
@@ -83,5 +83,5 @@ def test_people_read_how_far_it_has_come(of: dict[str, Any], status: bool, reaso
 @pytest.mark.parametrize(("capacity", "grown"), [("20Gi", True), ("10Gi", False)])
 def test_a_volume_that_has_grown_is_what_the_spec_asks_for(capacity: str, grown: bool) -> None:
     work = network(capacity=capacity)
-    update_node_and_claim_records(work)
+    update_node_and_claim_records(work, outdated=None)
     assert (work.status.volumes[0].storage == storage_digest(work.spec)) is grown

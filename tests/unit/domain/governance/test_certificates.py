@@ -25,7 +25,7 @@ from ccf_operator.domain.governance.certificates import (
     renewals,
 )
 from ccf_operator.domain.presentation.conditions import updated_conditions
-from ccf_operator.domain.steps import update_records
+from ccf_operator.domain.steps.records import update_records
 from unit.domain.given import (
     NEW,
     START,

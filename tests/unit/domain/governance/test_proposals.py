@@ -30,7 +30,7 @@ from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.observation import OperatorMemberView
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.recovery.recovered_network import recovering_view
-from ccf_operator.domain.steps import ensure_nodes
+from ccf_operator.domain.steps.scaling import ensure_nodes
 from unit.domain import given
 from unit.domain.given import (
     NEW,

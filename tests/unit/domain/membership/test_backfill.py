@@ -23,7 +23,7 @@ from ccf_operator.domain.presentation.obstacle_sources import find_obstacles
 from ccf_operator.domain.presentation.volume_summary import advise_on_backfills, describe_backfills
 from ccf_operator.domain.recovery.data_loss import tolerated_volume_losses
 from ccf_operator.domain.restore.rebuild_status import records_from_pods
-from ccf_operator.domain.steps import ensure_nodes
+from ccf_operator.domain.steps.scaling import ensure_nodes
 from ccf_operator.model import labels
 from unit.domain.given import (
     START,

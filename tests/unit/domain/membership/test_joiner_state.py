@@ -22,7 +22,7 @@ from ccf_operator.domain.observation import ContainerView, PodView
 from ccf_operator.domain.pipeline import decide
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.spec_digests import pod_spec_digest
-from ccf_operator.domain.steps import ensure_nodes
+from ccf_operator.domain.steps.scaling import ensure_nodes
 from unit.domain.given import (
     OLD,
     START,

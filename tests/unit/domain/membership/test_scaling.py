@@ -7,7 +7,7 @@ from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.context import Context
 from ccf_operator.domain.effects import DeleteRetiredNode
 from ccf_operator.domain.membership.scaling import MembershipChanges
-from ccf_operator.domain.steps import ensure_nodes
+from ccf_operator.domain.steps.scaling import ensure_nodes
 from unit.domain.given import (
     answers,
     at,

@@ -15,7 +15,7 @@ from ccf_operator.domain.membership.volume_room import missing_room
 from ccf_operator.domain.nodes.volume_use import known_ledger_bytes
 from ccf_operator.domain.presentation.obstacle_sources import find_obstacles
 from ccf_operator.domain.presentation.obstacles import advise_on_obstacles
-from ccf_operator.domain.steps import update_records
+from ccf_operator.domain.steps.records import update_records
 from unit.domain.given import (
     NEW,
     OLD,

@@ -12,7 +12,7 @@ from ccf_operator.domain.effects import DeletePod, ProbeImage
 from ccf_operator.domain.nodes.image_probe import is_awaited, probe_changes
 from ccf_operator.domain.observation import ContainerView, PodView, ProbeOutput
 from ccf_operator.domain.spec_digests import probe_digest
-from ccf_operator.domain.steps import update_image_records
+from ccf_operator.domain.steps.records import update_image_records
 from ccf_operator.model import labels, names
 from unit.domain.given import START, at, context, ended_container, inputs, pod, record, service, spec, status
 
@@ -39,7 +39,7 @@ def looked(of: NetworkStatus, seen: PodView | None = None, output: ProbeOutput |
     pods = {seen.name: seen} if seen is not None else {}
     probes = {seen.uid: output} if seen is not None and output is not None else {}
     work = context(of, **{"spec": ASKS, "pods": pods, "probes": probes, **fields})
-    update_image_records(work)
+    update_image_records(work, outdated=None)
     return work
 
 

@@ -23,7 +23,7 @@ from ccf_operator.domain.effects import (
 from ccf_operator.domain.nodes.records import joiners_without_spec, label_changes, needed_records, pod_changes
 from ccf_operator.domain.observation import ContainerView, MachineView, PodView
 from ccf_operator.domain.spec_digests import pod_spec_digest
-from ccf_operator.domain.steps import update_records
+from ccf_operator.domain.steps.records import update_records
 from ccf_operator.model import labels
 from unit.domain.given import (
     NEW,

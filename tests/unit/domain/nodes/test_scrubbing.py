@@ -17,7 +17,7 @@ from ccf_operator.domain.context import Context
 from ccf_operator.domain.effects import DeletePod, Effect, ScrubVolume
 from ccf_operator.domain.nodes.scrubbing import damaged_volumes, removed_generations, scrub_changes
 from ccf_operator.domain.observation import ContainerView, PodView, Terminated
-from ccf_operator.domain.steps import update_ledger_checks
+from ccf_operator.domain.steps.service import update_ledger_checks
 from ccf_operator.model import labels, names
 from ccf_operator.model.txid import TxID
 from unit.domain.given import (

@@ -18,7 +18,7 @@ from ccf_operator.domain.nodes.unresponsive import (
     unresponsive_nodes,
 )
 from ccf_operator.domain.observation import ContainerView, PodView
-from ccf_operator.domain.steps import update_records
+from ccf_operator.domain.steps.records import update_records
 from unit.domain.given import answers, at, context, ended_container, machine, pending, pod, record, status
 
 AGE = REPORTED_AFTER.total_seconds()

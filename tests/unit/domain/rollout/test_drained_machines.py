@@ -14,7 +14,7 @@ from ccf_operator.domain.context import Context
 from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.quorum.disruption_budgets import min_available
 from ccf_operator.domain.rollout.drained_machines import evictable_nodes
-from ccf_operator.domain.steps import scale_and_replace_nodes
+from ccf_operator.domain.steps.scaling import scale_and_replace_nodes
 from ccf_operator.model.txid import TxID
 from unit.domain.given import (
     OLD,

@@ -507,17 +507,13 @@ class Executor:
         )
 
     async def _remove_row(self, observation: Observation, status: NetworkStatus, through: str, node_id: str) -> str:
-        record, pod = status.node(through), observation.pods.get(through)
-        if record is None or record.node_id is None or pod is None or pod.ip is None:
-            raise RemoveRefused(f"{through} cannot be reached")
-        await node_client.remove_row(pod.ip, names.OPERATOR_PORT, record.node_id, node_id)
+        host, through_id = _address_and_id(observation, status, through, RemoveRefused)
+        await node_client.remove_row(host, names.OPERATOR_PORT, through_id, node_id)
         return "removed"
 
     async def _create_snapshot(self, observation: Observation, status: NetworkStatus, through: str) -> str:
-        record, pod = status.node(through), observation.pods.get(through)
-        if record is None or record.node_id is None or pod is None or pod.ip is None:
-            raise SnapshotRefused(f"{through} cannot be reached")
-        await node_client.create_snapshot(pod.ip, names.OPERATOR_PORT, record.node_id)
+        host, node_id = _address_and_id(observation, status, through, SnapshotRefused)
+        await node_client.create_snapshot(host, names.OPERATOR_PORT, node_id)
         return "requested"
 
     async def _sign(
@@ -527,10 +523,8 @@ class Executor:
 
         Nodes that were to be trusted may have ended since, and a service that trusts them then waits for them.
         """
-        record, pod = status.node(message.through), observation.pods.get(message.through)
+        host, node_id = _address_and_id(observation, status, message.through, NotSigned)
         wanted, certificate = observation.spec.governance.operator_member, status.service.certificate
-        if record is None or record.node_id is None or pod is None or pod.ip is None:
-            raise NotSigned(f"{message.through} cannot be reached")
         if wanted is None or certificate is None:
             raise NotSigned("no member may sign for the operator")
         still = self._still(network, status, _last_signed)
@@ -540,7 +534,7 @@ class Executor:
             if datetime.now(UTC) - observation.now > SIGNED_WITHIN:
                 raise NotSigned("it was decided too long ago")
 
-        recipient = Recipient(pod.ip, record.node_id, certificate)
+        recipient = Recipient(host, node_id, certificate)
         return await self.member.sign(message, network.namespace, wanted.secret_ref.name, recipient, confirm)
 
 
@@ -554,6 +548,16 @@ def in_order(effects: tuple[Effect, ...]) -> tuple[list[Effect], list[Effect], l
         effect for effect in effects if not isinstance(effect, CreateClaim | RecreateClaim | CreateNode | DeletePod)
     ]
     return volumes, pods, sorted(rest, key=lambda effect: isinstance(effect, SignAsMember | RemoveFinalizer))
+
+
+def _address_and_id(
+    observation: Observation, status: NetworkStatus, node: str, refused: type[Exception]
+) -> tuple[str, str]:
+    """The IP address of a node, and the CCF id that it must prove. Raises `refused` where either is not known."""
+    record, pod = status.node(node), observation.pods.get(node)
+    if record is None or record.node_id is None or pod is None or pod.ip is None:
+        raise refused(f"{node} cannot be reached")
+    return pod.ip, record.node_id
 
 
 def _takes_the_place_of(seen: IdentityView | None, manifest: Mapping[str, Any]) -> Callable[[Raw | None], None]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from ccf_operator.api.attempt_status import (
+    Approval,
     Attempt,
     AttemptPhase,
     Candidate,
@@ -77,17 +78,17 @@ def choose(context: ReadOnlyContext, assessment: LossAssessment) -> Choice:
     attempt = context.attempt
     best = best_candidate(attempt)
     waiting = [c.volume for c in attempt.candidates if c.retry_at is not None and not is_spent(c)]
-    approved = _is_approved(context, assessment)
-    if assessment.loss_possible and waiting and not approved:
+    approval = attempt.approval if _is_approved(context, assessment) else None
+    if assessment.loss_possible and waiting and approval is None:
         return AttemptState(AttemptPhase.RECOVERING, Reason.TRYING_AGAIN, f"{', '.join(waiting)} will be tried again")
     if attempt.base_attempt is None and (opened := _opened_unseen(context)) is not None:
         why = f"the network of attempt {opened.attempt} had been opened before it was lost, and is recovered instead"
         return RecoverInstead(opened, why)
     if attempt.base_attempt is not None and not shows_opening(best):
-        return _resolve_unopened_network(context, assessment)
+        return _resolve_unopened_network(context, assessment, approval)
     if best is None:
         return AttemptState(AttemptPhase.AWAITING_APPROVAL, Reason.NOTHING_RECOVERED, "; ".join(attempt.possible_loss))
-    if not approved and (assessment.loss_possible or context.spec.recovery.mode is RecoveryMode.MANUAL):
+    if approval is None and (assessment.loss_possible or context.spec.recovery.mode is RecoveryMode.MANUAL):
         return _ask(context, best, assessment)
     return _select(context, best)
 
@@ -141,17 +142,19 @@ def _if_disks_are_trusted(attempt: Attempt) -> list[str]:
     ]
 
 
-def _resolve_unopened_network(context: ReadOnlyContext, assessment: LossAssessment) -> Choice:
+def _resolve_unopened_network(
+    context: ReadOnlyContext, assessment: LossAssessment, approval: Approval | None
+) -> Choice:
     """No ledger shows that the members had opened the prior network.
 
     If no data can be missing from these ledgers, they had not: it is forgotten, and the service before it is recovered.
-    Else a person decides, and may lose with it what its clients had committed.
+    Else a person decides, and may lose with it what its clients had committed: `approval` is of this very choice.
     """
-    attempt, approved = context.attempt, _is_approved(context, assessment)
-    if assessment.loss_possible and not approved:
+    attempt = context.attempt
+    if assessment.loss_possible and approval is None:
         message, token = "; ".join(attempt.possible_loss), choice_token(context.uid, attempt, assessment)
         return AttemptState(AttemptPhase.AWAITING_APPROVAL, Reason.MAY_HAVE_OPENED, message, token)
-    given_up = f"is given up, as {attempt.approval.decision} says" if approved and attempt.approval else ""
+    given_up = f"is given up, as {approval.decision} says" if approval is not None else ""
     return ForgetPriorNetwork(f"the network of attempt {attempt.base_attempt} {given_up or 'had not been opened'}")
 
 

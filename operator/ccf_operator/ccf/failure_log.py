@@ -7,7 +7,7 @@ import re
 
 from ccf_operator.api.status import RefusedAttestation
 
-CODE_NOT_ALLOWED = "InvalidQuote"
+_CODE_NOT_ALLOWED = "InvalidQuote"
 """CCF's word for a joiner whose code the members have not allowed (CCF facts §7.1)."""
 
 _LOG_LINE = re.compile(r"\S+Z [^[]*\[(?P<level>\w+) *\][^|]*\| (?P<text>.*)")
@@ -33,7 +33,7 @@ def failure_in(output: str) -> str:
 
 def refused_attestation(said: str) -> RefusedAttestation | None:
     """What the service has not allowed, by a joiner's last words; None where it has ended for another reason."""
-    if CODE_NOT_ALLOWED not in said:
+    if _CODE_NOT_ALLOWED not in said:
         return None
     if "uvm" in said.lower():
         return RefusedAttestation.UVM_ENDORSEMENT

@@ -10,6 +10,7 @@ from ccf_operator.api.base import StatusModel
 from ccf_operator.api.references import LocalRef
 from ccf_operator.api.spec import CCFNetworkSpec, Constitution
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.ccf.failure_log import refused_attestation
 from ccf_operator.kube.gateway import Raw
 from ccf_operator.model.names import NetworkRef
 
@@ -51,11 +52,14 @@ def status_of(raw: Raw) -> NetworkStatus:
     An empty status in place of one that cannot be read would start a second service beside the first.
     """
     try:
-        return NetworkStatus.model_validate(raw.get("status") or {})
+        status = NetworkStatus.model_validate(raw.get("status") or {})
     except ValidationError as error:
         if is_deleting(raw):
             return NetworkStatus()
         raise Unreadable("status", error) from error
+    if (failures := status.join_failures) is not None and failures.refused is None:
+        failures.refused = refused_attestation(failures.said or "")  # earlier operators keep only CCF's words
+    return status
 
 
 def to_wire(status: StatusModel) -> dict[str, Any]:

@@ -14,7 +14,7 @@ from ccf_operator.api.reasons import MemberReason
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.ccf.failure_log import CODE_NOT_ALLOWED
+from ccf_operator.ccf.failure_log import refused_attestation
 from ccf_operator.ccf.governance.state import GovernanceState
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.contract.volume_annotation import VolumeAnnotation, read_annotation
@@ -459,7 +459,7 @@ def is_image_probe(pod: PodView) -> bool:
 
 def is_refused_for_its_code(pod: PodView) -> bool:
     """Whether a pod's node has ended because the service does not allow what it attests."""
-    return pod.ccf.terminated is not None and CODE_NOT_ALLOWED in pod.ccf.terminated.message
+    return pod.ccf.terminated is not None and refused_attestation(pod.ccf.terminated.message) is not None
 
 
 def only_reads(pod: PodView) -> bool:

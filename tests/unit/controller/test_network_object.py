@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.node_status import NodeRecord
-from ccf_operator.api.status import NetworkStatus, Phase
+from ccf_operator.api.status import NetworkStatus, Phase, RefusedAttestation
 from ccf_operator.controller.network_object import Unreadable, spec_of, status_of, to_wire
 
 SPEC = {
@@ -33,6 +33,16 @@ def test_no_status_yet_is_an_empty_one() -> None:
 
 def test_fields_of_a_newer_operator_do_not_matter() -> None:
     assert status_of(raw(status={"phase": "Running", "invented": {"later": 1}})).phase is Phase.RUNNING
+
+
+@pytest.mark.parametrize(("said", "refused"), [("401 InvalidQuote", RefusedAttestation.OTHER), ("no such key", None)])
+def test_a_refused_attestation_is_read_where_an_earlier_operator_has_kept_only_the_words(
+    said: str, refused: RefusedAttestation | None
+) -> None:
+    written = {"joinFailures": {"count": 3, "lastAt": "2026-01-01T00:00:00Z", "said": said}}
+    failures = status_of(raw(status=written)).join_failures
+    assert failures is not None
+    assert failures.refused is refused
 
 
 def test_a_status_that_cannot_be_read_is_never_taken_for_an_empty_one() -> None:

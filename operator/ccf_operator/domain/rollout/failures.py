@@ -8,7 +8,6 @@ from datetime import datetime
 from ccf_operator.api.node_status import NodeRecord, UnhealthyReason
 from ccf_operator.api.rollout_status import RolloutFailure
 from ccf_operator.api.spec import CCFNetworkSpec
-from ccf_operator.ccf.failure_log import CODE_NOT_ALLOWED
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long
@@ -33,11 +32,7 @@ def find_failure(context: ReadOnlyContext, since: datetime, trusted: Set[str] = 
 def awaits_permission(context: ReadOnlyContext) -> bool:
     """Whether the new nodes cannot join before the members have allowed their code: that is no failure of theirs."""
     failures = context.status.join_failures
-    return (
-        failures is not None
-        and failures.spec_digest == pod_spec_digest(context.spec)
-        and CODE_NOT_ALLOWED in (failures.said or "")
-    )
+    return failures is not None and failures.refused is not None and failures.spec_digest == pod_spec_digest(context.spec)
 
 
 def describe_failure_to_join(context: ReadOnlyContext, spec: CCFNetworkSpec) -> str | None:

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.node_status import NodeRecord
-from ccf_operator.api.status import JoinFailures
+from ccf_operator.api.status import JoinFailures, RefusedAttestation
 from ccf_operator.domain.rollout.failures import awaits_permission, find_failure
 from ccf_operator.domain.spec_digests import pod_spec_digest, revision_digest
 from unit.domain.given import at, context, end, record, spec, status
@@ -26,7 +26,7 @@ def failures(count: int, **fields: Any) -> JoinFailures:
         (failures(3), True),
         (failures(3, last_at=at(-1)), False),
         (failures(3, spec_digest="of another spec"), False),
-        (failures(9, said="CCF gave up: Quote could not be verified (InvalidQuote)"), False),
+        (failures(9, refused=RefusedAttestation.OTHER), False),
     ],
 )
 def test_new_nodes_that_cannot_join_stop_a_rollout(known: JoinFailures | None, fails: bool) -> None:
@@ -35,8 +35,8 @@ def test_new_nodes_that_cannot_join_stop_a_rollout(known: JoinFailures | None, f
 
 
 def test_members_must_allow_new_code() -> None:
-    assert awaits_permission(context(status(join_failures=failures(1, said="… InvalidQuote …")), spec=NEW))
-    assert not awaits_permission(context(status(join_failures=failures(1, said="no")), spec=NEW))
+    assert awaits_permission(context(status(join_failures=failures(1, refused=RefusedAttestation.MEASUREMENT)), spec=NEW))
+    assert not awaits_permission(context(status(join_failures=failures(1, said="InvalidQuote")), spec=NEW))
 
 
 def crashed(code: int = 134, after: float = 9, **fields: Any) -> NodeRecord:

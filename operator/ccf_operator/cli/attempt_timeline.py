@@ -13,7 +13,7 @@ from rich.console import Group, RenderableType
 from rich.table import Table
 from rich.text import Text
 
-from ccf_operator.api.attempt_status import Attempt, AttemptStep, AttemptSummary
+from ccf_operator.api.attempt_status import Attempt, AttemptPhase, AttemptStep, AttemptSummary
 from ccf_operator.cli.formatting import clock, span
 from ccf_operator.domain.presentation.attempt_parts import TITLES, parts
 
@@ -66,7 +66,7 @@ def attempt_timeline(network: str, attempt: Attempt | AttemptSummary, now: datet
     past = isinstance(attempt, AttemptSummary)
     outcome = attempt.result.value if isinstance(attempt, AttemptSummary) else attempt.phase.value
     until = attempt.ended_at if isinstance(attempt, AttemptSummary) else now
-    approved = attempt.approval is not None or outcome == "AwaitingApproval"
+    approved = attempt.approval is not None or outcome == AttemptPhase.AWAITING_APPROVAL
     rows = tuple(
         Row(
             part.step,

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterable
 
-from ccf_operator.ccf.governance.action_descriptions import OPENING, key_in
+from ccf_operator.ccf.governance.action_descriptions import key_in
+from ccf_operator.ccf.governance.actions import ActionName
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.cli.service import Expected
 from ccf_operator.model.identity import shorten
-
-TRUST = "transition_node_to_trusted"
 
 
 def proposal_problem(actions: Iterable[Action], expected: Expected, nodes: Container[str]) -> str:
@@ -21,7 +20,7 @@ def proposal_problem(actions: Iterable[Action], expected: Expected, nodes: Conta
 def _foreign_node(actions: Iterable[Action], nodes: Container[str]) -> str:
     for action in actions:
         args = action.get("args") or {}
-        if action.get("name") == TRUST and args.get("node_id") not in nodes:
+        if action.get("name") == ActionName.TRANSITION_NODE_TO_TRUSTED and args.get("node_id") not in nodes:
             return f"it would let in a node that the operator does not know: {shorten(str(args.get('node_id')))}"
     return ""
 
@@ -30,7 +29,7 @@ def opening_problem(actions: Iterable[Action], expected: Expected) -> str:
     """Why an opening among the actions is not one of the service that the operator offers; empty if there is nothing
     wrong with it, or there is none."""
     for action in actions:
-        if action.get("name") != OPENING:
+        if action.get("name") != ActionName.TRANSITION_SERVICE_TO_OPEN:
             continue
         args = action.get("args") or {}
         if key_in(args.get("next_service_identity")) != expected.key:

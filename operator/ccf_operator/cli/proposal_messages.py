@@ -8,7 +8,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from ccf_operator.ccf.governance import gov_api, messages
-from ccf_operator.ccf.governance.action_descriptions import OPENING, describe_actions
+from ccf_operator.ccf.governance.action_descriptions import describe_actions
+from ccf_operator.ccf.governance.actions import ActionName
 from ccf_operator.ccf.governance.equivalence import are_equivalent
 from ccf_operator.ccf.governance.messages import Action, MessageType, Request
 from ccf_operator.ccf.governance.state import MemberState, ProposalRow
@@ -221,7 +222,7 @@ def insist_on_the_same(session: Session, request: Request) -> None:
 
 
 def _insist_on_offer(session: Session, actions: Sequence[Action]) -> None:
-    if any(action["name"] == OPENING for action in actions):
+    if any(action["name"] == ActionName.TRANSITION_SERVICE_TO_OPEN for action in actions):
         insist_on_asked(session.network)
 
 

@@ -11,6 +11,7 @@ from typing import Any, TypeVar
 
 from ccf_operator.ccf.governance.gov_api import Answer, GovernanceClient, GovernanceError, NotCommitted
 from ccf_operator.ccf.governance.messages import Message
+from ccf_operator.ccf.governance.refusals import Refusal, refusal_in
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.pinned_tls import EndorsedPeer, NotEndorsed, NotTheNode, ProvenTransport
 from ccf_operator.ccf.response_parsing import Unreadable
@@ -80,7 +81,7 @@ class Session:
             return await self.get(path)
         except Failure as failure:
             cause = failure.__cause__
-            if isinstance(cause, GovernanceError) and cause.status == 404 and cause.code != "FrontendNotOpen":
+            if isinstance(cause, GovernanceError) and cause.status == 404 and cause.code != Refusal.FRONTEND_NOT_OPEN:
                 return None
             raise
 
@@ -206,17 +207,17 @@ def _not_endorsed(node: str, error: Exception) -> Failure:
     )
 
 
-_HELP = {
-    "Signer is not an ACTIVE member": "acknowledge the state first: kubectl ccf ack NETWORK",
-    "Signer is not a known member": "check --cert: this certificate is not one of the consortium's members",
-    "ServiceNotWaitingForRecoveryShares": "first the members accept the recovered service: kubectl ccf open NETWORK",
-    "FrontendNotOpen": "the node is not ready for members yet: try again in a moment",
-    "ProposalCreatedTooLongAgo": "set this machine's clock right, or prepare the message anew",
-    "ProposalNotOpen": "the proposal has been decided: kubectl ccf proposals NETWORK --all",
-    "ProposalNotFound": "kubectl ccf proposals NETWORK lists the proposals there are",
-    "VoteAlreadyExists": "another ballot of yours is in; a ballot cannot be changed",
-    "InvalidAuthenticationInfo": "check that the certificate is a member's, and the clock of this machine",
-    "NodeAlreadyRecovering": "enough shares are in; the service opens by itself: kubectl ccf status NETWORK --watch",
+_HELP: Mapping[Refusal | None, str] = {
+    Refusal.MEMBER_NOT_ACTIVE: "acknowledge the state first: kubectl ccf ack NETWORK",
+    Refusal.MEMBER_NOT_KNOWN: "check --cert: this certificate is not one of the consortium's members",
+    Refusal.NOT_WAITING_FOR_SHARES: "first the members accept the recovered service: kubectl ccf open NETWORK",
+    Refusal.FRONTEND_NOT_OPEN: "the node is not ready for members yet: try again in a moment",
+    Refusal.PROPOSAL_TOO_OLD: "set this machine's clock right, or prepare the message anew",
+    Refusal.PROPOSAL_NOT_OPEN: "the proposal has been decided: kubectl ccf proposals NETWORK --all",
+    Refusal.PROPOSAL_NOT_FOUND: "kubectl ccf proposals NETWORK lists the proposals there are",
+    Refusal.VOTE_EXISTS: "another ballot of yours is in; a ballot cannot be changed",
+    Refusal.INVALID_AUTHENTICATION: "check that the certificate is a member's, and the clock of this machine",
+    Refusal.ALREADY_RECOVERING: "enough shares are in; the service opens by itself: kubectl ccf status NETWORK --watch",
 }
 
 
@@ -230,8 +231,7 @@ def _failure(error: GovernanceError, network: str) -> Failure:
             f"look at kubectl ccf proposals {network} and kubectl ccf status {network}; if it was not done, give the "
             "same command again",
         )
-    said = f"{error.code} {error.message}"
-    do = next((do for word, do in _HELP.items() if word in said), "kubectl ccf status NETWORK says where it stands")
+    do = _HELP.get(refusal_in(error.code, error.message), "kubectl ccf status NETWORK says where it stands")
     return Failure(Exit.REFUSED, f"CCF refused: {error}", do.replace("NETWORK", network))
 
 

@@ -7,17 +7,15 @@ from collections.abc import Callable, Iterable, Mapping
 from datetime import UTC, datetime
 from typing import Any
 
-from ccf_operator.ccf.governance.actions import certificate_seconds
+from ccf_operator.ccf.governance.actions import ActionName, certificate_seconds
 from ccf_operator.ccf.governance.messages import Action, member_id
 from ccf_operator.model.identity import BadCertificate, key_fingerprint, shorten
 from ccf_operator.model.plurals import counted
 
-OPENING = "transition_service_to_open"
-
 _PLAIN: dict[str, str] = {
     "trigger_ledger_rekey": "encrypt the ledger with a new secret from now on; every recovery member gets a new share",
     "trigger_recovery_shares_refresh": "give every recovery member a new share of the same secret",
-    "trigger_snapshot": "make a snapshot",
+    ActionName.TRIGGER_SNAPSHOT: "make a snapshot",
     "trigger_ledger_chunk": "begin a new ledger file",
     "remove_js_app": "remove the application",
 }
@@ -81,21 +79,25 @@ def _validity(args: Mapping[str, Any]) -> str:
 
 
 _WORDS: dict[str, Callable[[Mapping[str, Any], Mapping[str, str]], str]] = {
-    OPENING: _opening,
-    "transition_node_to_trusted": lambda a, n: (
+    ActionName.TRANSITION_SERVICE_TO_OPEN: _opening,
+    ActionName.TRANSITION_NODE_TO_TRUSTED: lambda a, n: (
         f"trust node {_node(a, n)}: it becomes part of the service, with a certificate valid {_validity(a)}"
     ),
-    "remove_node": lambda a, n: f"remove node {_node(a, n)} from the service, for good",
+    ActionName.REMOVE_NODE: lambda a, n: f"remove node {_node(a, n)} from the service, for good",
     "set_node_certificate_validity": lambda a, n: f"renew the certificate of node {_node(a, n)}, valid {_validity(a)}",
-    "set_all_nodes_certificate_validity": lambda a, n: f"renew the certificates of all nodes, valid {_validity(a)}",
-    "set_service_certificate_validity": lambda a, n: f"renew the service's certificate, valid {_validity(a)}",
-    "set_recovery_threshold": lambda a, n: f"let {int(a['recovery_threshold'])} recovery shares suffice from now on",
-    "set_member": lambda a, n: (
+    ActionName.SET_ALL_NODES_CERTIFICATE_VALIDITY: lambda a, n: (
+        f"renew the certificates of all nodes, valid {_validity(a)}"
+    ),
+    ActionName.SET_SERVICE_CERTIFICATE_VALIDITY: lambda a, n: f"renew the service's certificate, valid {_validity(a)}",
+    ActionName.SET_RECOVERY_THRESHOLD: lambda a, n: (
+        f"let {int(a['recovery_threshold'])} recovery shares suffice from now on"
+    ),
+    ActionName.SET_MEMBER: lambda a, n: (
         f"add member {_member(a, n)} (or put it back to Accepted)"
         + (", with a recovery share" if a.get("encryption_pub_key") else "")
     ),
-    "remove_member": lambda a, n: f"remove member {_member(a, n)}",
-    "set_constitution": lambda a, n: (
+    ActionName.REMOVE_MEMBER: lambda a, n: f"remove member {_member(a, n)}",
+    ActionName.SET_CONSTITUTION: lambda a, n: (
         f"replace the whole constitution ({len(a['constitution'])} characters of JavaScript)"
     ),
     "set_js_app": lambda a, n: (

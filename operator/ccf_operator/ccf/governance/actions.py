@@ -5,9 +5,26 @@ from __future__ import annotations
 import calendar
 import time
 from collections.abc import Mapping
+from enum import StrEnum
 from typing import Any
 
 from ccf_operator.ccf.governance.messages import Action
+
+
+class ActionName(StrEnum):
+    """The actions that something here tells from others; a constitution may have any more."""
+
+    TRANSITION_SERVICE_TO_OPEN = "transition_service_to_open"
+    TRANSITION_NODE_TO_TRUSTED = "transition_node_to_trusted"
+    REMOVE_NODE = "remove_node"
+    SET_ALL_NODES_CERTIFICATE_VALIDITY = "set_all_nodes_certificate_validity"
+    SET_SERVICE_CERTIFICATE_VALIDITY = "set_service_certificate_validity"
+    SET_MEMBER = "set_member"
+    REMOVE_MEMBER = "remove_member"
+    SET_RECOVERY_THRESHOLD = "set_recovery_threshold"
+    SET_CONSTITUTION = "set_constitution"
+    ADD_SNP_HOST_DATA = "add_snp_host_data"
+    TRIGGER_SNAPSHOT = "trigger_snapshot"
 
 
 def transition_service_to_open(next_identity: str, previous_identity: str | None = None) -> Action:
@@ -16,17 +33,19 @@ def transition_service_to_open(next_identity: str, previous_identity: str | None
     args = {"next_service_identity": next_identity}
     if previous_identity is not None:
         args["previous_service_identity"] = previous_identity
-    return _action("transition_service_to_open", args)
+    return _action(ActionName.TRANSITION_SERVICE_TO_OPEN, args)
 
 
 def transition_node_to_trusted(node_id: str, valid_from: str, validity_period_days: int | None = None) -> Action:
     """Trust a Pending node. `valid_from` of its certificate: see `certificate_time`."""
-    return _action("transition_node_to_trusted", {"node_id": node_id, **_validity(valid_from, validity_period_days)})
+    return _action(
+        ActionName.TRANSITION_NODE_TO_TRUSTED, {"node_id": node_id, **_validity(valid_from, validity_period_days)}
+    )
 
 
 def remove_node(node_id: str) -> Action:
     """Retire a Trusted node, or drop a Pending one."""
-    return _action("remove_node", {"node_id": node_id})
+    return _action(ActionName.REMOVE_NODE, {"node_id": node_id})
 
 
 def set_node_certificate_validity(node_id: str, valid_from: str, validity_period_days: int | None = None) -> Action:
@@ -34,11 +53,11 @@ def set_node_certificate_validity(node_id: str, valid_from: str, validity_period
 
 
 def set_all_nodes_certificate_validity(valid_from: str, validity_period_days: int | None = None) -> Action:
-    return _action("set_all_nodes_certificate_validity", _validity(valid_from, validity_period_days))
+    return _action(ActionName.SET_ALL_NODES_CERTIFICATE_VALIDITY, _validity(valid_from, validity_period_days))
 
 
 def set_service_certificate_validity(valid_from: str, validity_period_days: int | None = None) -> Action:
-    return _action("set_service_certificate_validity", _validity(valid_from, validity_period_days))
+    return _action(ActionName.SET_SERVICE_CERTIFICATE_VALIDITY, _validity(valid_from, validity_period_days))
 
 
 def set_member(
@@ -54,11 +73,11 @@ def set_member(
         "member_data": member_data,
         "recovery_role": recovery_role,
     }
-    return _action("set_member", {name: value for name, value in args.items() if value is not None})
+    return _action(ActionName.SET_MEMBER, {name: value for name, value in args.items() if value is not None})
 
 
 def remove_member(member_id: str) -> Action:
-    return _action("remove_member", {"member_id": member_id})
+    return _action(ActionName.REMOVE_MEMBER, {"member_id": member_id})
 
 
 def set_member_data(member_id: str, member_data: Any) -> Action:
@@ -66,7 +85,7 @@ def set_member_data(member_id: str, member_data: Any) -> Action:
 
 
 def set_recovery_threshold(threshold: int) -> Action:
-    return _action("set_recovery_threshold", {"recovery_threshold": threshold})
+    return _action(ActionName.SET_RECOVERY_THRESHOLD, {"recovery_threshold": threshold})
 
 
 def set_js_app(metadata: Mapping[str, Any], modules: Mapping[str, str]) -> Action:
@@ -84,7 +103,7 @@ def add_virtual_host_data(host_data: str) -> Action:
 
 def add_snp_host_data(host_data: str) -> Action:
     """Allow a security policy by its SHA-256 alone, in hexadecimal: CCF needs no more to admit a node."""
-    return _action("add_snp_host_data", {"host_data": host_data, "security_policy": ""})
+    return _action(ActionName.ADD_SNP_HOST_DATA, {"host_data": host_data, "security_policy": ""})
 
 
 def add_snp_measurement(measurement: str) -> Action:
@@ -101,7 +120,7 @@ def trigger_recovery_shares_refresh() -> Action:
 
 
 def trigger_snapshot() -> Action:
-    return _action("trigger_snapshot", None)
+    return _action(ActionName.TRIGGER_SNAPSHOT, None)
 
 
 def trigger_ledger_chunk() -> Action:
@@ -128,7 +147,7 @@ def since_yesterday(seconds: float) -> str:
 
 
 def _action(name: str, args: Mapping[str, Any] | None) -> Action:
-    return {"name": name, "args": args if args is None else dict(args)}
+    return {"name": str(name), "args": args if args is None else dict(args)}
 
 
 def _validity(valid_from: str, days: int | None) -> dict[str, Any]:

@@ -15,7 +15,7 @@ from rich.console import Console
 from rich.text import Text
 
 from ccf_operator.api.attempt_status import AttemptSummary
-from ccf_operator.api.decision import Action
+from ccf_operator.api.decision import Action, DecisionState
 from ccf_operator.cli import completion_words, decisions, recovery_plan
 from ccf_operator.cli.attempt_view import by_whom, history_section, timeline_line
 from ccf_operator.cli.confirmation import confirm
@@ -209,7 +209,7 @@ async def _carry_out(out: Console, kubectl: Kubectl, manifest: dict[str, Any], o
             f"{name} has not been answered: {message}",
             f"do not decide again: it holds as soon as the operator runs; kubectl get ccfrd {name} shows its state",
         )
-    if state != "Applied":
+    if state != DecisionState.APPLIED:
         raise Failure(Exit.REFUSED, f"{state}: {message}", "look again with kubectl ccf recovery plan, and decide anew")
     out.print(Text.assemble(("✓ ", "good"), f"applied: {message}"))
 

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from ccf_operator.ccf.governance import actions
+from ccf_operator.ccf.governance.actions import ActionName
 from ccf_operator.ccf.governance.messages import Action, member_id
 from ccf_operator.ccf.states import VotingState
 from ccf_operator.ccf.versions.capabilities import Capability, supports
@@ -24,7 +25,13 @@ _PARAMETERS = {Function.VALIDATE: (1, 1), Function.RESOLVE: (3, 4), Function.APP
 _DECISIONS = tuple(VotingState)
 _FORMER = ("trust_node", "retire_node", "new_node_code")
 """What CCF's own sample for operators lets them pass: no actions of any version that is still in use."""
-_OPTIONAL = ("set_member", "remove_member", "set_recovery_threshold", "set_constitution", "add_snp_host_data")
+_OPTIONAL = (
+    ActionName.SET_MEMBER,
+    ActionName.REMOVE_MEMBER,
+    ActionName.SET_RECOVERY_THRESHOLD,
+    ActionName.SET_CONSTITUTION,
+    ActionName.ADD_SNP_HOST_DATA,
+)
 """What a consortium may do without, if it wants to stay as it is."""
 _UNKNOWN = "no_such_action"
 _SINCE = actions.certificate_time(1767225600)
@@ -114,7 +121,7 @@ class _Trial:
             adding,
             actions.remove_member(member_id(sample.members[-1])),
             actions.set_recovery_threshold(2),
-            {"name": "set_constitution", "args": {"constitution": self._source}},
+            {"name": ActionName.SET_CONSTITUTION.value, "args": {"constitution": self._source}},
         ):
             yield self._try(action, Proposer.MEMBERS, Situation.OPEN)
         if supports(self._version, Capability.COSE_ONLY_LEDGERS):

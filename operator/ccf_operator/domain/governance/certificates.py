@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from ccf_operator.ccf.governance.actions import certificate_time, since_yesterday
+from ccf_operator.ccf.governance.actions import ActionName, certificate_time, since_yesterday
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.records import current_configuration
@@ -30,7 +30,7 @@ class Expiring:
 
     of: str
     at: datetime
-    action: str
+    action: ActionName
     days: int
 
 
@@ -46,14 +46,18 @@ def _ending_within(context: ReadOnlyContext, notice: timedelta) -> tuple[Expirin
     ends = _service_ends(context)
     if ends is not None and _is_due(context, ends, certificates.service_validity_days, notice):
         found.append(
-            Expiring("the service", ends, "set_service_certificate_validity", certificates.service_validity_days)
+            Expiring(
+                "the service", ends, ActionName.SET_SERVICE_CERTIFICATE_VALIDITY, certificates.service_validity_days
+            )
         )
     due = sorted(
         (at, name) for name, at in _node_ends(context) if _is_due(context, at, certificates.node_validity_days, notice)
     )
     if due:
         names = ", ".join(sorted(name for _, name in due))
-        found.append(Expiring(names, due[0][0], "set_all_nodes_certificate_validity", certificates.node_validity_days))
+        found.append(
+            Expiring(names, due[0][0], ActionName.SET_ALL_NODES_CERTIFICATE_VALIDITY, certificates.node_validity_days)
+        )
     return tuple(found)
 
 
@@ -99,7 +103,7 @@ def _actions(context: ReadOnlyContext, found: tuple[Expiring, ...]) -> tuple[Act
     last_hour = certificate_time(now // 3600 * 3600 - 3600)
     return tuple(
         {
-            "name": one.action,
+            "name": one.action.value,
             "args": {
                 "valid_from": since_yesterday(now) if one.days > 2 else last_hour,
                 "validity_period_days": one.days,

@@ -10,7 +10,8 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.spec import RecoveryRole
 from ccf_operator.api.status import Phase
-from ccf_operator.ccf.governance.action_descriptions import OPENING, describe_actions, key_in
+from ccf_operator.ccf.governance.action_descriptions import describe_actions, key_in
+from ccf_operator.ccf.governance.actions import ActionName
 from ccf_operator.ccf.governance.messages import Action, member_id
 from ccf_operator.ccf.governance.state import GovernanceState, MemberState, ProposalState
 from ccf_operator.ccf.states import MemberStatus
@@ -153,7 +154,11 @@ def _legible(text: str) -> str:
 def _opens(context: ReadOnlyContext, action: Action, service: str) -> bool:
     """Whether it opens the service with this key, and as the one that goes on from the service that was lost."""
     args = action.get("args")
-    if action["name"] != OPENING or not isinstance(args, dict) or key_in(args.get("next_service_identity")) != service:
+    if (
+        action["name"] != ActionName.TRANSITION_SERVICE_TO_OPEN
+        or not isinstance(args, dict)
+        or key_in(args.get("next_service_identity")) != service
+    ):
         return False
     attempt = context.status.attempt
     return attempt is None or key_in(args.get("previous_service_identity")) == attempt.base_service

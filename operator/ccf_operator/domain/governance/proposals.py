@@ -15,8 +15,9 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.operator_member_status import AwaitedProposal, LastSigned, OperatorMemberStatus
 from ccf_operator.api.reasons import MemberReason
 from ccf_operator.api.service_status import Verdict
-from ccf_operator.ccf.governance.action_descriptions import OPENING, describe_actions
+from ccf_operator.ccf.governance.action_descriptions import describe_actions
 from ccf_operator.ccf.governance.actions import (
+    ActionName,
     certificate_seconds,
     remove_node,
     since_yesterday,
@@ -50,10 +51,16 @@ from ccf_operator.domain.recovery.awaited_steps import AwaitedStep, awaited_step
 from ccf_operator.domain.recovery.recovered_network import were_members_asked
 from ccf_operator.model.digests import digest
 
-TRUST = "transition_node_to_trusted"
-RENEW_SERVICE = "set_service_certificate_validity"
-RENEWALS = frozenset({RENEW_SERVICE, "set_all_nodes_certificate_validity"})
-OURS = frozenset({OPENING, TRUST, "remove_node", "trigger_snapshot", *RENEWALS})
+RENEWALS = frozenset({ActionName.SET_SERVICE_CERTIFICATE_VALIDITY, ActionName.SET_ALL_NODES_CERTIFICATE_VALIDITY})
+OURS = frozenset(
+    {
+        ActionName.TRANSITION_SERVICE_TO_OPEN,
+        ActionName.TRANSITION_NODE_TO_TRUSTED,
+        ActionName.REMOVE_NODE,
+        ActionName.TRIGGER_SNAPSHOT,
+        *RENEWALS,
+    }
+)
 """The actions of all that the operator ever proposes."""
 
 STALE = timedelta(days=30)
@@ -200,7 +207,7 @@ def _meaning(action: Action, now: datetime) -> str:
     It never would have a certificate begin at a time that is not there yet, or long past: it would not be valid.
     """
     args = action.get("args")
-    if action.get("name") not in {TRUST, *RENEWALS} or not isinstance(args, dict):
+    if action.get("name") not in {ActionName.TRANSITION_NODE_TO_TRUSTED, *RENEWALS} or not isinstance(args, dict):
         return canonical(action)
     begins = certificate_seconds(args.get("valid_from"))
     in_order = begins is not None and 0 <= now.timestamp() - begins <= STALE.total_seconds()
@@ -249,7 +256,11 @@ def _renewals_beside_opening(context: ReadOnlyContext, opening: Action) -> tuple
     said = context.observation.governance
     voted = (action for one in (said.proposals if said is not None else ()) if one.ballots for action in one.actions)
     has_ballots = canonical(opening) in map(canonical, voted)
-    return tuple(one for one in early_renewals(context) if not (has_ballots and one["name"] == RENEW_SERVICE))
+    return tuple(
+        one
+        for one in early_renewals(context)
+        if not (has_ballots and one["name"] == ActionName.SET_SERVICE_CERTIFICATE_VALIDITY)
+    )
 
 
 def _node_change(context: ReadOnlyContext, observed: ServiceView, asked: MembershipChanges) -> _Due | None:

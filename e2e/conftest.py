@@ -63,7 +63,7 @@ def setting(environment: Environment, request: pytest.FixtureRequest) -> Iterato
     kubectl.run("label", "namespace", kubectl.namespace, f"{SESSION_LABEL}={SESSION}")
     yield setting
     if request.node.stash.get(FAILED, False):
-        _tell(setting)
+        _report(setting)
     setting.faults.heal()
     _begin_removal(setting.kubectl)
 
@@ -204,7 +204,7 @@ def _remove(kubectl: Kubectl, namespaces: set[str]) -> None:
     )
 
 
-def _tell(setting: Setting) -> None:
+def _report(setting: Setting) -> None:
     """What a person would look at first."""
     for arguments in (
         ("get", "ccf,pods,pvc", "--output", "wide"),

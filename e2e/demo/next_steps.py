@@ -24,7 +24,7 @@ class Hint:
     commands: Sequence[str]
 
 
-def look_around(kubectl: Kubectl, name: str) -> list[Hint]:
+def inspection(kubectl: Kubectl, name: str) -> list[Hint]:
     """How to see the network and what the operator says about it; kubectl is named as the shell will find it."""
     setup = [f"export KUBECONFIG={shlex.quote(kubectl.kubeconfig)}"] if kubectl.kubeconfig else []
     directory = os.path.dirname(kubectl.program)

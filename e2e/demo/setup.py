@@ -81,7 +81,7 @@ class Demo:
         certificate.write_text(network.identity()["service_cert.pem"])
         self._screen.chapter("The cluster is still up")
         entry = network.client.committed[-1]
-        self._hint(next_steps.look_around(setting.kubectl, network.name))
+        self._hint(next_steps.inspection(setting.kubectl, network.name))
         self._hint(next_steps.go_on(network, entry, certificate, BUILD / "members"))
         self._hint(next_steps.removal(setting.kubectl))
 
@@ -101,7 +101,7 @@ class Demo:
         if self._kubectl is None:
             self._screen.text(next_steps.once_more())
         else:
-            self._hint([*next_steps.look_around(self._kubectl, Network.name), *next_steps.removal(self._kubectl)])
+            self._hint([*next_steps.inspection(self._kubectl, Network.name), *next_steps.removal(self._kubectl)])
 
     def _prepare(self) -> Environment:
         with self._screen.heartbeat("still", every=PREPARING) as beat:

@@ -55,13 +55,13 @@ class Follower:
         deadline = time.monotonic() + within
         with self._screen.waiting(what) as wait:
             while True:
-                status = self._look(wait)
+                status = self._read_status(wait)
                 if status is not None and done(status):
                     return status
                 self._refuse_to_hang(what, deadline, within)
                 time.sleep(self._every)
 
-    def _look(self, wait: Wait) -> NetworkStatus | None:
+    def _read_status(self, wait: Wait) -> NetworkStatus | None:
         try:
             status = NetworkStatus.model_validate(self._network.status())
         except (KubectlFailed, subprocess.TimeoutExpired) as problem:

@@ -187,10 +187,10 @@ def commit_latencies(interface: NodeInterface, is_over: Callable[[], bool]) -> l
 def missing(interface: NodeInterface, entries: Sequence[Written]) -> list[Written]:
     """Those of the entries that the service does not know as committed, or does not read back."""
 
-    async def look(journal: Journal) -> list[Written]:
+    async def read_back(journal: Journal) -> list[Written]:
         return [entry for entry in entries if not await journal.holds(entry)]
 
-    return _converse(interface, look)
+    return _converse(interface, read_back)
 
 
 def _converse(interface: NodeInterface, talk: Callable[[Journal], Awaitable[T]]) -> T:

@@ -311,12 +311,12 @@ class Network:
         entries = self.committed()
         lost: list[list[Written]] = []
 
-        def look() -> bool:
+        def reads_back() -> bool:
             lost.append(missing(self.interface(), entries))
             return not lost[-1]
 
         try:
-            eventually("all that was committed reads back", look, within=10, every=1)
+            eventually("all that was committed reads back", reads_back, within=10, every=1)
         except AssertionError:
             if not lost:
                 raise

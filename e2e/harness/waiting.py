@@ -16,7 +16,7 @@ class NeverHappened(AssertionError):
 def eventually(what: str, check: Callable[[], T | None], *, within: float, every: float = 0.2) -> T:
     """Ask `check` until it gives something true; NeverHappened after `within` seconds.
 
-    Errors of `check` count as "not yet"; the last one is part of the message. The last look begins when time is up.
+    Errors of `check` count as "not yet"; the last one is part of the message. The last check begins when time is up.
     """
     deadline = time.monotonic() + within
     last: object = None

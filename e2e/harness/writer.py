@@ -17,7 +17,7 @@ from e2e.harness.waiting import eventually
 
 PAUSE = 0.2
 """Seconds between two entries, and before another node is tried."""
-LOOK_FOR_NODES_EVERY = 2.0
+DISCOVER_NODES_EVERY = 2.0
 """Seconds after which a client that finds no node to write to asks anew which there are."""
 POLLED_AT_ONCE = 8
 TIMEOUT = 3.0
@@ -76,7 +76,7 @@ class Writer:
     async def _run(self) -> None:
         numbers = itertools.count(1)
         while not self._stopped.is_set():
-            looked = time.monotonic()
+            discovered_at = time.monotonic()
             for interface in self._known():
                 if self._stopped.is_set():
                     return
@@ -85,7 +85,7 @@ class Writer:
                 except Exception as problem:
                     self.trouble = f"{interface.pod}: {problem!r}"
                 await asyncio.sleep(PAUSE)
-            await asyncio.sleep(max(0.0, looked + LOOK_FOR_NODES_EVERY - time.monotonic()))
+            await asyncio.sleep(max(0.0, discovered_at + DISCOVER_NODES_EVERY - time.monotonic()))
 
     def _known(self) -> Sequence[NodeInterface]:
         try:

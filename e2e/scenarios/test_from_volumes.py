@@ -29,7 +29,7 @@ def test_volumes_whose_claims_say_nothing_are_read(network: NewNetwork) -> None:
     for volume in bank.volumes():
         bank.kubectl.run("annotate", "pvc", volume, "ccf.dev/recovery-")
     bank.create()
-    found = _found(bank, "all volumes are read", lambda volumes: all(v.get("service") for v in volumes))
+    found = _orphaned_volumes(bank, "all volumes are read", lambda volumes: all(v.get("service") for v in volumes))
     _decide(bank, "Adopt", found)
     bank.wait_for("a person is asked: who the members were is not known", lambda s: s["reason"] == "ApprovalRequired")
     bank.approve_as_told()
@@ -85,7 +85,9 @@ def _adopt_ledgers(bank: Network, where: str, ledgers: list[str]) -> dict[str, d
         _put(bank, volume, FOREIGN / where / ledger / "ledger")
         _annotate(bank, volume, {"serviceCertificate": (FOREIGN / where / "previous_service_cert.pem").read_text()})
     bank.create()
-    _decide(bank, "Adopt", _found(bank, "all volumes are found", lambda volumes: len(volumes) == len(source)))
+    _decide(
+        bank, "Adopt", _orphaned_volumes(bank, "all volumes are found", lambda volumes: len(volumes) == len(source))
+    )
     blocked = bank.wait_for("a person is asked", lambda s: s["reason"] == "ApprovalRequired")
     return {source[c["volume"]]: c for c in blocked["attempt"]["candidates"]}
 
@@ -95,7 +97,7 @@ def _delete(bank: Network) -> None:
     eventually("its pods are gone", lambda: not bank.pods(), within=60)
 
 
-def _found(bank: Network, what: str, check: Callable[[list[dict[str, Any]]], bool]) -> dict[str, Any]:
+def _orphaned_volumes(bank: Network, what: str, check: Callable[[list[dict[str, Any]]], bool]) -> dict[str, Any]:
     """What was found, once that is so and a decision can be made about it."""
 
     def checked(status: dict[str, Any]) -> bool:

@@ -7,7 +7,7 @@ import contextlib
 import pytest
 
 from ccf_operator.model import labels
-from integration.found_volumes import create_again, decidable
+from integration.orphaned_volumes import create_again, decidable
 from integration.world.api import ApiError, Raw
 from integration.world.audit import pods_made_twice
 from integration.world.network_watch import NetworkWatch

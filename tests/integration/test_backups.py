@@ -8,9 +8,9 @@ from typing import Any
 from ccf_operator.model import labels
 from ccf_operator.model.txid import TxID
 from integration.backups import CHUNKS_OF_10, forget_volumes
-from integration.found_volumes import decidable
 from integration.objects import until
 from integration.operator_member import SECRET, usable
+from integration.orphaned_volumes import decidable
 from integration.world.api import Raw
 from integration.world.world import NETWORK, World
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from ccf_operator.model import labels
-from integration.found_volumes import create_again, decidable
 from integration.objects import until
+from integration.orphaned_volumes import create_again, decidable
 from integration.world.api import Raw
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import NETWORK, World

@@ -14,7 +14,7 @@ from ccf_operator.ccf.governance.messages import Message, MessageType, Request
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.formatting import grouped
-from ccf_operator.cli.output import checks, facts, marked, say, titled
+from ccf_operator.cli.output import checks, labelled_values, marked, say, titled
 from ccf_operator.cli.service import ServiceFinding
 from ccf_operator.cli.session import Session
 from ccf_operator.cli.signing import SigningRequest, SigningResult, follow_up, outcome
@@ -35,7 +35,7 @@ def show_service(out: Console, session: Session) -> None:
         rows.append(("operator chose", f"TxID {attempt.winner.tx_id}, in recovery attempt {attempt.number}"))
         if attempt.base_high_water_mark:
             rows.append(("committed before", f"TxID {attempt.base_high_water_mark}, as far as the operator saw"))
-    say(out, titled("What is offered", facts(rows)), checks(session.checks))
+    say(out, titled("What is offered", labelled_values(rows)), checks(session.checks))
     session.insist()
 
 

@@ -114,15 +114,15 @@ def start_decision(network: Network, reason: str | None) -> Decision:
 
 def adopt_decision(network: Network, volume: str | None, reason: str | None) -> Decision:
     """Recover the network whose volumes were found. Raises Failure (NOT_NOW)."""
-    return Decision(Action.ADOPT, _found_token(network), volume, reason)
+    return Decision(Action.ADOPT, _orphaned_volumes_token(network), volume, reason)
 
 
 def ignore_decision(network: Network, reason: str | None) -> Decision:
     """Leave the volumes that were found alone, and start a new service. Raises Failure (NOT_NOW)."""
-    return Decision(Action.IGNORE, _found_token(network), reason=reason)
+    return Decision(Action.IGNORE, _orphaned_volumes_token(network), reason=reason)
 
 
-def _found_token(network: Network) -> str:
+def _orphaned_volumes_token(network: Network) -> str:
     found = network.status.orphaned_volumes
     if found is None:
         raise Failure(

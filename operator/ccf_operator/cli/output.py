@@ -80,7 +80,7 @@ def titled(title: str, *parts: RenderableType) -> RenderableType:
     return Group(Text(title, style="title"), *inside)
 
 
-def facts(pairs: list[tuple[str, RenderableType]]) -> RenderableType:
+def labelled_values(pairs: list[tuple[str, RenderableType]]) -> RenderableType:
     """Names and values in two columns."""
     grid = Table.grid(padding=(0, 2))
     grid.add_column(style="dim", no_wrap=True)

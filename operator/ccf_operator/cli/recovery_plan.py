@@ -51,7 +51,7 @@ def plan(network: Network, flags: Sequence[str] = ()) -> RecoveryPlan:
             f"{sentence(status.next_step)}.",
             tuple(f"{one.where}: {one.what}" for one in status.outdated.evidence),
             (),
-            _about_found(found, command) if found is not None and found.token is not None else (),
+            _about_orphaned_volumes(found, command) if found is not None and found.token is not None else (),
         )
     if status.paused is not None:
         reason = f" ({status.paused.reason})" if status.paused.reason else ""
@@ -68,7 +68,7 @@ def plan(network: Network, flags: Sequence[str] = ()) -> RecoveryPlan:
             f"ledgers that may be needed.{'' if decidable else f' {sentence(status.next_step)}.'}",
             tuple(f"{volume.name}: {volume.shows}" for volume in status.orphaned_volumes.volumes),
             (),
-            _about_found(status.orphaned_volumes, command) if decidable else (),
+            _about_orphaned_volumes(status.orphaned_volumes, command) if decidable else (),
         )
     if status.start is not None:
         return _started(network, status.start, command("abort"))
@@ -135,7 +135,7 @@ def plan(network: Network, flags: Sequence[str] = ()) -> RecoveryPlan:
     )
 
 
-def _about_found(found: OrphanedVolumes, command: Callable[..., str]) -> tuple[tuple[str, str], ...]:
+def _about_orphaned_volumes(found: OrphanedVolumes, command: Callable[..., str]) -> tuple[tuple[str, str], ...]:
     chosen = [
         (command("adopt", "--volume", volume), f"recovers the service that {volume} holds")
         for volume in found.to_choose_from

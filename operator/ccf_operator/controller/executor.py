@@ -385,8 +385,8 @@ class Executor:
 
     async def _must_not_take_along(self, observation: Observation, pod: str) -> None:
         """Raises ClaimWouldGo if the pod holds a claim whose ledger would go with it, as things are at this moment."""
-        seen = observation.pods.get(pod)
-        volume = seen.volume if seen is not None else None
+        observed = observation.pods.get(pod)
+        volume = observed.volume if observed is not None else None
         if volume is None or observation.namespace_terminating:
             return
         raw = await self.gateway.get_claim(observation.namespace, volume)
@@ -560,13 +560,13 @@ def _address_and_id(
     return pod.ip, record.node_id
 
 
-def _takes_the_place_of(seen: IdentityView | None, manifest: Mapping[str, Any]) -> Callable[[Raw | None], None]:
+def _takes_the_place_of(observed: IdentityView | None, manifest: Mapping[str, Any]) -> Callable[[Raw | None], None]:
     """A check that clients are still told what they were when this was decided, or that already, or something older."""
     wanted = identity_view(manifest)
 
     def check(existing: Raw | None) -> None:
         found = identity_view(existing) if existing is not None else None
-        if found is None or found in (seen, wanted) or found.recovery_count < wanted.recovery_count:
+        if found is None or found in (observed, wanted) or found.recovery_count < wanted.recovery_count:
             return
         raise Newer(f"clients are told of service {found.fingerprint}, recovered {found.recovery_count} times, by now")
 

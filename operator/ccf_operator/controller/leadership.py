@@ -27,8 +27,8 @@ RENEW_DEADLINE = 5.0
 """Seconds without a renewal after which its holder gives up, before another may take it."""
 RENEW_EVERY = 1.0
 """Seconds between two renewals."""
-LOOK_EVERY = 0.5
-"""Seconds between two looks of one that stands by: so soon it goes on where another has ended in order."""
+POLL_EVERY = 0.5
+"""Seconds between two reads of the Lease by one that stands by: so soon it goes on where another has ended in order."""
 PATIENCE = 3.0
 """Seconds to wait for the API server."""
 
@@ -60,7 +60,7 @@ class Leadership:
         """
         _log.info("waiting for the lease", lease=self.lease)
         while not await self._held(PATIENCE):
-            await interruptible_sleep(ended, LOOK_EVERY)
+            await interruptible_sleep(ended, POLL_EVERY)
             if ended.is_set():
                 return
         _log.info("leads", lease=self.lease)

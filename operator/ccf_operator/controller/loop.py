@@ -76,7 +76,7 @@ class PassResult(Enum):
     GONE = auto()
     """The network object is not there any more, or is another of its name."""
     AGAIN = auto()
-    """Something has changed: look again at once."""
+    """Something has changed: reconcile at once."""
     SETTLED = auto()
     """There was nothing to do that had not been done."""
 

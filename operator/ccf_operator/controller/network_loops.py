@@ -30,7 +30,7 @@ Build = Callable[[str, str, str], NetworkLoop]
 class _RunningLoop:
     loop: NetworkLoop
     task: asyncio.Task[None]
-    seen: object
+    observed: object
 
 
 @dataclass
@@ -51,7 +51,7 @@ class NetworkLoops:
         metadata = raw["metadata"]
         key: Key = (metadata["namespace"], metadata["name"])
         uid = str(metadata["uid"])
-        seen = (
+        observed = (
             metadata.get("generation"),
             metadata.get("deletionTimestamp"),
             tuple(metadata.get("finalizers") or ()),
@@ -61,8 +61,8 @@ class NetworkLoops:
         watched = running.get(uid)
         if watched is not None:
             watched.loop.network_shown(str(metadata.get("resourceVersion")))
-            if watched.seen != seen:
-                watched.seen = seen
+            if watched.observed != observed:
+                watched.observed = observed
                 watched.loop.wake.set()
             return
         if self._closed:
@@ -76,7 +76,7 @@ class NetworkLoops:
         # In a context of its own: that of the handler holds the whole event, which would stay for as long as the loop.
         context = contextvars.Context()
         task = asyncio.create_task(loop.run(), name=f"network {key[0]}/{key[1]}", context=context)
-        running[uid] = _RunningLoop(loop, task, seen)
+        running[uid] = _RunningLoop(loop, task, observed)
         task.add_done_callback(lambda done: self._ended(key, uid, done), context=context)
 
     def on_pod(self, raw: Raw) -> None:

@@ -90,9 +90,9 @@ class OrphanedPods:
                 log.warning("an orphaned pod could not be let go", error=str(error))
             await asyncio.sleep(AGAIN_SECONDS)
 
-    async def _let_go(self, seen: Raw, log: Any) -> bool:
+    async def _let_go(self, observed: Raw, log: Any) -> bool:
         """Whether there is nothing more to do for a pod."""
-        metadata = seen["metadata"]
+        metadata = observed["metadata"]
         namespace, name, uid = metadata["namespace"], metadata["name"], metadata["uid"]
         now = await self.gateway.get_pod(namespace, name)
         if now is None or now["metadata"]["uid"] != uid:

@@ -18,7 +18,7 @@ _log = logs.get(__name__)
 
 
 @dataclass(frozen=True)
-class _Seen:
+class _Count:
     pods: int
     reached: int
     at: datetime
@@ -34,7 +34,7 @@ class Reachability:
 
     operator: OperatorView = field(default_factory=OperatorView)
     clock: Callable[[], datetime] = _now
-    _seen: dict[str, _Seen] = field(default_factory=dict)
+    _counts: dict[str, _Count] = field(default_factory=dict)
     _at_rest: set[str] = field(default_factory=set)
     _unreached_since: datetime | None = None
     _told: bool = False
@@ -45,19 +45,19 @@ class Reachability:
         Returns how it stands over all networks.
         """
         now = self.clock()
-        self._seen[network] = _Seen(pods, reached, now)
-        self._seen = {
-            uid: seen for uid, seen in self._seen.items() if uid in self._at_rest or now - seen.at <= REMEMBERED
+        self._counts[network] = _Count(pods, reached, now)
+        self._counts = {
+            uid: count for uid, count in self._counts.items() if uid in self._at_rest or now - count.at <= REMEMBERED
         }
-        asked = sum(seen.pods for seen in self._seen.values())
-        if not asked or any(seen.reached for seen in self._seen.values()):
+        asked = sum(count.pods for count in self._counts.values())
+        if not asked or any(count.reached for count in self._counts.values()):
             self._unreached_since = None
         else:
             self._unreached_since = self._unreached_since or now
         view = replace(
             self.operator,
             pods=asked,
-            networks=sum(seen.pods > 0 for seen in self._seen.values()),
+            networks=sum(count.pods > 0 for count in self._counts.values()),
             unreached_since=self._unreached_since,
         )
         self._log_change(view, now)
@@ -71,8 +71,8 @@ class Reachability:
             yield
         finally:
             self._at_rest.discard(network)
-            if network in self._seen:
-                self._seen[network] = replace(self._seen[network], at=self.clock())
+            if network in self._counts:
+                self._counts[network] = replace(self._counts[network], at=self.clock())
 
     def _log_change(self, view: OperatorView, now: datetime) -> None:
         isolated = is_isolated(view, now)

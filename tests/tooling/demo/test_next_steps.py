@@ -2,7 +2,7 @@ from __future__ import annotations
 
 import pytest
 
-from e2e.demo.next_steps import Hint, look_around, removal
+from e2e.demo.next_steps import Hint, inspection, removal
 from e2e.harness.kubectl import Kubectl
 
 
@@ -12,14 +12,14 @@ def commands(hints: list[Hint]) -> list[str]:
 
 def test_on_the_projects_own_cluster_the_shell_is_told_where_things_are(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PATH", "/usr/bin")
-    told = commands(look_around(Kubectl("/cache/a b/kubectl", "/state/kubeconfig", "ccf-demo"), "bank"))
+    told = commands(inspection(Kubectl("/cache/a b/kubectl", "/state/kubeconfig", "ccf-demo"), "bank"))
     assert told[:2] == ["export KUBECONFIG=/state/kubeconfig", "export PATH='/cache/a b':$PATH"]
     assert "kubectl -n ccf-demo get ccf bank -o yaml" in told
 
 
 def test_on_an_existing_cluster_kubectl_is_where_the_shell_looks(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PATH", "/usr/bin:/opt/bin")
-    told = commands(look_around(Kubectl("/opt/bin/kubectl", None, "ccf-demo"), "bank"))
+    told = commands(inspection(Kubectl("/opt/bin/kubectl", None, "ccf-demo"), "bank"))
     assert not [command for command in told if command.startswith("export")]
 
 

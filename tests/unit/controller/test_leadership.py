@@ -14,7 +14,7 @@ LEASE = "/apis/coordination.k8s.io/v1/namespaces/operators/leases/ccf-operator"
 
 
 async def test_a_lease_given_back_is_not_taken_again_while_the_rest_ends(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("ccf_operator.controller.leadership.LOOK_EVERY", 0.001)
+    monkeypatch.setattr("ccf_operator.controller.leadership.POLL_EVERY", 0.001)
     monkeypatch.setattr("ccf_operator.controller.leadership.RENEW_EVERY", 0.001)
     server = ApiServer()
     leadership = Leadership(Gateway(server), "operators", "ccf-operator", "first")

@@ -24,7 +24,7 @@ from ccf_operator.domain.backups.verification import is_verification_pending
 from ccf_operator.model import labels
 
 _RESOURCE = f"{labels.BACKUP_PLURAL}.{labels.GROUP}"
-_LOOK_SECONDS = 1.0
+_POLL_SECONDS = 1.0
 
 _ADDRESS = "s3://BUCKET[/PREFIX], pvc://CLAIM[/PREFIX]"
 _SNAPSHOT = "volumesnapshot://"
@@ -213,7 +213,7 @@ async def _follow(kubectl: Kubectl, name: str, output: Format) -> CCFBackupStatu
             return status
         if (progress := _describe_progress(status)) != told:
             for_people(output).print(told := progress)
-        await asyncio.sleep(_LOOK_SECONDS)
+        await asyncio.sleep(_POLL_SECONDS)
     raise _no_backup(name)
 
 

@@ -210,7 +210,9 @@ async def _carry_out(out: Console, kubectl: Kubectl, manifest: dict[str, Any], o
             f"do not decide again: it holds as soon as the operator runs; kubectl get ccfrd {name} shows its state",
         )
     if state != DecisionState.APPLIED:
-        raise Failure(Exit.REFUSED, f"{state}: {message}", "look again with kubectl ccf recovery plan, and decide anew")
+        raise Failure(
+            Exit.REFUSED, f"{state}: {message}", "check again with kubectl ccf recovery plan, and decide anew"
+        )
     out.print(Text.assemble(("✓ ", "good"), f"applied: {message}"))
 
 

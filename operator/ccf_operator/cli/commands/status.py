@@ -31,7 +31,7 @@ from ccf_operator.cli.terminal import complaints, console
 EVERY = 2.0
 """Seconds between two passes of --watch."""
 
-Watch = Annotated[bool, typer.Option("--watch", "-w", help="Look again every two seconds, until Ctrl-C.")]
+Watch = Annotated[bool, typer.Option("--watch", "-w", help="Refresh every two seconds, until Ctrl-C.")]
 Offline = Annotated[bool, typer.Option("--offline", help="Ask no node: show what the operator has written.")]
 
 
@@ -87,7 +87,7 @@ async def _reload(kubectl: Kubectl, before: Network) -> Network:
         except Failure as failure:
             if failure.code is not Exit.CLUSTER:
                 raise
-            complaints().print(f"cannot look: {failure.why}", style="warn", soft_wrap=True)
+            complaints().print(f"cannot refresh: {failure.why}", style="warn", soft_wrap=True)
             await asyncio.sleep(EVERY)
 
 

@@ -121,7 +121,7 @@ def _obstacle(context: ReadOnlyContext) -> PhaseSummary | None:
             Reason.INPUTS_MISSING,
             "; ".join(observation.inputs.problems),
             for_person(
-                "create or correct what the spec refers to; the operator looks again by itself", ActionKind.FIX_INPUTS
+                "create or correct what the spec refers to; the operator checks again by itself", ActionKind.FIX_INPUTS
             ),
         )
     if awaits_backup(context):

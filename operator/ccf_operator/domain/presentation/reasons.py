@@ -53,7 +53,7 @@ MEANINGS: tuple[Meaning, ...] = (
         (Phase.CREATING,),
         Health.WORKS,
         "The spec refers to something that does not exist or cannot be used; the message says what.",
-        "create or correct it; the operator looks again by itself",
+        "create or correct it; the operator checks again by itself",
     ),
     Meaning(
         Reason.PROBING_IMAGE,

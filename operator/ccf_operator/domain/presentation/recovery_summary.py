@@ -192,7 +192,7 @@ def _decisions_about(context: ReadOnlyContext) -> NextStep:
         mend = f"bring back a volume or a machine that is missing{ended}"
         if doubtful := _keep_volumes_unread(context):
             mend = f"{advise_on_machines(context, doubtful)}. Or {mend}"
-    wait = f"{mend}: the operator looks again by itself, and nothing is lost by waiting"
+    wait = f"{mend}: the operator checks again by itself, and nothing is lost by waiting"
     match attempt.reason:
         case Reason.APPROVAL_REQUIRED:
             words = f"{wait}. To recover without what may be missing: {approve}"

@@ -33,7 +33,7 @@ def summarize_stale_status(context: ReadOnlyContext) -> PhaseSummary:
         "if you have a newer copy of the status, put it back, and the network goes on from it: "
         f"kubectl -n {context.namespace} replace --subresource=status -f FILE"
     )
-    otherwise = _about_found(context, found) if found is not None else _about_running(context)
+    otherwise = _about_orphaned_volumes(context, found) if found is not None else _about_running(context)
     step = for_person(f"{put_back} . {otherwise.words if otherwise is not None else ''}", ActionKind.RESTORE_STATUS)
     if otherwise is not None and otherwise.required is not None and otherwise.required.kind is ActionKind.DECIDE:
         step = replace(step, required=otherwise.required)
@@ -48,7 +48,7 @@ def summarize_stale_status(context: ReadOnlyContext) -> PhaseSummary:
 def _about_running(context: ReadOnlyContext) -> NextStep:
     if running := pods_possibly_running(context):
         return _end_what_runs(context, running)
-    return NextStep("Else correct what was found, if it is wrong; the operator looks again by itself")
+    return NextStep("Else correct what was found, if it is wrong; the operator checks again by itself")
 
 
 def summarize_orphaned_volumes(context: ReadOnlyContext, found: OrphanedVolumes) -> PhaseSummary:
@@ -72,7 +72,9 @@ def summarize_orphaned_volumes(context: ReadOnlyContext, found: OrphanedVolumes)
             "the status of this network is gone while nodes of it run. They are left alone, and taken up again by "
             "themselves once they show one service that is open on a quorum, and no other"
         )
-    return PhaseSummary(Phase.BLOCKED, Reason.VOLUMES_FOUND, f"{what}. {shown}", _about_found(context, found))
+    return PhaseSummary(
+        Phase.BLOCKED, Reason.VOLUMES_FOUND, f"{what}. {shown}", _about_orphaned_volumes(context, found)
+    )
 
 
 def describe_volumes(found: OrphanedVolumes) -> str:
@@ -116,7 +118,7 @@ def _keeps_from_reading(context: ReadOnlyContext, found: OrphanedVolumes) -> lis
     return obstacles_of(context.status.obstacles, readers | {volume.name for volume in unread})
 
 
-def _about_found(context: ReadOnlyContext, found: OrphanedVolumes) -> NextStep | None:
+def _about_orphaned_volumes(context: ReadOnlyContext, found: OrphanedVolumes) -> NextStep | None:
     """What to do about volumes that were found: a decision has to wait until they have been read."""
     if running := pods_possibly_running(context):
         return _end_what_runs(context, running)

@@ -25,7 +25,7 @@ tests:
     message: 'ApprovalRequired: attempt 1: ready to recover 2.1204 from bank-ledger-0f1e2-0; the last committed configuration
       has 3 nodes: only the whole ledgers of 2 of them show that nothing committed is missing, 1 could be recovered; bank-ledger-0f1e2-1,
       bank-ledger-0f1e2-2: its claim is not there; bring back a volume or a machine that is missing, or mend what has ended
-      the candidates: the operator looks again by itself, and nothing is lost by waiting. To recover without what may be missing:
+      the candidates: the operator checks again by itself, and nothing is lost by waiting. To recover without what may be missing:
       echo ''{"apiVersion": "ccf.dev/v1alpha1", "kind": "CCFRecoveryDecision", "metadata": {"generateName": "bank-approve-"},
       "spec": {"network": "bank", "token": "1-933263d1-efb88bc4", "action": "Approve"}}'' | kubectl -n default create -f -'
   inputPath: testdata/approval_required.yaml

@@ -32,7 +32,9 @@ def find_failure(context: ReadOnlyContext, since: datetime, trusted: Set[str] = 
 def awaits_permission(context: ReadOnlyContext) -> bool:
     """Whether the new nodes cannot join before the members have allowed their code: that is no failure of theirs."""
     failures = context.status.join_failures
-    return failures is not None and failures.refused is not None and failures.spec_digest == pod_spec_digest(context.spec)
+    return (
+        failures is not None and failures.refused is not None and failures.spec_digest == pod_spec_digest(context.spec)
+    )
 
 
 def describe_failure_to_join(context: ReadOnlyContext, spec: CCFNetworkSpec) -> str | None:

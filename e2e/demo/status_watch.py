@@ -47,7 +47,7 @@ class Follower:
     ) -> None:
         self._network, self._screen = network, screen
         self._every, self._blocked_for = every, blocked_for
-        self._seen = NetworkStatus()
+        self._status = NetworkStatus()
         self._blocked_since: float | None = None
 
     def until(self, what: str, done: Callable[[NetworkStatus], object], *, within: float) -> NetworkStatus:
@@ -67,20 +67,20 @@ class Follower:
         except (KubectlFailed, subprocess.TimeoutExpired) as problem:
             wait.show(f"kubectl: {problem}")
             return None
-        for item in status_diff.changes(self._seen, status):
+        for item in status_diff.changes(self._status, status):
             self._screen.say("operator", item.text, item.tone)
-        self._seen = status
+        self._status = status
         wait.show(status.message, progress_table.draw(status))
         return status
 
     def _refuse_to_hang(self, what: str, deadline: float, within: float) -> None:
-        now, seen = time.monotonic(), self._seen
-        if seen.phase is not Phase.BLOCKED:
+        now, status = time.monotonic(), self._status
+        if status.phase is not Phase.BLOCKED:
             self._blocked_since = None
         else:
             self._blocked_since = self._blocked_since or now
             if now - self._blocked_since > self._blocked_for:
-                raise NeedsPerson(f"the operator needs a person: {seen.reason}: {seen.message}", seen.next_step)
+                raise NeedsPerson(f"the operator needs a person: {status.reason}: {status.message}", status.next_step)
         if now > deadline:
-            last = f"{seen.phase.value}/{seen.reason}: {seen.message}"
+            last = f"{status.phase.value}/{status.reason}: {status.message}"
             raise Stuck(f"{what}: not within {within:g} s; the operator says {last}")

@@ -111,12 +111,9 @@ class _WithFactoryDefaults(GenerateJsonSchema):
             return inner
         if isinstance(value, BaseModel):
             # Every field spelled out: rules are checked on the default itself, before its fields are filled in.
-            value = _without_empty(value.model_dump(mode="json", by_alias=True, exclude_none=True))
+            fields = value.model_dump(mode="json", by_alias=True, exclude_none=True)
+            value = {name: given for name, given in fields.items() if given not in ([], {})}
         return {**inner, "default": self.encode_default(value)}
-
-
-def _without_empty(values: dict[str, Any]) -> dict[str, Any]:
-    return {key: value for key, value in values.items() if value not in ([], {})}
 
 
 def structural(model: type[BaseModel], path: str = "", rules: Mapping[str, tuple[Rule, ...]] = RULES) -> Schema:

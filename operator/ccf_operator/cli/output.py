@@ -123,15 +123,12 @@ class Rows:
         if heading == "machine" and "." in plain:
             return f"{plain.partition('.')[0]}.…"
         if self._network and plain.startswith(f"{self._network}-"):
-            return "…" + cell[len(self._network) :] if isinstance(cell, str) else _after(cell, len(self._network))
+            rest = cell[len(self._network) :]
+            return "…" + rest if isinstance(rest, str) else Text("…").append_text(rest)
         return cell
 
 
 _ANY_WIDTH = 1000
-
-
-def _after(text: Text, length: int) -> Text:
-    return Text("…").append_text(text[length:])
 
 
 @dataclass(frozen=True)

@@ -202,7 +202,8 @@ class NetworkLoop:
             self._may_be_at_rest = False
             self.is_well = False  # a pass that fails must not lose the hurry that it was woken in
             self.metrics.woken(self.wake.take())
-            with self.metrics.reconcile_pass(), tracing.span("reconcile", self._about()):
+            about = {"k8s.namespace.name": self.namespace, "ccf.network": self.name}
+            with self.metrics.reconcile_pass(), tracing.span("reconcile", about):
                 self._pass_log = logs.of_this_trace(_log)
                 result = await self._confirm_rest(cached) if cached is not None else None
                 return result or await self.reconcile()
@@ -348,9 +349,6 @@ class NetworkLoop:
             if past.number not in known:
                 self.metrics.recovery_ended(past)
                 trace_attempt(self.namespace, self.name, past)
-
-    def _about(self) -> dict[str, str | int]:
-        return {"k8s.namespace.name": self.namespace, "ccf.network": self.name}
 
     def _wait_for(self, observation: Observation) -> None:
         """Let others go first while there is nothing to do before a person has done something."""

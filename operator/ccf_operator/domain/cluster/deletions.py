@@ -161,7 +161,8 @@ def _claims_terminating(context: ReadOnlyContext, volumes: list[VolumeRecord]) -
     return Deletion(
         DeletionReason.CLAIMS_TERMINATING,
         frozenset({*going, *dying}),
-        f"being deleted: {_named(claims)}. A claim goes when the last pod that uses it goes; {fate}{held}",
+        f"being deleted: {', '.join(sorted(claim.name for claim in claims))}. "
+        f"A claim goes when the last pod that uses it goes; {fate}{held}",
         _retain(dying, "to keep these ledgers; the operator then makes the claims anew"),
     )
 
@@ -306,7 +307,3 @@ def _bound_to(context: ReadOnlyContext, volume: VolumeRecord) -> str | None:
 def _is_deleting(context: ReadOnlyContext, name: str) -> bool:
     found = context.observation.persistent_volumes.get(name)
     return found is not None and found.deleting
-
-
-def _named(claims: Iterable[ClaimView]) -> str:
-    return ", ".join(sorted(claim.name for claim in claims))

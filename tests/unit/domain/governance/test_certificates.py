@@ -15,6 +15,7 @@ from cryptography.x509.oid import NameOID
 
 from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.ccf.governance.actions import ActionName
 from ccf_operator.domain.context import Context
 from ccf_operator.domain.governance.certificates import (
     Expiring,
@@ -43,7 +44,7 @@ from unit.domain.given import (
 )
 
 DAY = timedelta(days=1)
-SERVICE, NODES = "set_service_certificate_validity", "set_all_nodes_certificate_validity"
+SERVICE, NODES = ActionName.SET_SERVICE_CERTIFICATE_VALIDITY, ActionName.SET_ALL_NODES_CERTIFICATE_VALIDITY
 
 
 @cache

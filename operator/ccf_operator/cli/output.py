@@ -80,7 +80,7 @@ def titled(title: str, *parts: RenderableType) -> RenderableType:
     return Group(Text(title, style="title"), *inside)
 
 
-def facts(pairs: list[tuple[str, RenderableType]]) -> RenderableType:
+def labelled_values(pairs: list[tuple[str, RenderableType]]) -> RenderableType:
     """Names and values in two columns."""
     grid = Table.grid(padding=(0, 2))
     grid.add_column(style="dim", no_wrap=True)
@@ -123,15 +123,12 @@ class Rows:
         if heading == "machine" and "." in plain:
             return f"{plain.partition('.')[0]}.…"
         if self._network and plain.startswith(f"{self._network}-"):
-            return "…" + cell[len(self._network) :] if isinstance(cell, str) else _after(cell, len(self._network))
+            rest = cell[len(self._network) :]
+            return "…" + rest if isinstance(rest, str) else Text("…").append_text(rest)
         return cell
 
 
 _ANY_WIDTH = 1000
-
-
-def _after(text: Text, length: int) -> Text:
-    return Text("…").append_text(text[length:])
 
 
 @dataclass(frozen=True)

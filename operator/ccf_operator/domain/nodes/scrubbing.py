@@ -22,11 +22,12 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import DeletePod, Effect, ScrubVolume
 from ccf_operator.domain.image_versions import least_snapshot_of_joiners
 from ccf_operator.domain.nodes.clock_skew import clock_skew
-from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES, has_missed_start_deadline
-from ccf_operator.domain.nodes.volume_use import has_grown_since, transactions_left
+from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES
+from ccf_operator.domain.nodes.volume_use import has_grown_since, known_ledger_bytes, transactions_left
 from ccf_operator.domain.observation import PodView, is_copier, is_scrubber
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.model import names
+from ccf_operator.model.quantities import to_bytes
 
 LEAST_INTERVAL = timedelta(minutes=10)
 """Least time between two scrubbings of a volume whose ledger grows."""
@@ -38,6 +39,9 @@ AFTER_A_PROBLEM = timedelta(hours=1)
 """The same where the last one could not read the volume, or brought it no snapshot: nodes of an earlier operator give
 none."""
 
+LEAST_BYTES_PER_HOUR = 10 << 30
+"""A scrubber that reads less counts as hanging; that is 3 MB/s. It has an hour besides, for the next begins anew."""
+
 
 def new_ledger_checks(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, LedgerCheck]]:
     """What scrubbers and copiers that have ended have found of volumes; each is to be written before the next."""
@@ -46,10 +50,9 @@ def new_ledger_checks(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, 
         if volume is None or pod.deleting or not _is_over(context, pod):
             continue
         ended = pod.scanner.terminated
-        given_up_at = pod.created_at + context.spec.recovery.start_deadline
         finished_at = ended.finished_at if ended is not None else None
         skew = clock_skew(finished_at, pod.created_at, context.now) if finished_at is not None else None
-        at = pod.created_at if skew is not None else finished_at or given_up_at
+        at = pod.created_at if skew is not None else finished_at or _given_up_at(context, pod)
         if volume.check is not None and volume.check.at >= at:
             continue
         report = parse_report(ended.message) if ended is not None else None
@@ -245,7 +248,16 @@ def _stays_degraded(context: ReadOnlyContext) -> bool:
 
 def _is_over(context: ReadOnlyContext, pod: PodView) -> bool:
     """Whether a scrubber has ended, or is not waited for any longer."""
-    return pod.phase in FINAL_PHASES or has_missed_start_deadline(pod, context.spec.recovery, context.now)
+    return pod.phase in FINAL_PHASES or context.now > _given_up_at(context, pod)
+
+
+def _given_up_at(context: ReadOnlyContext, pod: PodView) -> datetime:
+    """Until when a scrubber is waited for: to start, and once it runs, to have read the ledger."""
+    started_by = pod.created_at + context.spec.recovery.start_deadline
+    if not pod.scanner.running:
+        return started_by
+    size = known_ledger_bytes(context) or to_bytes(context.spec.storage.size) or 0
+    return started_by + timedelta(hours=1, seconds=3600 * size // LEAST_BYTES_PER_HOUR)
 
 
 def _scrubbers(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, PodView]]:
@@ -277,7 +289,8 @@ def _updated_check(
     committed = mark.tx_id if mark is not None else None
     if report is None:
         ended = pod.scanner.terminated
-        said = ended.message[-200:] or f"exit code {ended.exit_code}" if ended is not None else "its pod did not start"
+        overdue = "its pod did not finish in time" if pod.scanner.running else "its pod did not start"
+        said = ended.message[-200:] or f"exit code {ended.exit_code}" if ended is not None else overdue
         known = before or LedgerCheck(at=at, generation=record.generation)
         disk_fails = ended is not None and ended.exit_code == ExitCode.DISK_ERROR
         failure = ScrubFailure.DISK_ERROR if disk_fails else ScrubFailure.OTHER

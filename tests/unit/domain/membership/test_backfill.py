@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from ccf_operator.api.node_status import Backfill, LedgerHistory, NodeRecord, StopReason
+from ccf_operator.api.node_status import Backfill, LedgerHistory, NodeRecord, StageProgress, StopReason
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.contract.stage_report import ExitCode, Outcome, Report, termination_message
@@ -132,7 +132,7 @@ def failed(why: str, after: float = 0) -> Backfill:
 @pytest.mark.parametrize(
     ("shown", "after", "expected", "event"),
     [
-        (filler(), 9999, Backfill(), None),
+        (filler(), 999, Backfill(), None),
         (filler(scanner=ended_container(0)), 0, None, "BackfillComplete"),
         (filler(scanner=ended_container(0), owner_uid="another"), 0, Backfill(), None),
         (filler("j-backfill-7", scanner=ended_container(0)), 0, Backfill(), None),
@@ -159,6 +159,27 @@ def test_a_volume_is_whole_only_when_its_own_pod_has_ended_well(
 ) -> None:
     assert updated_backfill(seen(joiner(), shown, after=after), joiner()) == expected
     assert [one.reason for one in backfill_events(joiner(), expected)] == ([event] if event else [])
+
+
+@pytest.mark.parametrize(
+    ("noted_at", "says", "after", "given_up"),
+    [
+        pytest.param(10, 5, 610, False, id="it rests"),
+        pytest.param(10, 5, 611, True, id="for too long"),
+        pytest.param(10, 6, 9999, False, id="it has come further"),
+        pytest.param(10, None, 3610, False, id="it is not heard, as by an operator that has just been started"),
+        pytest.param(10, None, 3611, True, id="for too long, too"),
+        pytest.param(None, None, 3601, True, id="it was never heard"),
+        pytest.param(-9999, 1, 10, False, id="a pod before it had come further"),
+    ],
+)
+def test_one_that_comes_no_further_has_failed(
+    noted_at: float | None, says: int | None, after: float, given_up: bool
+) -> None:
+    noted = StageProgress(done=5, total=9, at=at(noted_at)) if noted_at is not None else None
+    node, read = joiner(backfill=Backfill(read=noted)), {FILL: ReadProgress(says, 9)} if says is not None else {}
+    found = updated_backfill(seen(node, filler(), after=after, read=read), node)
+    assert (found == failed("its pod came no further", after)) is given_up
 
 
 def test_people_read_how_far_it_has_come_and_why_it_has_failed() -> None:

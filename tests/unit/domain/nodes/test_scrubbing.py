@@ -265,6 +265,30 @@ def test_one_that_cannot_read_is_not_followed_by_another_at_once(over: PodView, 
 
 
 @pytest.mark.parametrize(
+    ("ledger", "after", "given_up"),
+    [
+        pytest.param(1, 600 + HOUR - 1, False, id="a short ledger, in time"),
+        pytest.param(1, 600 + HOUR + 1, True, id="too late"),
+        pytest.param(30 << 30, 600 + 4 * HOUR - 1, False, id="a long one, in time"),
+        pytest.param(30 << 30, 600 + 4 * HOUR + 1, True, id="too late for that, too"),
+        pytest.param(None, 600 + 3 * HOUR - 1, False, id="one that may fill its volume, in time"),
+        pytest.param(None, 600 + 3 * HOUR + 1, True, id="too late even so"),
+    ],
+)
+def test_one_that_hangs_is_told_and_the_next_volume_has_its_turn(
+    ledger: int | None, after: float, given_up: bool
+) -> None:
+    of = network(check(at=at(-5000), ledger_bytes=ledger), None)
+    update_ledger_checks(work := looked(of, scrubber(), after=after, storage={**HOURLY, "size": "20Gi"}))
+    found = work.status.volumes[0].check
+    assert found is not None
+    assert ("did not finish" in (found.problem or "")) is given_up
+    following = [DeletePod(SCRUB, f"uid-{SCRUB}"), ScrubVolume("b", whole=True)]
+    assert list(scrub_changes(work)) == (following if given_up else [])
+    assert damaged_volumes(work) == {}
+
+
+@pytest.mark.parametrize(
     ("before", "now", "damaged"),
     [
         (None, ExitCode.DISK_ERROR, False),

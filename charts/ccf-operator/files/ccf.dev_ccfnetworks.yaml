@@ -3002,7 +3002,8 @@ spec:
                           type: integer
                           format: int64
                         failedSnapshot:
-                          description: 'Seqno of a snapshot from which a node of it has failed: it is tried without any.'
+                          description: 'Seqno of a snapshot from which a node of it has failed, or the winner of an attempt
+                            just before: it is tried without any.'
                           type: integer
                           format: int64
                         volumeSnapshot:
@@ -4067,6 +4068,11 @@ spec:
                     txID:
                       description: Recovered TxID.
                       type: string
+                    failedSnapshot:
+                      description: Seqno of the snapshot that the winner had started from, where it then ended by itself with
+                        an error.
+                      type: integer
+                      format: int64
                     candidates:
                       description: 'Volume: result and TxID.'
                       type: object

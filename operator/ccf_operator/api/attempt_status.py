@@ -177,7 +177,9 @@ class Candidate(StatusModel):
         description="Seqno of the snapshot that its node starts from; absent: it reads the ledger from entry 1.",
     )
     failed_snapshot: int | None = Field(
-        default=None, description="Seqno of a snapshot from which a node of it has failed: it is tried without any."
+        default=None,
+        description="Seqno of a snapshot from which a node of it has failed, or the winner of an attempt just before: "
+        "it is tried without any.",
     )
     volume_snapshot: VolumeSnapshotRecord | None = Field(
         default=None, description="The VolumeSnapshot of its volume, where the spec wants one before it starts."
@@ -346,6 +348,11 @@ class AttemptSummary(StatusModel):
     message: str = Field(default="", description="Why, in a sentence.")
     winner_volume: str | None = Field(default=None, description="Volume of the winner.")
     tx_id: RecordedTxID | None = Field(default=None, alias="txID", description="Recovered TxID.")
+    failed_snapshot: int | None = Field(
+        default=None,
+        description="Seqno of the snapshot that the winner had started from, where it then ended by itself with an "
+        "error.",
+    )
     candidates: dict[str, str] = Field(default_factory=dict, description="Volume: result and TxID.")
     approval: Approval | None = Field(default=None, description="A person's approval of what might have been missing.")
     start: Start | None = Field(default=None, description="The decision by which a person began it.")

@@ -180,7 +180,7 @@ def _plan_candidate(context: ReadOnlyContext, candidate: Mutable[Candidate]) -> 
 
 
 def history_for_candidate(context: ReadOnlyContext, candidate: Candidate) -> LedgerHistory:
-    """What is planned for the next node of a candidate: no snapshot, once one of its nodes has failed with one."""
+    """What is planned for the next node of a candidate: no snapshot, once it or a winner has failed with one."""
     if candidate.failed_snapshot is not None:
         return LedgerHistory()
     volumes = {one.volume for one in context.attempt.candidates}

@@ -24,6 +24,7 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.states import ServiceState
 from ccf_operator.domain.changes import Mutable, Stop
 from ccf_operator.domain.context import Context, ReadOnlyContext
+from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.recovery.next_attempt import new_attempt
 from ccf_operator.domain.recovery.transitions import check
@@ -186,6 +187,7 @@ def _end(context: Context, result: AttemptResult, message: str) -> None:
         message=message,
         winner_volume=winner.volume if winner is not None else None,
         tx_id=winner.tx_id if winner is not None else None,
+        failed_snapshot=_failed_snapshot_of_winner(context),
         candidates={c.volume: _in_words(c) for c in attempt.candidates},
         approval=attempt.approval,
         start=attempt.start,
@@ -194,6 +196,15 @@ def _end(context: Context, result: AttemptResult, message: str) -> None:
     )
     context.status.history = [summary, *context.status.history][:HISTORY]
     context.status.attempt = None
+
+
+def _failed_snapshot_of_winner(context: ReadOnlyContext) -> int | None:
+    """Seqno of the snapshot that a winner had started from which gave up; that one was killed says nothing of it."""
+    attempt = context.attempt
+    record = context.status.node(attempt.winner.node) if attempt.winner is not None else None
+    if record is None or record.ended is None or describe_ccf_failure(record.ended) is None:
+        return None
+    return next((one.snapshot for one in attempt.candidates if one.node == record.name), None)
 
 
 def _in_words(candidate: Candidate) -> str:

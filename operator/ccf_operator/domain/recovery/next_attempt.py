@@ -91,6 +91,9 @@ def new_attempt(context: ReadOnlyContext) -> Attempt:
         timeline=Timeline(suspected_at=status.quorum.unseen_since, proven_at=context.now),
         **dict(base),
     )
+    # All candidates, for volumes have copies of the same snapshots.
+    failed_snapshot = next((past.failed_snapshot for past in _led_nowhere(context) if past.failed_snapshot), None)
+    attempt.candidates = [one.model_copy(update={"failed_snapshot": failed_snapshot}) for one in attempt.candidates]
     attempt.token = attempt_token(context.uid, attempt)
     return attempt
 

@@ -21,6 +21,7 @@ from ccf_operator.domain.context import Context
 from ccf_operator.domain.observation import ContainerView
 from ccf_operator.domain.quorum.loss import QuorumLoss
 from ccf_operator.domain.recovery.attempt_steps import reconcile_recovered_network
+from ccf_operator.domain.recovery.fencing import history_for_candidate
 from ccf_operator.domain.recovery.lifecycle import begin_attempt
 from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.model.txid import TxID
@@ -318,6 +319,29 @@ def test_a_network_that_may_have_opened_unseen_is_not_simply_given_up(of: Attemp
     assert (prior.attempt, prior.public_key, prior.recovery_count) == (1, NEW, 1)
     assert prior.lineages == {"v-a": [0, 1], "v-j1": [0]}
     assert prior.node_volumes == {node_id("r-a"): "v-a", node_id("j1"): "v-j1"}
+
+
+@pytest.mark.parametrize(
+    ("snapshot", "exit_code", "since", "replays"),
+    [
+        pytest.param(167, 134, None, True, id="it gave up"),
+        pytest.param(167, 137, None, False, id="it was killed"),
+        pytest.param(None, 134, None, False, id="it had no snapshot"),
+        pytest.param(167, 134, AttemptResult.SUPERSEDED, True, id="another attempt has led nowhere since"),
+        pytest.param(167, 134, AttemptResult.SUCCEEDED, False, id="the service was recovered since"),
+    ],
+)
+def test_after_a_winner_that_fails_with_a_snapshot_candidates_start_without(
+    snapshot: int | None, exit_code: int, since: AttemptResult | None, replays: bool
+) -> None:
+    of = running()
+    of.candidates[0].snapshot = snapshot
+    work = look(winner(ended=end().model_copy(update={"exit_code": exit_code})), of=of)
+    assert past(work) is AttemptResult.SUPERSEDED
+    if since is not None:
+        work.status.history.insert(0, AttemptSummary(number=2, result=since, ended_at=at(0)))
+    planned = [history_for_candidate(work, one) for one in begin_attempt(work).candidates]
+    assert {one.least_snapshot is None for one in planned} == {replays}
 
 
 def test_a_ledger_that_does_not_decrypt_is_told_and_its_equal_is_taken_next() -> None:

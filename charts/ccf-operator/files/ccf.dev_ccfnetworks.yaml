@@ -3969,7 +3969,7 @@ spec:
                     - token
                     - what
                   snapshot:
-                    description: The last snapshot it has proposed, where the spec sets a time for them.
+                    description: The last snapshot it has proposed.
                     type: object
                     properties:
                       at:
@@ -3983,7 +3983,7 @@ spec:
                     - at
                     - committed
               requestedSnapshot:
-                description: The last snapshot that the primary was asked for, by `spec.snapshots.timeInterval`.
+                description: The last snapshot that the primary was asked for, by time or for a rollout.
                 type: object
                 properties:
                   at:

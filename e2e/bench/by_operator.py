@@ -24,8 +24,8 @@ def recover(setup: Setup) -> tuple[str, Marks]:
         Milestone.RECOVERED: lambda status: _attempt(status).get("timeline", {}).get("recoveredAt"),
         Milestone.JOINED: lambda status: len(_joined(status)) >= setup.network.nodes - 1,
     }
-    seen = {milestone: first_status(setup.recorder.events, check) for milestone, check in checks.items()}
-    return winner["node"], {**marks, **{milestone: at for milestone, at in seen.items() if at is not None}}
+    reached = {milestone: first_status(setup.recorder.events, check) for milestone, check in checks.items()}
+    return winner["node"], {**marks, **{milestone: at for milestone, at in reached.items() if at is not None}}
 
 
 def _members_are_asked(events: Sequence[WatchEvent]) -> Status | None:

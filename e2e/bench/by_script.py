@@ -123,9 +123,9 @@ class Script:
     async def _delete(self, gateway: Gateway, pods: Sequence[str]) -> None:
         """Delete pods and wait until they are gone."""
         events = self._setup.recorder.events
-        uids = {seen.name: seen.object["metadata"]["uid"] for seen in events if seen.kind == "pods"}
+        uids = {event.name: event.object["metadata"]["uid"] for event in events if event.kind == "pods"}
         await asyncio.gather(*(gateway.delete_pod(self._network.namespace, pod, uids[pod]) for pod in pods))
-        await self._wait("deleted pods are gone", lambda seen: all_gone(seen, pods))
+        await self._wait("deleted pods are gone", lambda so_far: all_gone(so_far, pods))
 
     async def _wait(self, what: str, find: Callable[[list[WatchEvent]], object]) -> None:
         await asyncio.to_thread(self._setup.recorder.wait_for, what, find, within=PATIENCE)

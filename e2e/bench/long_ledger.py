@@ -92,7 +92,7 @@ def _recover(network: Network) -> Result:
 def _used(network: Network, claim: str) -> int:
     """Bytes on a volume; a file with several names counts once."""
     root = network.setting.faults.volume_path(network.kubectl, claim)
-    found = {(seen.st_dev, seen.st_ino): seen.st_blocks * 512 for path in root.rglob("*") if (seen := path.lstat())}
+    found = {(stat.st_dev, stat.st_ino): stat.st_blocks * 512 for path in root.rglob("*") if (stat := path.lstat())}
     return sum(found.values())
 
 

@@ -38,8 +38,8 @@ class Cast:
 
 def shown(events: Sequence[WatchEvent], cast: Cast) -> dict[Milestone, float]:
     """The milestones that pods alone show; times as in the events."""
-    candidates = list(dict.fromkeys(seen.name for seen in events if _is_candidate(seen)))
-    created = [first_where(events, lambda seen, name=name: seen.name == name) for name in candidates]  # type: ignore[misc]
+    candidates = list(dict.fromkeys(event.name for event in events if _is_candidate(event)))
+    created = [first_where(events, lambda event, name=name: event.name == name) for name in candidates]  # type: ignore[misc]
     known = [at for at in created if at is not None]
     found = {
         Milestone.PROOF: all_ended(events, cast.killed),
@@ -53,32 +53,32 @@ def shown(events: Sequence[WatchEvent], cast: Cast) -> dict[Milestone, float]:
 
 def all_ended(events: Sequence[WatchEvent], pods: Collection[str]) -> float | None:
     """When the last of the pods was shown to have ended, or gone; None if not all were, or there are none."""
-    ends = [first_where(events, lambda seen, name=name: seen.name == name and has_ended(seen)) for name in pods]  # type: ignore[misc]
+    ends = [first_where(events, lambda event, name=name: event.name == name and has_ended(event)) for name in pods]  # type: ignore[misc]
     return max((end for end in ends if end is not None), default=None) if None not in ends else None
 
 
 def all_gone(events: Sequence[WatchEvent], pods: Collection[str]) -> bool | None:
     """True once none of the pods is there any more, else None."""
-    gone = {seen.name for seen in events if seen.kind == "pods" and seen.gone}
+    gone = {event.name for event in events if event.kind == "pods" and event.gone}
     return True if gone >= set(pods) else None
 
 
-def has_ended(seen: WatchEvent) -> bool:
+def has_ended(event: WatchEvent) -> bool:
     """Whether an event shows the end of a pod's CCF process."""
-    return seen.kind == "pods" and (seen.gone or _ccf(seen).terminated is not None)
+    return event.kind == "pods" and (event.gone or _ccf(event).terminated is not None)
 
 
 def address(events: Sequence[WatchEvent], pod: str) -> str | None:
     """The address of a pod whose CCF process runs."""
-    for seen in reversed(events):
-        if seen.kind == "pods" and seen.name == pod:
-            return str(seen.object["status"]["podIP"]) if _ccf(seen).running else None
+    for event in reversed(events):
+        if event.kind == "pods" and event.name == pod:
+            return str(event.object["status"]["podIP"]) if _ccf(event).running else None
     return None
 
 
 def statuses(events: Sequence[WatchEvent]) -> Iterator[tuple[float, Mapping[str, Any]]]:
     """The network's status after each change, with its time."""
-    return ((seen.at, seen.object.get("status") or {}) for seen in events if seen.kind == "ccfnetworks")
+    return ((event.at, event.object.get("status") or {}) for event in events if event.kind == "ccfnetworks")
 
 
 def first_status(events: Sequence[WatchEvent], check: Callable[[Mapping[str, Any]], object]) -> float | None:
@@ -88,12 +88,12 @@ def first_status(events: Sequence[WatchEvent], check: Callable[[Mapping[str, Any
 
 def first_where(events: Sequence[WatchEvent], check: Callable[[WatchEvent], object]) -> float | None:
     """When an event first passed a check."""
-    return next((seen.at for seen in events if check(seen)), None)
+    return next((event.at for event in events if check(event)), None)
 
 
-def _is_candidate(seen: WatchEvent) -> bool:
-    return seen.kind == "pods" and seen.object["metadata"]["labels"].get(labels.ROLE) == labels.Role.CANDIDATE.value
+def _is_candidate(event: WatchEvent) -> bool:
+    return event.kind == "pods" and event.object["metadata"]["labels"].get(labels.ROLE) == labels.Role.CANDIDATE.value
 
 
-def _ccf(seen: WatchEvent) -> Any:
-    return container_view((seen.object.get("status") or {}).get("containerStatuses"), CCF)
+def _ccf(event: WatchEvent) -> Any:
+    return container_view((event.object.get("status") or {}).get("containerStatuses"), CCF)

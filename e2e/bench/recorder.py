@@ -85,9 +85,9 @@ class Recorder:
 
     def _read(self, kind: str, stream: IO[bytes]) -> None:
         for event in documents(lambda: stream.read1(_PIECE).decode()):  # type: ignore[attr-defined]
-            seen = WatchEvent(time.monotonic(), kind, event["type"] == "DELETED", event["object"])
+            watch_event = WatchEvent(time.monotonic(), kind, event["type"] == "DELETED", event["object"])
             with self._changed:
-                self.events.append(seen)
+                self.events.append(watch_event)
                 self._changed.notify_all()
 
 

@@ -174,11 +174,11 @@ class Network:
 
     def approve_as_told(self) -> dict[str, Any]:
         """Run the command that the status gives for a person who approves; the attempt as that person saw it."""
-        seen: list[dict[str, Any]] = []
+        attempts: list[dict[str, Any]] = []
 
         def approved() -> bool:
             status = self.status()
-            seen.append(status["attempt"])
+            attempts.append(status["attempt"])
             command = re.search(r"echo '.*", status["nextStep"])
             assert command is not None, status["nextStep"]
             made = self.kubectl.shell(command.group())
@@ -186,7 +186,7 @@ class Network:
             return self._applied(name)
 
         eventually("the approval is applied", approved, within=30)
-        return seen[-1]
+        return attempts[-1]
 
     def decide(self, action: str, token: str, volume: str | None = None) -> Object:
         """Make a decision about the recovery; the decision once the operator has answered it."""

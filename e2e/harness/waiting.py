@@ -37,7 +37,7 @@ def throughout(what: str, check: Callable[[], object], *, during: float, every: 
     """Ask `check` again and again for `during` seconds; NeverHappened at the first time it gives something false."""
     deadline = time.monotonic() + during
     while time.monotonic() < deadline:
-        seen = check()
-        if not seen:
-            raise NeverHappened(f"{what}: no longer true; last seen: {seen!r}")
+        result = check()
+        if not result:
+            raise NeverHappened(f"{what}: no longer true; last seen: {result!r}")
         time.sleep(every)

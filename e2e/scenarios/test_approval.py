@@ -51,11 +51,11 @@ def test_one_volume_left_behind_the_high_water_mark_loses_what_was_told(
     blocked = bank.wait_for_phase("Blocked")
     assert blocked["reason"] == "ApprovalRequired"
     assert any("was seen committed" in told for told in blocked["attempt"]["possibleLoss"])
-    before, seen = bank.committed(), bank.approve_as_told()
+    before, approved = bank.committed(), bank.approve_as_told()
     status = bank.let_members_recover()
     recovered = status["history"][0]["txID"]
     assert tx_id(recovered) < tx_id(mark)
-    assert any(recovered in told for told in seen["possibleLoss"])
+    assert any(recovered in told for told in approved["possibleLoss"])
     lost = bank.check_only_the_told_is_missing(before, recovered)
     assert lost, "the scenario is meant to lose something"
 

@@ -44,7 +44,7 @@ def test_ledgers_that_another_hand_made_are_recovered_as_real_ccf_does(network: 
     told = json.loads((FOREIGN / which / "facts.json").read_text())["recovered"]
     blocked = _adopt_ledgers(bank, which, sorted(told))
     recovered = {ledger: candidate.get("txID") for ledger, candidate in blocked.items()}
-    assert recovered == {node: facts["transaction_id"] for node, facts in told.items()}
+    assert recovered == {node: annotation["transaction_id"] for node, annotation in told.items()}
     assert bool(bank.status()["attempt"]["forks"]) == (which == "divergent")
     bank.approve_as_told()
     winner = bank.wait_for_winner()["winner"]
@@ -118,5 +118,5 @@ def _put(bank: Network, volume: str, ledger: Path) -> None:
     replace_files(bank.setting.faults.volume_path(bank.kubectl, volume) / "gen-0" / "ledger", ledger)
 
 
-def _annotate(bank: Network, volume: str, facts: dict[str, Any]) -> None:
-    bank.kubectl.run("annotate", "--overwrite", "pvc", volume, f"ccf.dev/recovery={json.dumps(facts)}")
+def _annotate(bank: Network, volume: str, annotation: dict[str, Any]) -> None:
+    bank.kubectl.run("annotate", "--overwrite", "pvc", volume, f"ccf.dev/recovery={json.dumps(annotation)}")

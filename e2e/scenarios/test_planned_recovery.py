@@ -21,7 +21,7 @@ NewNetwork = Callable[..., Network]
 def test_a_drill_ends_a_service_that_is_well_and_loses_nothing(network: NewNetwork, tmp_path: Path) -> None:
     bank = network().busy()
     at = prepare_cli_user(bank, tmp_path)
-    nodes, seen = set(bank.trusted()), bank.status()
+    nodes, status_before = set(bank.trusted()), bank.status()
     refused = at.run("recovery", "abort", "bank", "--yes")
     assert "no recovery is in progress" in refused.stderr
     told = at.ccf("recovery", "start", "bank", "--reason", "drill of March", "--yes")
@@ -36,7 +36,7 @@ def test_a_drill_ends_a_service_that_is_well_and_loses_nothing(network: NewNetwo
     bank.check_nothing_is_missing()
     assert status["history"][0]["result"] == "Succeeded"
     assert "drill of March" in at.ccf("recovery", "history", "bank", "1")
-    again = bank.decide("Start", seen["recoveryToken"])
+    again = bank.decide("Start", status_before["recoveryToken"])
     assert again["status"]["state"] == "Refused", "a token is good for one recovery"
     assert bank.status()["phase"] == "Running"
 

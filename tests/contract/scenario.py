@@ -43,53 +43,53 @@ class Scenario:
     async def _live(self) -> None:
         primary = await self.sandbox.start("n0")
         await self.sandbox.serving(primary)
-        await self._look("service Opening, one node", start=primary)
+        await self._ask_all("service Opening, one node", start=primary)
 
         backup = await self.sandbox.join("n1", primary)
         third = await self.sandbox.join("n2", primary)
         for one in (backup, third):
             await self.sandbox.serving(one)
         await self._quiet(primary, backup, third)
-        await self._look("service Opening, three nodes", primary=primary, backup=backup)
+        await self._ask_all("service Opening, three nodes", primary=primary, backup=backup)
 
         await self._acknowledge(primary)
         certificate = await primary.service_certificate()
         await self._pass("service Opening", primary, gov_api.transition_service_to_open(certificate))
         await self._open_everywhere(primary, backup, third)
         await self._quiet(primary, backup, third)
-        await self._look("service Open, three nodes", primary=primary, backup=backup)
+        await self._ask_all("service Open, three nodes", primary=primary, backup=backup)
 
         joiner = await self.sandbox.join("n3", primary)
         await until(lambda: self._pending_at(primary, joiner))
         await self._quiet(primary, backup, third)
-        await self._look("node joined an Open service, not yet trusted", joiner=joiner, primary=primary)
+        await self._ask_all("node joined an Open service, not yet trusted", joiner=joiner, primary=primary)
 
         trust = gov_api.transition_node_to_trusted(joiner.node.node_id, gov_api.certificate_time(time.time()))
         await self._pass("trust a pending node", primary, trust)
         await self.sandbox.serving(joiner)
         await self._quiet(primary, backup, third, joiner)
-        await self._look("four nodes trusted", primary=primary)
+        await self._ask_all("four nodes trusted", primary=primary)
 
         await self._err(primary)
 
         await self._pass("remove a node", primary, gov_api.remove_node(joiner.node.node_id))
         with primary.without_signatures():
             await until(lambda: self._marked(primary, joiner))
-            await self._look("node removal just accepted", primary=primary)
+            await self._ask_all("node removal just accepted", primary=primary)
         await until(lambda: self._silent(joiner))
         primary, backup, third = await self._settled([primary, backup, third])
-        await self._look("six seconds after the removal", retired=joiner, primary=primary)
+        await self._ask_all("six seconds after the removal", retired=joiner, primary=primary)
         await joiner.node.stop()
         path = f"/node/network/nodes/{joiner.node.node_id}"
         await self._ask("delete the retired node's record", "primary", primary, "service", "DELETE", path)
 
         await self._quiet(primary, backup)
         third.node.kill()
-        await self._look("one of three nodes killed", primary=primary, backup=backup)
+        await self._ask_all("one of three nodes killed", primary=primary, backup=backup)
         backup.node.kill()
-        await self._look("two of three nodes killed, 1 s later", survivor=primary)
+        await self._ask_all("two of three nodes killed, 1 s later", survivor=primary)
         await until(lambda: self._candidate(primary))
-        await self._look("two of three nodes killed, 9 s later", survivor=primary)
+        await self._ask_all("two of three nodes killed, 9 s later", survivor=primary)
         moment = "two of three nodes killed"
         await self._post(moment, "survivor", primary, self._proposal(gov_api.trigger_ledger_chunk()))
         primary.node.kill()
@@ -102,7 +102,7 @@ class Scenario:
             one = await self.sandbox.recover(name, previous, ledger=old.ledger, ledger_signatures={"delay": "2s"})
             recovered.append(one)
             await until(partial(self._is, one, "PartOfPublicNetwork"))
-            await self._look("recover node has read its public ledger", **{role: one})
+            await self._ask_all("recover node has read its public ledger", **{role: one})
         winner, loser = recovered
         loser.node.kill()
 
@@ -110,7 +110,7 @@ class Scenario:
         await self.sandbox.serving(joiner)
         await until(lambda: self._has_removable(winner, 3))
         await self._quiet(winner, joiner)
-        await self._look("a node joined the recovering service", recovered=winner, joiner=joiner)
+        await self._ask_all("a node joined the recovering service", recovered=winner, joiner=joiner)
         certificate = await winner.service_certificate()
         bare = self._proposal(gov_api.transition_service_to_open(certificate))
         await self._post("open without the previous identity", "primary", winner, bare)
@@ -118,7 +118,7 @@ class Scenario:
         await self._pass("accept the recovery", winner, accept)
         await self._quiet(winner, joiner)
         moment = "recovery accepted"
-        await self._look(moment, recovered=winner, joiner=joiner)
+        await self._ask_all(moment, recovered=winner, joiner=joiner)
         path = f"/gov/recovery/encrypted-shares/{self.members[0].member_id}?api-version={GOVERNANCE_API}"
         share = await self._ask(moment, "primary", winner, "service", "GET", path)
         sealed = share.json()["encryptedShare"]
@@ -126,11 +126,11 @@ class Scenario:
         await self._post(moment, "primary", winner, message)
         await self._open_everywhere(winner, joiner)
         await self._quiet(winner, joiner)
-        await self._look("recovery complete", recovered=winner, joiner=joiner)
+        await self._ask_all("recovery complete", recovered=winner, joiner=joiner)
 
     # Asking.
 
-    async def _look(self, moment: str, **roles: RunningNode) -> None:
+    async def _ask_all(self, moment: str, **roles: RunningNode) -> None:
         """Ask what was asked of these roles at that moment; members' messages are not part of it."""
         wanted = [one for one in self._asked if one.moment == moment and one.node in roles]
         paths = {"<id>": self.members[0].member_id}

@@ -222,9 +222,9 @@ async def after_an_unsigned_opening(sandbox: Sandbox) -> tuple[RunningNode, list
     winner, *joiners = await recovering(sandbox, old, previous, joiners=2)
 
     async def looks_open() -> bool:
-        seen = [await status(one) for one in joiners]
+        statuses = [await status(one) for one in joiners]
         states = [await one.state() for one in (winner, *joiners)]
-        return seen == ["Open"] * 2 and states == ["PartOfNetwork"] * 3
+        return statuses == ["Open"] * 2 and states == ["PartOfNetwork"] * 3
 
     winner.node.faults = Faults(private_delay=1.0)
     await sandbox.submit_shares(winner)

@@ -276,10 +276,10 @@ async def test_which_damaged_snapshots_are_passed_over(sandbox: Sandbox) -> None
         except NodeExit:
             return False
 
-    seen = {
+    observed = {
         version: {one for one in directories if passes_over(version, one)} for version in (LTS, DEV5, FIRST, LATEST)
     }
-    assert seen == {LTS: set(), DEV5: set(), FIRST: {"unproven"}, LATEST: {"unproven", "broken"}}
+    assert observed == {LTS: set(), DEV5: set(), FIRST: {"unproven"}, LATEST: {"unproven", "broken"}}
 
 
 class TestRecovery:

@@ -21,11 +21,11 @@ Raw = dict[str, Any]
 PATIENCE = 90.0
 
 
-async def until(what: str, look: Callable[[], Awaitable[Any]]) -> Any:
+async def until(what: str, probe: Callable[[], Awaitable[Any]]) -> Any:
     """Whatever `look` finds first that is true; fails after a while with what was waited for."""
     deadline = time.monotonic() + PATIENCE
     while True:
-        found = await look()
+        found = await probe()
         if found:
             return found
         assert time.monotonic() < deadline, f"not seen in {PATIENCE:g} s: {what}"
@@ -75,11 +75,11 @@ async def provide(gateway: Gateway, namespace: str) -> None:
 
 
 async def first_pod(gateway: Gateway, namespace: str) -> Raw:
-    async def look() -> Raw | None:
+    async def probe() -> Raw | None:
         pods = await gateway.list_pods(namespace, "bank")
         return pods[0] if pods else None
 
-    found: Raw = await until("a pod", look)
+    found: Raw = await until("a pod", probe)
     return found
 
 
@@ -87,11 +87,11 @@ async def settled(gateway: Gateway, namespace: str) -> Raw:
     """The network once its status has stayed the same through two of the operator's looks."""
     seen: list[str] = []
 
-    async def look() -> Raw | None:
+    async def probe() -> Raw | None:
         network = await gateway.get_network(namespace, "bank")
         assert network is not None
         seen.append(network["metadata"]["resourceVersion"])
         return network if len(seen) > 25 and len(set(seen[-25:])) == 1 else None
 
-    found: Raw = await until("a status that stays", look)
+    found: Raw = await until("a status that stays", probe)
     return found

@@ -42,11 +42,11 @@ def usable(watch: NetworkWatch) -> bool:
 def gone(name: str) -> Callable[[NetworkWatch], bool]:
     """Whether a node is on record no more, or no part of the service any more."""
 
-    def look(watch: NetworkWatch) -> bool:
+    def probe(watch: NetworkWatch) -> bool:
         trusted = set((watch.status.get("configuration") or {}).get("nodes") or [])
         return not any(one["name"] == name and one.get("nodeId") in trusted for one in watch.nodes())
 
-    return look
+    return probe
 
 
 async def lose_one(world: World) -> tuple[str, int]:

@@ -58,8 +58,8 @@ async def test_however_many_are_waited_for_each_has_its_turn(gateway: Gateway, n
     awaited.expect("a", namespace, frozenset(names), woken.wakes("a"))
     for name in names:
         await gateway.create(config_map(namespace, name))
-    for looks in (AT_ONCE, 2 * AT_ONCE):
+    for passes in (AT_ONCE, 2 * AT_ONCE):
         await awaited.poll()
-        assert woken.times["a"] == looks
+        assert woken.times["a"] == passes
     await awaited.poll()
     assert woken.times["a"] == len(names)

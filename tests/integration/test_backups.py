@@ -32,12 +32,12 @@ async def backup(world: World, name: str, **options: Any) -> str:
 async def verified(world: World, path: str) -> Raw:
     """The status of a backup once it was read back."""
 
-    async def look() -> Raw | None:
+    async def probe() -> Raw | None:
         status: Raw = (await world.api.get(path)).get("status") or {}
         conditions = {one["type"]: one["status"] for one in status.get("conditions") or []}
         return status if conditions.get("Verified") == "True" else None
 
-    found: Raw = await until("a backup that is verified", look)
+    found: Raw = await until("a backup that is verified", probe)
     return found
 
 
@@ -68,12 +68,12 @@ async def read_again(world: World, path: str, request: str) -> Raw:
     """The condition Verified of a backup, once it was read back on a request."""
     await world.api.patch(path, {"metadata": {"annotations": {labels.VERIFY_REQUEST: request}}})
 
-    async def look() -> Raw | None:
+    async def probe() -> Raw | None:
         status = (await world.api.get(path))["status"]
         answered = status["verification"].get("request") == request and not status["verification"].get("pod")
         return next(one for one in status["conditions"] if one["type"] == "Verified") if answered else None
 
-    found: Raw = await until("that it was read again", look)
+    found: Raw = await until("that it was read again", probe)
     return found
 
 

@@ -97,13 +97,13 @@ class Backups:
     async def reaches(self, kind: str, status: str, reason: str, after: str | None = None) -> Raw:
         """The newest backup, once it has a condition; one that was made after the backup of this name."""
 
-        async def look() -> Raw | None:
+        async def probe() -> Raw | None:
             found = [one for one in await self.all() if one["metadata"]["name"] != after]
             conditions = (found[-1].get("status") or {}).get("conditions") or [] if found else []
             there = [one for one in conditions if (one["type"], one["status"], one["reason"]) == (kind, status, reason)]
             return found[-1] if there else None
 
-        reached: Raw = await until(f"a backup that is {reason}", look)
+        reached: Raw = await until(f"a backup that is {reason}", probe)
         return reached
 
     def stored(self, credentials: Path) -> BackupStore:

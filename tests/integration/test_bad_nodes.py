@@ -34,7 +34,7 @@ async def test_a_survivor_that_cannot_be_asked_is_done_without(world: World, bad
     [volume] = [one["volume"] for one in world.watch.nodes(name=survivor)]
 
     async with bad(world.node(survivor)):
-        await world.look_again()
+        await world.trigger_pass()
         await world.watch.until("that it does not serve", lambda s: not s.nodes(name=survivor, serving=True))
         world.kubelet.kill(*lost)
         await world.recovered()
@@ -96,7 +96,7 @@ async def test_a_survivor_whose_address_another_has_taken_is_not_believed(world:
     [survivor] = [one["name"] for one in world.watch.nodes() if one["name"] not in lost]
 
     async with impostors.usurped(world.node(survivor), by=world.node(lost[0])):
-        await world.look_again()
+        await world.trigger_pass()
         await world.watch.until(
             "a note, and that it does not serve",
             lambda s: (

@@ -42,7 +42,7 @@ class Said:
 
 
 @dataclass
-class Desk:
+class Workstation:
     """Three members at their machines."""
 
     world: World
@@ -152,7 +152,7 @@ async def at(
     tmp_path: Path,
     given: dict[str, GeneratedMember],
     monkeypatch: pytest.MonkeyPatch,
-) -> AsyncIterator[Desk]:
+) -> AsyncIterator[Workstation]:
     """Members at their machines, and no network yet."""
     monkeypatch.setenv("KUBECONFIG", str(operator_kubeconfig))
     monkeypatch.setenv("KUBECTL", str(control_plane.binaries / "kubectl"))
@@ -160,10 +160,10 @@ async def at(
     keys.mkdir()
     people: list[GeneratedMember] = []
     async with living(control_plane, namespace, tmp_path, people) as world:
-        yield Desk(world, control_plane, keys, people, given)
+        yield Workstation(world, control_plane, keys, people, given)
 
 
-async def test_from_nothing_to_open_through_a_loss_to_open_again(at: Desk) -> None:
+async def test_from_nothing_to_open_through_a_loss_to_open_again(at: Workstation) -> None:
     await at.start(*NAMES, threshold=2)
     assert "kubectl ccf open bank" in await at.done("status", "bank")
     early = await at.ccf("open", "bank", *at.keys("alice"), "--yes")
@@ -197,8 +197,8 @@ async def test_from_nothing_to_open_through_a_loss_to_open_again(at: Desk) -> No
     shown = " ".join((await at.done("status", "bank")).split())
     assert "3 of 3 are active; 2 recovery shares are needed" in shown
     assert "voted: alice not yet: bob, carol" in shown
-    seen = json.loads(await at.done("status", "bank", "-o", "json"))["governance"]
-    assert (seen["recoveryThreshold"], seen["openProposals"]) == (2, [proposal])
+    governance = json.loads(await at.done("status", "bank", "-o", "json"))["governance"]
+    assert (governance["recoveryThreshold"], governance["openProposals"]) == (2, [proposal])
     assert "you have voted" in await at.as_member("alice", "open")
     await at.elsewhere("bob", "open")
     await at.world.running()
@@ -232,7 +232,7 @@ async def test_from_nothing_to_open_through_a_loss_to_open_again(at: Desk) -> No
     assert all(one["serviceStatus"] == "Open" for one in document["nodes"].values())
 
 
-async def test_a_proposal_is_made_explained_voted_on_and_withdrawn(at: Desk) -> None:
+async def test_a_proposal_is_made_explained_voted_on_and_withdrawn(at: Workstation) -> None:
     await at.started_and_open(*NAMES, nodes=1)
     before = at.world.certificate()
     file = at.directory / "proposal.json"
@@ -259,7 +259,7 @@ async def test_a_proposal_is_made_explained_voted_on_and_withdrawn(at: Desk) -> 
     assert missing.code == Exit.NOT_FOUND
 
 
-async def test_a_loss_that_needs_approval_is_explained_approved_and_told_of(at: Desk) -> None:
+async def test_a_loss_that_needs_approval_is_explained_approved_and_told_of(at: Workstation) -> None:
     await at.started_and_open("alice")
     not_now = await at.ccf("recovery", "approve", "bank", "--yes")
     assert (not_now.code, "nothing waits for approval" in not_now.err) == (Exit.NOT_NOW, True)
@@ -297,7 +297,7 @@ async def test_a_loss_that_needs_approval_is_explained_approved_and_told_of(at: 
     assert "may be missing" in told
 
 
-async def test_a_fork_made_by_hand_is_unmasked(at: Desk) -> None:
+async def test_a_fork_made_by_hand_is_unmasked(at: Workstation) -> None:
     await at.started_and_open("alice")
     at.world.kubelet.kill(*at.world.majority())
     await at.world.members_asked()
@@ -325,7 +325,7 @@ async def test_a_fork_made_by_hand_is_unmasked(at: Desk) -> None:
     assert "a fork is offered besides: pod bank-fork" in shown
 
 
-async def test_members_replace_a_dead_node_with_one_command_each(at: Desk) -> None:
+async def test_members_replace_a_dead_node_with_one_command_each(at: Workstation) -> None:
     await at.started_and_open("alice", "bob")
     assert "no node waits" in await at.as_member("alice", "trust")
     victim = at.world.watch.nodes(serving=True)[0]["name"]
@@ -382,6 +382,6 @@ def members_of(watch: NetworkWatch) -> dict[str, Any]:
     return watch.status.get("governance") or {}
 
 
-async def proposals(at: Desk) -> list[dict[str, Any]]:
+async def proposals(at: Workstation) -> list[dict[str, Any]]:
     found: list[dict[str, Any]] = json.loads(await at.done("proposals", "bank", "-o", "json"))
     return found

@@ -79,10 +79,10 @@ async def test_an_answer_goes_to_the_very_object_and_changes_nothing_else(
 def test_the_command_that_is_told_works_in_any_shell(
     control_plane: ControlPlane, namespace: str, action: Action, tmp_path: Path
 ) -> None:
-    seen = observation(status(), namespace=namespace)
+    observed = observation(status(), namespace=namespace)
     environment = {"PATH": f"{control_plane.binaries}:/bin:/usr/bin", "KUBECONFIG": str(control_plane.kubeconfig)}
     done = subprocess.run(
-        ["sh", "-c", decision_command(seen, action, "1-abc")],
+        ["sh", "-c", decision_command(observed, action, "1-abc")],
         env=environment,
         cwd=tmp_path,
         text=True,

@@ -61,28 +61,28 @@ class Ground:
             return said
 
     async def ready(self) -> None:
-        async def look() -> bool:
+        async def probe() -> bool:
             return bool((await self.says()).get("ready"))
 
-        await until("an operator that is ready", look)
+        await until("an operator that is ready", probe)
 
     async def not_ready(self, named: str) -> None:
-        async def look() -> bool:
+        async def probe() -> bool:
             said = await self.says()
             return said.get("ready") is False and named in " ".join(said["problems"])
 
-        await until(f"an operator that misses {named}", look)
+        await until(f"an operator that misses {named}", probe)
         async with httpx.AsyncClient() as client:
             assert (await client.get(f"http://127.0.0.1:{self.process.health_port}/healthz")).status_code == 200
 
     async def told(self, namespace: str, reason: str) -> str:
         """The note of the one event with this reason."""
 
-        async def look() -> list[str]:
+        async def probe() -> list[str]:
             listed = self.plane.kubectl("get", "events.events.k8s.io", "--namespace", namespace, "-o", "json")
             return [one["note"] for one in json.loads(listed.stdout)["items"] if one["reason"] == reason]
 
-        [note] = await until(f"an event {reason}", look)
+        [note] = await until(f"an event {reason}", probe)
         return str(note)
 
 
@@ -196,11 +196,11 @@ async def test_a_definition_cut_down_under_a_running_operator_stops_it_and_costs
     before = await settled(gateway, namespace)
 
     ground.install(without(field))
-    await look_again(ground.plane, namespace, "first")
+    await trigger_pass(ground.plane, namespace, "first")
     await ground.not_ready(f".{field}")
     asked = len(ground.proxy.calls)
     for number in range(20):
-        await look_again(ground.plane, namespace, str(number))
+        await trigger_pass(ground.plane, namespace, str(number))
 
     assert await gateway.get_pod(namespace, pod["metadata"]["name"]) is not None
     assert sum(call.writes and call.path.endswith("/status") for call in ground.proxy.calls[asked:]) <= 1
@@ -245,7 +245,7 @@ def _nodes(network: Raw) -> list[str]:
     return [node["name"] for node in network["status"].get("nodes", [])]
 
 
-async def look_again(plane: ControlPlane, namespace: str, word: str) -> None:
+async def trigger_pass(plane: ControlPlane, namespace: str, word: str) -> None:
     """Wake the operator for nothing."""
     done = await asyncio.to_thread(
         plane.kubectl, "annotate", "ccf", "bank", f"looked={word}", "--overwrite", "--namespace", namespace

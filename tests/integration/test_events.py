@@ -47,11 +47,11 @@ async def test_events_that_are_refused_hold_nothing_up(
     async with await Gateway.connect(str(config)) as gateway:
         member = OperatorMember(gateway.get_secret)
         executor = Executor(gateway, Platform(stage_image="operator"), member)
-        looked = await Observer(gateway, member=member).observe(network)
+        observed = await Observer(gateway, member=member).observe(network)
         counts = []
         for refuses in (True, False):
             before = len(proxy.calls)
-            failures = await executor.execute(tuple(EVENTS), network, looked, looked.status)
+            failures = await executor.execute(tuple(EVENTS), network, observed, observed.status)
             counts.append(len(proxy.calls) - before)
             assert bool(failures) is refuses
     await proxy.close()

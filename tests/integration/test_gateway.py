@@ -205,10 +205,10 @@ async def test_a_claim_is_annotated_by_uid_and_at_the_version_that_was_seen(gate
 
 
 async def test_lists_hold_what_bears_the_networks_label(gateway: Gateway, namespace: str) -> None:
-    stranger = _pod(namespace, "stranger")
-    stranger["metadata"]["labels"] = {}
+    foreign = _pod(namespace, "stranger")
+    foreign["metadata"]["labels"] = {}
     await gateway.create(_pod(namespace))
-    await gateway.create(stranger)
+    await gateway.create(foreign)
     await gateway.create(_claim(namespace))
     await gateway.create(_config_map(namespace))
     assert [p["metadata"]["name"] for p in await gateway.list_pods(namespace, "bank")] == ["bank-11111-0"]

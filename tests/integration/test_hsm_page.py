@@ -32,7 +32,7 @@ class MemberWithHsm(GeneratedMember):
 
 
 @dataclass(frozen=True)
-class Desk:
+class Workstation:
     """Alice, whose keys are in an HSM, and bob, whose keys are in files of the same directory."""
 
     terminal: Terminal
@@ -46,7 +46,7 @@ class Desk:
 
 
 @pytest.fixture
-def desk(personal_environment: dict[str, str], tmp_path: Path) -> Iterator[Desk]:
+def workstation(personal_environment: dict[str, str], tmp_path: Path) -> Iterator[Workstation]:
     softhsm = installed("softhsm2-util", "softhsm2", "opensc", "openssl", "libengine-pkcs11-openssl")
     home = tmp_path / "home"
     (home / "tokens").mkdir(parents=True)
@@ -56,11 +56,11 @@ def desk(personal_environment: dict[str, str], tmp_path: Path) -> Iterator[Desk]
     token = [softhsm, "--init-token", "--free", "--label", "alice", "--so-pin", "1234", "--pin", PIN]
     subprocess.run(token, env=environment, check=True, capture_output=True)
     with Terminal(home, environment) as terminal:
-        yield Desk(terminal, home)
+        yield Workstation(terminal, home)
 
 
 async def test_the_page(
-    desk: Desk,
+    workstation: Workstation,
     control_plane: ControlPlane,
     operator_kubeconfig: Path,
     namespace: str,
@@ -71,33 +71,36 @@ async def test_the_page(
     page = Reading("how-to/keys-in-an-hsm.md", __file__)
     for heading in ("For members: keys in an HSM or a key vault", "Make the keys"):
         for block in page.section(heading):
-            await desk.alice(block.text)
-    made = (desk.directory / "alice_cert.pem").read_text(), (desk.directory / "alice_enc_pubk.pem").read_text()
+            await workstation.alice(block.text)
+    made = (
+        (workstation.directory / "alice_cert.pem").read_text(),
+        (workstation.directory / "alice_enc_pubk.pem").read_text(),
+    )
     alice = MemberWithHsm(made[0], "", None, "alice", made[1])
     bob = generate_member("bob")
-    (desk.directory / "bob_cert.pem").write_text(bob.certificate_pem)
-    (desk.directory / "bob_privk.pem").write_text(bob.key_pem)
+    (workstation.directory / "bob_cert.pem").write_text(bob.certificate_pem)
+    (workstation.directory / "bob_privk.pem").write_text(bob.key_pem)
 
     async with living(control_plane, namespace, tmp_path, [alice, bob]) as world:
         await world.operator()
         await world.create(1, recoveryThreshold=1)
         await world.watch.until("members are asked to open", lambda s: s.status.get("phase") == "AwaitingOpen")
-        await desk.bob("kubectl ccf ack bank")
+        await workstation.bob("kubectl ccf ack bank")
         acknowledge, again, opening = page.section("Sign")
-        assert "sha384" in await desk.alice(acknowledge.text)
-        assert "the member is active" in await desk.alice(again.text)
-        assert "1 ballot in" in await desk.alice(opening.text)
-        await desk.bob("kubectl ccf open bank")
+        assert "sha384" in await workstation.alice(acknowledge.text)
+        assert "the member is active" in await workstation.alice(again.text)
+        assert "1 ballot in" in await workstation.alice(opening.text)
+        await workstation.bob("kubectl ccf open bank")
         await world.running(1)
 
-        (desk.directory / "service_cert.pem").write_text(world.certificate())
+        (workstation.directory / "service_cert.pem").write_text(world.certificate())
         world.kubelet.kill(*(one["name"] for one in world.watch.nodes(serving=True)))
         await world.members_asked()
-        await desk.bob("kubectl ccf open bank")
+        await workstation.bob("kubectl ccf open bank")
         accept, share = page.section("After a recovery")
-        assert "is accepted" in await desk.alice(accept.text)
-        assert "keep them to yourself" in await desk.alice(share.text)
+        assert "is accepted" in await workstation.alice(accept.text)
+        assert "keep them to yourself" in await workstation.alice(share.text)
         await world.running(1)
     page.finish()
-    left = {file.name for file in desk.directory.glob("submit*")}
+    left = {file.name for file in workstation.directory.glob("submit*")}
     assert left == {"submit.sig"}, "the share stays in the clear"

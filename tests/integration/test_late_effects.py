@@ -55,7 +55,7 @@ class One:
     observation: Observation
 
     @classmethod
-    async def looks(cls, gateway: Gateway, namespace: str) -> One:
+    async def observe(cls, gateway: Gateway, namespace: str) -> One:
         raw = await gateway.get_network(namespace, "bank")
         assert raw is not None
         member = OperatorMember(gateway.get_secret)
@@ -85,9 +85,9 @@ async def test_what_is_published_of_the_service_is_never_taken_back(
 ) -> None:
     create_network(minimal())
     await write(gateway, namespace, service("old", ["a"]))
-    slow = await One.looks(gateway, namespace)
+    slow = await One.observe(gateway, namespace)
     await write(gateway, namespace, service("new", ["a", "b", "c"]))
-    quick = await One.looks(gateway, namespace)
+    quick = await One.observe(gateway, namespace)
     assert await quick.does(ApplyTrustedBudget(min_available=2), ApplyIdentity()) == []
 
     failures = await slow.does(ApplyTrustedBudget(min_available=1), ApplyIdentity())
@@ -107,10 +107,10 @@ async def test_the_budget_of_a_recovery_is_not_taken_away_by_who_has_not_seen_it
     create_network(minimal())
     running = service("old", ["a"])
     await write(gateway, namespace, running)
-    slow = await One.looks(gateway, namespace)
+    slow = await One.observe(gateway, namespace)
     recovering = running.model_copy(update={"attempt": ATTEMPT})
     await write(gateway, namespace, recovering)
-    quick = await One.looks(gateway, namespace)
+    quick = await One.observe(gateway, namespace)
     assert await quick.does(ApplyRecoveryBudget()) == []
 
     [failure] = await slow.does(RemoveRecoveryBudget())
@@ -123,10 +123,10 @@ async def test_the_budget_of_a_recovery_goes_with_it(gateway: Gateway, namespace
     create_network(minimal())
     running = service("old", ["a"])
     await write(gateway, namespace, running.model_copy(update={"attempt": ATTEMPT}))
-    one = await One.looks(gateway, namespace)
+    one = await One.observe(gateway, namespace)
     assert await one.does(ApplyRecoveryBudget()) == []
     await write(gateway, namespace, running)
-    one = await One.looks(gateway, namespace)
+    one = await One.observe(gateway, namespace)
 
     assert await one.does(RemoveRecoveryBudget()) == []
     assert await one.does(RemoveRecoveryBudget()) == []
@@ -139,7 +139,7 @@ async def test_what_a_claim_says_of_its_ledger_is_never_taken_back(
 ) -> None:
     network = create_network(minimal())
     await gateway.create(_claim(namespace, network))
-    slow, quick = await One.looks(gateway, namespace), await One.looks(gateway, namespace)
+    slow, quick = await One.observe(gateway, namespace), await One.observe(gateway, namespace)
     uid = quick.observation.claims[CLAIM].uid
     assert await quick.does(AnnotateClaim(CLAIM, uid, "new")) == []
 
@@ -165,7 +165,7 @@ async def test_another_pod_of_the_name_is_left_alone(
 ) -> None:
     network = create_network(minimal())
     await gateway.create(_pod(namespace, network))
-    slow = await One.looks(gateway, namespace)
+    slow = await One.observe(gateway, namespace)
     uid = slow.observation.pods[POD].uid
     await gateway.delete_pod(namespace, POD, uid, 0)
     await gateway.remove_pod_finalizer(namespace, POD, uid)

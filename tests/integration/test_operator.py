@@ -50,10 +50,10 @@ async def test_a_manifest_becomes_everything_a_network_needs(
         ("Service", "v1", "bank-nodes"),
     ):
 
-        async def look(kind: str = kind, version: str = version, wanted: str = wanted) -> Raw | None:
+        async def probe(kind: str = kind, version: str = version, wanted: str = wanted) -> Raw | None:
             return await gateway.find(version, kind, namespace, wanted)
 
-        made = await until(f"{kind} {wanted}", look)
+        made = await until(f"{kind} {wanted}", probe)
         assert made["metadata"]["ownerReferences"][0]["uid"] == uid
 
 

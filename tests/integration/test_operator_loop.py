@@ -183,15 +183,15 @@ async def test_a_status_that_is_changed_on_its_way_licenses_nothing_and_is_named
     assert await claims(gateway, namespace) == []
 
 
-async def test_a_look_that_fails_again_and_again_is_told_once(
+async def test_a_pass_that_fails_again_and_again_is_told_once(
     gateway: Gateway, namespace: str, create_network: Create, control_plane: ControlPlane
 ) -> None:
     network = await adopted(gateway, create_network(minimal()))
     failed = asyncio.Event()
-    looks = itertools.count(1)
+    passes = itertools.count(1)
 
     def decide(_: Observation) -> Plan:
-        if next(looks) > FAILURES_BEFORE_EVENT + 1:
+        if next(passes) > FAILURES_BEFORE_EVENT + 1:
             failed.set()
         raise ValueError("not a TxID: 'x.y'")
 
@@ -202,7 +202,7 @@ async def test_a_look_that_fails_again_and_again_is_told_once(
     listed = control_plane.kubectl("get", "events.events.k8s.io", "--namespace", namespace, "-o", "json")
     [told] = [event for event in json.loads(listed.stdout)["items"] if event["reason"] == "ReconcileFailed"]
     assert "ValueError: not a TxID: 'x.y'" in told["note"]
-    assert next(looks) <= FAILURES_BEFORE_EVENT + 3, "it must not spin"
+    assert next(passes) <= FAILURES_BEFORE_EVENT + 3, "it must not spin"
 
 
 async def test_nothing_is_done_while_it_is_withheld_and_all_once_it_is_not(

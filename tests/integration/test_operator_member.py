@@ -139,7 +139,7 @@ async def test_it_proposes_to_renew_certificates_and_members_vote(governed: Worl
     await world.open(governance=SPEC, certificates={"nodeValidityDays": 1, "serviceValidityDays": 1})
     await world.watch.until("the operator's member is active", usable)
     running.clock.advance(timedelta(hours=17).total_seconds())
-    await world.look_again()
+    await world.trigger_pass()
 
     def waiting(watch: NetworkWatch) -> dict[str, Any] | None:
         return (watch.status.get("operatorMember") or {}).get("proposal")
@@ -234,12 +234,12 @@ async def test_a_message_that_is_out_of_date_is_not_sent(
     async def why(seconds: float) -> str:
         """Why it is not done, so many seconds after the pass."""
         signs = OperatorMember(gateway.get_secret)
-        seen = await Observer(gateway, member=signs).observe(raw)
-        looked = datetime.now(UTC) - timedelta(seconds=seconds)
+        observation = await Observer(gateway, member=signs).observe(raw)
+        observed_at = datetime.now(UTC) - timedelta(seconds=seconds)
         nowhere = {"bank-0": pod("bank-0", ip="127.0.0.1")}
-        seen = replace(seen, now=looked, pods=nowhere, status=written)
+        observation = replace(observation, now=observed_at, pods=nowhere, status=written)
         executor = Executor(gateway, Platform(stage_image="operator"), signs)
-        [failure] = await executor.execute((message,), raw, seen, written)
+        [failure] = await executor.execute((message,), raw, observation, written)
         assert failure.passing
         return failure.why
 
@@ -250,12 +250,12 @@ async def test_a_message_that_is_out_of_date_is_not_sent(
 
 
 async def explained(gateway: Gateway, namespace: str, reason: str) -> str:
-    async def look() -> str | None:
+    async def probe() -> str | None:
         network = await gateway.get_network(namespace, "bank")
         found = condition((network or {}).get("status") or {})
         return found.get("message") if found.get("reason") == reason else None
 
-    return str(await until(reason, look))
+    return str(await until(reason, probe))
 
 
 async def test_what_is_wrong_with_the_secret_is_explained_until_nothing_is(

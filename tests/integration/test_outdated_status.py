@@ -23,7 +23,7 @@ async def test_an_old_status_put_back_after_a_recovery_loses_nothing(world: Worl
         await world.write()
     running = {one["name"] for one in world.watch.nodes(serving=True)}
     certificate = world.certificate()
-    facts, identity = await _facts(world), await _identity(world)
+    volume_annotations, identity = await _annotations(world), await _identity(world)
 
     await _put_back(world, before)
     answer = await world.decide("Start", before["recoveryToken"])
@@ -33,7 +33,7 @@ async def test_an_old_status_put_back_after_a_recovery_loses_nothing(world: Worl
     assert {one["name"] for one in world.watch.nodes(serving=True)} == running
     assert {name for name in running if "deletionTimestamp" in world.watch.pods[name]["metadata"]} == set()
     assert world.certificate() == certificate
-    assert (await _facts(world)).keys() == facts.keys()
+    assert (await _annotations(world)).keys() == volume_annotations.keys()
     assert (await _identity(world)) == identity
     assert world.watch.status["counters"]["nextAttempt"] > before["counters"]["nextAttempt"]
     await world.nothing_is_missing()
@@ -120,7 +120,7 @@ async def _forget_until(world: World, version: str) -> None:
     del world.watch.versions[: versions(world.watch).index(version) + 1]
 
 
-async def _facts(world: World) -> dict[str, str]:
+async def _annotations(world: World) -> dict[str, str]:
     path = f"/api/v1/namespaces/{world.namespace}/persistentvolumeclaims?labelSelector={labels.selector_of(NETWORK)}"
     claims = (await world.api.get(path))["items"]
     return {

@@ -18,7 +18,7 @@ async def test_nodes_whose_pods_are_rejected_go_on_and_their_end_is_what_their_k
         lambda s: all("still runs" in (one.get("note") or "") for one in s.nodes() if one["name"] in lost),
     )
     await world.consortium.write(world.node(lost[0]), world.certificate())
-    await world.look_again()
+    await world.trigger_pass()
     assert not [one for one in world.watch.statuses() if one.get("attempt")]
     assert not [one["name"] for one in world.watch.nodes() if one.get("ended")]
 

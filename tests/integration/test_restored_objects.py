@@ -34,14 +34,14 @@ def uids(objects: dict[str, Raw]) -> dict[str, str]:
 
 
 async def owned_by(world: World, uid: str) -> None:
-    async def look() -> bool:
+    async def probe() -> bool:
         found = await ours(world)
         return all(
             [one.get("uid") for one in raw["metadata"].get("ownerReferences") or [] if one.get("controller")] == [uid]
             for raw in found.values()
         )
 
-    await until("owner references on everything", look)
+    await until("owner references on everything", probe)
 
 
 async def test_a_running_network_whose_objects_have_lost_their_owner_takes_them_over(world: World) -> None:

@@ -20,7 +20,7 @@ async def test_an_operator_that_reaches_no_node_of_an_open_service_leaves_it_alo
     operator.firewall.closed = True
     await world.watch.until("it is suspected", lambda s: s.status["quorum"]["verdict"] == "Suspected")
     operator.clock.advance(60)
-    await world.look_again()
+    await world.trigger_pass()
     await world.watch.until("the silence is told", lambda s: "does not answer at" in s.status["message"])
     told = world.watch.status
     assert "(connection refused)" in told["message"]
@@ -46,13 +46,13 @@ async def test_a_wrong_cluster_domain_is_said(world: World) -> None:
     await world.create()
     await world.watch.until("a joiner answers", lambda s: [one for one in s.nodes(command="Join") if one.get("nodeId")])
     operator.clock.advance(15)
-    await world.look_again()
+    await world.trigger_pass()
     await world.watch.until(
         "it is noted that nobody has heard of it",
         lambda s: [one for one in s.nodes(command="Join") if one.get("unregisteredSince")],
     )
     operator.clock.advance(30)
-    await world.look_again()
+    await world.trigger_pass()
     await world.watch.until("it is told", lambda s: "has heard nothing of it" in s.status["message"])
     await world.watch.until("names are suspected", lambda s: "clusterDomain" in s.status["nextStep"])
     told = world.watch.status

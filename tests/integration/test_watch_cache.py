@@ -24,7 +24,7 @@ async def left_at_rest(world: World) -> None:
     await rested(first)
     view, seqno = world.node(world.watch.nodes()[0]["name"]).committed()
     first.clock.advance(MARK_INTERVAL.total_seconds())
-    await world.look_again()
+    await world.trigger_pass()
     await world.watch.until("the last commit", lambda s: s.status["highWaterMark"]["txID"] == f"{view}.{seqno}")
     await first.at_rest()
     await first.kill()

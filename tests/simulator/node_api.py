@@ -204,8 +204,8 @@ def _ready_app(call: Call) -> Response:
 
 def _ready_gov(call: Call) -> Response:
     node = call.node
-    fit = node.state in ("PartOfNetwork", "PartOfPublicNetwork", "ReadingPrivateLedger")
-    return Response(204 if fit and node.member_frontend_open and not node.stop_notice else 503)
+    serving = node.state in ("PartOfNetwork", "PartOfPublicNetwork", "ReadingPrivateLedger")
+    return Response(204 if serving and node.member_frontend_open and not node.stop_notice else 503)
 
 
 def _metrics(call: Call) -> Response:

@@ -254,8 +254,8 @@ class Executor:
                 user = next((r.name for r in reversed(status.nodes) if r.volume == volume), "")
                 return await self.objects.create(claim_again(observation.spec, network, effect, user))
             case AnnotateClaim(volume, uid, annotation):
-                claim_seen = observation.claims.get(volume)
-                version = claim_seen.version if claim_seen is not None else None
+                observed_claim = observation.claims.get(volume)
+                version = observed_claim.version if observed_claim is not None else None
                 changes = {labels.VOLUME_ANNOTATION: annotation}
                 # At the version that was seen: what another has written since may be of a later service.
                 return str(await self.gateway.annotate_claim(namespace, volume, uid, version, changes))

@@ -76,10 +76,10 @@ def _files(volume: Path, plan: StagePlan) -> Footprint:
         if path.relative_to(volume).parts[0] == own:
             continue
         try:
-            seen = path.stat()
+            stat = path.stat()
         except FileNotFoundError:
             continue  # renamed while it was listed: the new name is another file
-        found[str(path.relative_to(volume))] = (seen.st_size, seen.st_mtime_ns)
+        found[str(path.relative_to(volume))] = (stat.st_size, stat.st_mtime_ns)
     return found
 
 

@@ -174,7 +174,7 @@ class World:
         """Ask for the end of the network."""
         await self.api.ask("DELETE", self.path)
 
-    async def look_again(self) -> None:
+    async def trigger_pass(self) -> None:
         """Let something happen to the network object that wakes the operator and means nothing."""
         await self.api.patch(self.path, {"metadata": {"annotations": {"looked": uuid.uuid4().hex}}})
 

@@ -67,8 +67,8 @@ def of(answers: NodeAnswers) -> tuple[SilenceCause, str]:
 async def test_a_closed_port_refuses(host: str, family: socket.AddressFamily) -> None:
     with socket.socket(family) as bound:
         bound.bind((host, 0))
-        seen = await asked(bound.getsockname()[1], host)
-    assert of(seen) == (SilenceCause.REFUSED, "connection refused")
+        answers = await asked(bound.getsockname()[1], host)
+    assert of(answers) == (SilenceCause.REFUSED, "connection refused")
 
 
 async def test_what_drops_packets_times_out() -> None:
@@ -85,9 +85,9 @@ async def test_one_that_listens_and_never_shakes_hands_gives_no_reply() -> None:
 
 async def test_a_node_that_shakes_hands_and_says_nothing_gives_no_reply(tmp_path: Path) -> None:
     async with serve(tmp_path, lambda _path, _own: None) as served:
-        seen = await asked(served.port)
-        assert seen.reached, "it has proven who it is"
-        assert of(seen)[0] is SilenceCause.NO_REPLY
+        answers = await asked(served.port)
+        assert answers.reached, "it has proven who it is"
+        assert of(answers)[0] is SilenceCause.NO_REPLY
 
 
 async def test_a_name_that_does_not_exist() -> None:
@@ -116,8 +116,8 @@ async def test_a_node_that_answers_is_not_silent_and_an_impostor_is_another_matt
 
 async def test_a_node_that_answers_over_ipv6(tmp_path: Path) -> None:
     async with serve(tmp_path, lambda _path, _own: (404, b""), host="::1") as served:
-        seen = await ask("::1", served.port, expected_node_id=served.node_id)
-        assert (seen.reached, seen.silence) == (True, None)
+        answers = await ask("::1", served.port, expected_node_id=served.node_id)
+        assert (answers.reached, answers.silence) == (True, None)
 
 
 def failed(code: int) -> BaseException:

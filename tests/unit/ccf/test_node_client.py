@@ -27,29 +27,29 @@ async def test_every_recorded_moment_is_understood_without_a_problem(tmp_path: P
         return recorded_answers(moment, node, own)[path]
 
     async with serve(tmp_path, answer, expired=True) as served:
-        seen = await ask("127.0.0.1", served.port, expected_node_id=None, timeout=20)
+        answers = await ask("127.0.0.1", served.port, expected_node_id=None, timeout=20)
 
         def status(path: str) -> int:
             return answer(path, "")[0]
 
-        assert (seen.reached, seen.problem, seen.node_id) == (True, "", served.node_id)
-        assert seen.certificate_expires_at is not None
-        assert seen.certificate_expires_at < datetime.now(UTC)
-        assert seen.state is not None
-        assert (seen.network is None) == (status("/node/network") != 200)
-        assert (seen.consensus is None) == (status("/node/consensus") != 200)
-        assert (seen.commit is None) == (status("/node/commit") != 200)
-        assert (seen.previous_identity_key is None) == (status("/node/service/previous_identity") != 200)
-        assert seen.ready_app == (status("/node/ready/app") == 204)
-        assert seen.ready_gov == (status("/node/ready/gov") == 204)
-        assert seen.version == "ccf-7.0.0-dev5"
+        assert (answers.reached, answers.problem, answers.node_id) == (True, "", served.node_id)
+        assert answers.certificate_expires_at is not None
+        assert answers.certificate_expires_at < datetime.now(UTC)
+        assert answers.state is not None
+        assert (answers.network is None) == (status("/node/network") != 200)
+        assert (answers.consensus is None) == (status("/node/consensus") != 200)
+        assert (answers.commit is None) == (status("/node/commit") != 200)
+        assert (answers.previous_identity_key is None) == (status("/node/service/previous_identity") != 200)
+        assert answers.ready_app == (status("/node/ready/app") == 204)
+        assert answers.ready_gov == (status("/node/ready/gov") == 204)
+        assert answers.version == "ccf-7.0.0-dev5"
         assert served.connections == 1
 
 
 async def test_an_impostor_is_sent_nothing(tmp_path: Path) -> None:
     async with serve(tmp_path, lambda _path, own: (200, STATE % own.encode())) as served:
-        seen = await ask("127.0.0.1", served.port, expected_node_id="ab" * 32)
-        assert (seen.impostor, seen.reached, seen.state) == (True, False, None)
+        answers = await ask("127.0.0.1", served.port, expected_node_id="ab" * 32)
+        assert (answers.impostor, answers.reached, answers.state) == (True, False, None)
         with pytest.raises(RemoveRefused, match="expected node abababab"):
             await remove_row("127.0.0.1", served.port, "ab" * 32, "cd" * 32)
         assert served.received == b""
@@ -57,17 +57,17 @@ async def test_an_impostor_is_sent_nothing(tmp_path: Path) -> None:
 
 async def test_the_expected_node_is_asked(tmp_path: Path) -> None:
     async with serve(tmp_path, lambda _path, own: (200, STATE % own.encode())) as served:
-        seen = await ask("127.0.0.1", served.port, expected_node_id=served.node_id)
-        assert (seen.impostor, seen.reached) == (False, True)
-        assert seen.state is not None
+        answers = await ask("127.0.0.1", served.port, expected_node_id=served.node_id)
+        assert (answers.impostor, answers.reached) == (False, True)
+        assert answers.state is not None
 
 
 async def test_a_node_that_claims_another_id_than_it_proved_is_not_believed(tmp_path: Path) -> None:
     async with serve(tmp_path, from_table({"/node/state": (200, STATE % b"ef" * 32)})) as served:
-        seen = await ask("127.0.0.1", served.port, expected_node_id=None)
-        assert seen.node_id == served.node_id
-        assert seen.state is None
-        assert "/node/state" in seen.problem
+        answers = await ask("127.0.0.1", served.port, expected_node_id=None)
+        assert answers.node_id == served.node_id
+        assert answers.state is None
+        assert "/node/state" in answers.problem
 
 
 async def test_what_was_obtained_before_a_hang_is_kept(tmp_path: Path) -> None:
@@ -75,10 +75,10 @@ async def test_what_was_obtained_before_a_hang_is_kept(tmp_path: Path) -> None:
         return {"/node/state": (200, STATE % own.encode()), "/node/network": (404, b"")}.get(path)
 
     async with serve(tmp_path, answer) as served:
-        seen = await ask("127.0.0.1", served.port, expected_node_id=None, timeout=2)
-        assert seen.reached
-        assert seen.state is not None
-        assert "2 s" in seen.problem
+        answers = await ask("127.0.0.1", served.port, expected_node_id=None, timeout=2)
+        assert answers.reached
+        assert answers.state is not None
+        assert "2 s" in answers.problem
 
 
 async def test_a_view_change_in_the_middle_costs_a_connection_and_no_answer(tmp_path: Path) -> None:
@@ -90,8 +90,8 @@ async def test_a_view_change_in_the_middle_costs_a_connection_and_no_answer(tmp_
         return (200, STATE % own.encode()) if path == "/node/state" else (404, b"")
 
     async with serve(tmp_path, answer) as served:
-        seen = await ask("127.0.0.1", served.port, expected_node_id=None)
-        assert seen.commit == TxID(4, 7)
+        answers = await ask("127.0.0.1", served.port, expected_node_id=None)
+        assert answers.commit == TxID(4, 7)
         assert served.connections == 2
 
 
@@ -99,34 +99,34 @@ async def test_a_view_change_in_the_middle_costs_a_connection_and_no_answer(tmp_
 async def test_one_bad_answer_spoils_only_itself(tmp_path: Path, body: bytes) -> None:
     table: dict[str, Answer | None] = {"/node/commit": (200, body), "/node/ready/app": (204, b"")}
     async with serve(tmp_path, from_table(table)) as served:
-        seen = await ask("127.0.0.1", served.port, expected_node_id=None)
-        assert seen.commit is None
-        assert "/node/commit" in seen.problem
-        assert seen.ready_app is True
+        answers = await ask("127.0.0.1", served.port, expected_node_id=None)
+        assert answers.commit is None
+        assert "/node/commit" in answers.problem
+        assert answers.ready_app is True
 
 
 async def test_an_endless_answer_is_cut_off(tmp_path: Path) -> None:
     async with serve(tmp_path, from_table({"/node/version": (200, b"x" * 5_000_000)})) as served:
-        seen = await ask("127.0.0.1", served.port, expected_node_id=None, timeout=20)
-        assert seen.version is None
-        assert "longer than" in seen.problem
+        answers = await ask("127.0.0.1", served.port, expected_node_id=None, timeout=20)
+        assert answers.version is None
+        assert "longer than" in answers.problem
 
 
 async def test_nobody_there() -> None:
     with socket.socket() as bound:
         bound.bind(("127.0.0.1", 0))
-        seen = await ask("127.0.0.1", bound.getsockname()[1], expected_node_id=None)
-    assert (seen.reached, seen.impostor, seen.node_id) == (False, False, None)
-    assert seen.problem
+        answers = await ask("127.0.0.1", bound.getsockname()[1], expected_node_id=None)
+    assert (answers.reached, answers.impostor, answers.node_id) == (False, False, None)
+    assert answers.problem
 
 
 async def test_a_peer_that_never_shakes_hands_costs_the_timeout_and_no_more() -> None:
     server = await asyncio.start_server(lambda _r, _w: None, "127.0.0.1", 0)
     port = server.sockets[0].getsockname()[1]
     async with asyncio.timeout(5):
-        seen = await ask("127.0.0.1", port, expected_node_id=None, timeout=0.3)
+        answers = await ask("127.0.0.1", port, expected_node_id=None, timeout=0.3)
     server.close()
-    assert (seen.reached, seen.node_id) == (False, None)
+    assert (answers.reached, answers.node_id) == (False, None)
 
 
 async def test_a_peer_that_refuses_tls_is_unreachable() -> None:
@@ -134,10 +134,10 @@ async def test_a_peer_that_refuses_tls_is_unreachable() -> None:
         writer.close()
 
     server = await asyncio.start_server(refuse, "127.0.0.1", 0)
-    seen = await ask("127.0.0.1", server.sockets[0].getsockname()[1], expected_node_id=None)
+    answers = await ask("127.0.0.1", server.sockets[0].getsockname()[1], expected_node_id=None)
     server.close()
-    assert not seen.reached
-    assert seen.problem
+    assert not answers.reached
+    assert answers.problem
 
 
 @pytest.mark.parametrize(("status", "body"), [(200, b"true"), (404, b"No such node")])

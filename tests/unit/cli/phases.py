@@ -17,11 +17,11 @@ from unit.domain.world import UID, World
 
 
 @dataclass(frozen=True)
-class Scene:
+class ObservedNetwork:
     """What a command sees."""
 
     network: Network
-    live: Mapping[str, NodeAnswers]
+    node_answers: Mapping[str, NodeAnswers]
     now: datetime
 
 
@@ -31,17 +31,17 @@ def network_object(world: World) -> dict[str, Any]:
     return {"metadata": {"name": "bank", "namespace": "prod", "uid": UID}, "spec": {}, "status": status}
 
 
-def scene(world: World, *foreign: str) -> Scene:
+def observe(world: World, *foreign: str) -> ObservedNetwork:
     """What is seen of a world a minute after its last moment. Foreign pods are those the operator has not made."""
-    seen = world.observe()
+    observation = world.observe()
     pods = {
-        name: Pod(name, world.pods[name].uid, "10.0.0.1", world.pods[name].machine, name in seen.answers)
+        name: Pod(name, world.pods[name].uid, "10.0.0.1", world.pods[name].machine, name in observation.answers)
         for name in world.pods
     }
     pods |= {name: Pod(name, f"uid-{name}", "10.0.0.9", "machine-0", True) for name in foreign}
     spec = {"recovery": {"mode": world.spec.recovery.mode.value}}
     network = Network("bank", "default", UID, spec, world.status, pods)
-    return Scene(network, dict(seen.answers), world.now + timedelta(minutes=1))
+    return ObservedNetwork(network, dict(observation.answers), world.now + timedelta(minutes=1))
 
 
 def creating() -> World:
@@ -167,7 +167,7 @@ def recovered() -> World:
     return world
 
 
-SCENES: dict[str, Callable[[], World]] = {
+WORLDS: dict[str, Callable[[], World]] = {
     "creating": creating,
     "awaiting open": awaiting_open,
     "running": running,

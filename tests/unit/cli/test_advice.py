@@ -14,7 +14,7 @@ from ccf_operator.cli.network import Network
 from ccf_operator.domain.presentation.member_instructions import Plugin, how_to_open, how_to_submit_shares
 from unit.cli import phases
 from unit.cli.documented import parse
-from unit.cli.phases import scene
+from unit.cli.phases import observe
 
 OPENING = ProposalStatus(
     id="ab" * 32, state="Open", actions=[], opens=True, proposer="alice", ballots=["alice"], missing=["bob"]
@@ -27,13 +27,13 @@ KNOWN = GovernanceStatus(service="1" * 64, recovery_threshold=2, members=PEOPLE,
 def advised(governance: GovernanceStatus | None, kind: ActionKind = ActionKind.OPEN_SERVICE) -> Advice:
     """What members are told who are asked for this."""
     opening = kind is ActionKind.OPEN_SERVICE
-    network = scene(phases.awaiting_open() if opening else phases.awaiting_members()).network
+    network = observe(phases.awaiting_open() if opening else phases.awaiting_members()).network
     asked = {"governance": governance, "required_action": RequiredAction(actor=Actor.MEMBERS, kind=kind)}
     return advise(replace(network, status=network.status.model_copy(update=asked)))
 
 
 def test_members_vote_for_what_the_operator_has_proposed_about_nodes() -> None:
-    network = scene(phases.degraded()).network
+    network = observe(phases.degraded()).network
     waits = AwaitedProposal(id="cd" * 32, what=["remove node bank-1"], ballots=0)
     own = OperatorMemberStatus(member_id="0e", usable=True, proposal=waits)
     vote = RequiredAction(actor=Actor.MEMBERS, kind=ActionKind.VOTE_ON_PROPOSAL, targets=[waits.id])
@@ -86,7 +86,7 @@ def test_the_commands_that_the_status_tells_are_commands(
 
 
 def test_a_machine_that_is_ready_and_runs_its_node_is_not_offered_to_be_given_up() -> None:
-    network = scene(phases.suspected()).network
+    network = observe(phases.suspected()).network
     status = network.status
     assert len(about_silent_machines(network, [])) == 2
 

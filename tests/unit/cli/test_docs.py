@@ -11,7 +11,7 @@ import pytest
 from ccf_operator.cli.advice import advise
 from ccf_operator.cli.recovery_plan import plan
 from unit.cli.documented import parse
-from unit.cli.phases import SCENES, scene
+from unit.cli.phases import WORLDS, observe
 
 ROOT = Path(__file__).resolve().parents[3]
 PAGES = sorted({*(ROOT / "docs").rglob("*.md")} - {ROOT / "docs/reference/cli.md"})
@@ -37,11 +37,11 @@ def test_the_members_pages_show_commands() -> None:
     assert len(list(shown(ROOT / "docs/how-to/keys-in-an-hsm.md"))) >= 12
 
 
-@pytest.mark.parametrize("name", SCENES)
+@pytest.mark.parametrize("name", WORLDS)
 def test_what_people_are_advised(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     for variable in ("CERT", "KEY", "ENC_KEY"):
         monkeypatch.setenv(f"CCF_MEMBER_{variable}", "file.pem")
-    network = scene(SCENES[name]()).network
+    network = observe(WORLDS[name]()).network
     flags = ["--namespace", "prod", "--context", "x y"]
     commands = [*advise(network, flags).commands, *plan(network, flags).choices]
     for command, _ in commands:

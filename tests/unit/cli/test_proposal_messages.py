@@ -23,7 +23,7 @@ from ccf_operator.cli.terminal import plain
 from ccf_operator.model.identity import key_fingerprint
 from members import generate_operator_member
 from unit.cli import phases
-from unit.cli.phases import scene
+from unit.cli.phases import observe
 
 OURS, FORK, BEFORE = (generate_operator_member(name).certificate_pem for name in ("ours", "fork", "before"))
 RIGHT = gov_api.transition_service_to_open(OURS, BEFORE)
@@ -38,8 +38,8 @@ PEOPLE = [
 def session(*checks: Check) -> Session:
     """A session at which nothing is asked."""
     expected = Expected(OURS, key_fingerprint(OURS), key_fingerprint(BEFORE))
-    seen = scene(phases.awaiting_members())
-    return Session(seen.network, expected, "bank-0", {}, checks, cast(GovernanceClient, None))
+    observed = observe(phases.awaiting_members())
+    return Session(observed.network, expected, "bank-0", {}, checks, cast(GovernanceClient, None))
 
 
 def proposed(*actions: messages.Action, state: str = "Open") -> Proposed:

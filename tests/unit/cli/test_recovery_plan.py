@@ -20,7 +20,7 @@ from ccf_operator.domain.presentation.commands import decision_command
 from ccf_operator.model import labels
 from ccf_operator.model.txid import TxID
 from unit.cli import phases
-from unit.cli.phases import SCENES, Scene, scene
+from unit.cli.phases import WORLDS, ObservedNetwork, observe
 from unit.domain.given import UID, at
 from unit.domain.recovery.both_services import both, both_lost, seen_both
 from unit.domain.world import World
@@ -30,16 +30,16 @@ def commands(made: RecoveryPlan) -> list[str]:
     return [command for command, _ in made.choices]
 
 
-@pytest.mark.parametrize("name", SCENES)
+@pytest.mark.parametrize("name", WORLDS)
 def test_there_is_a_plan_in_every_phase_and_it_fits(name: str) -> None:
-    assert max(map(len, rendered(scene(SCENES[name]())).splitlines())) <= 80
+    assert max(map(len, rendered(observe(WORLDS[name]())).splitlines())) <= 80
 
 
 def test_where_approval_is_awaited_the_loss_is_shown_and_every_way_on() -> None:
-    seen = scene(phases.awaiting_approval())
-    attempt = seen.network.status.attempt
+    observed = observe(phases.awaiting_approval())
+    attempt = observed.network.status.attempt
     assert attempt is not None
-    made = plan(seen.network, ["--context", "prod"])
+    made = plan(observed.network, ["--context", "prod"])
     assert list(made.possible_loss) == attempt.possible_loss
     assert attempt.possible_loss
     assert commands(made) == [
@@ -52,47 +52,47 @@ def test_in_mode_manual_nothing_is_missing_and_others_can_be_pinned() -> None:
     world = World(recovery={"mode": "Manual"}).running()
     world.kill(*world.living())
     world.settle()
-    made = plan(scene(world).network)
+    made = plan(observe(world).network)
     assert made.possible_loss == ()
     assert sum("recovery pin bank bank-ledger" in command for command in commands(made)) == 2
 
 
 def test_nothing_is_said_to_be_there_before_all_candidates_have_a_result() -> None:
-    seen = scene(phases.recovering())
-    attempt = seen.network.status.attempt
+    observed = observe(phases.recovering())
+    attempt = observed.network.status.attempt
     assert attempt is not None
     attempt.candidates[0].result, attempt.candidates[0].tx_id = CandidateResult.RECOVERED, TxID(2, 1204)
-    assert "✓ nothing that was committed" not in rendered(seen)
-    assert "✓ nothing that was committed" in rendered(scene(phases.awaiting_members()))
+    assert "✓ nothing that was committed" not in rendered(observed)
+    assert "✓ nothing that was committed" in rendered(observe(phases.awaiting_members()))
 
 
-def rendered(seen: Scene) -> str:
+def rendered(observed: ObservedNetwork) -> str:
     out = plain(80)
     with out.capture() as captured:
-        out.print(render(seen.network, plan(seen.network), seen.now))
+        out.print(render(observed.network, plan(observed.network), observed.now))
     return captured.get()
 
 
 def test_in_peace_there_is_nothing_to_do() -> None:
     for name in ("running", "degraded", "awaiting open"):
-        made = plan(scene(SCENES[name]()).network)
+        made = plan(observe(WORLDS[name]()).network)
         assert (made.now.startswith("Nothing"), made.choices) == (True, ())
 
 
 def test_silence_proves_nothing() -> None:
-    assert "silence proves nothing" in plan(scene(phases.suspected()).network).now
+    assert "silence proves nothing" in plan(observe(phases.suspected()).network).now
 
 
 def test_after_an_abort_one_can_resume_and_where_volumes_were_found_adopt_or_disown() -> None:
-    assert commands(plan(scene(phases.paused()).network)) == ["kubectl ccf recovery resume bank"]
-    assert commands(plan(scene(phases.volumes_found()).network)) == [
+    assert commands(plan(observe(phases.paused()).network)) == ["kubectl ccf recovery resume bank"]
+    assert commands(plan(observe(phases.volumes_found()).network)) == [
         "kubectl ccf recovery adopt bank",
         "kubectl ccf recovery ignore bank",
     ]
 
 
 def test_of_several_services_one_is_named() -> None:
-    network = scene(phases.volumes_found()).network
+    network = observe(phases.volumes_found()).network
     assert network.status.orphaned_volumes is not None
     network.status.orphaned_volumes.to_choose_from = ["v-0", "v-1"]
     assert commands(plan(network)) == [
@@ -104,33 +104,33 @@ def test_of_several_services_one_is_named() -> None:
 
 def test_while_volumes_are_read_one_is_told_to_wait() -> None:
     world = phases.volumes_being_read()
-    seen = scene(world)
-    made = plan(seen.network)
+    observed = observe(world)
+    made = plan(observed.network)
     assert made.choices == ()
     assert "Wait until all is read (1 of 3 volumes so far)" in made.now
     for made_by in (decisions.adopt_decision, lambda network, *_: decisions.ignore_decision(network, None)):
         with pytest.raises(Failure) as raised:
-            made_by(seen.network, None, None)
+            made_by(observed.network, None, None)
         assert raised.value.code is Exit.NOT_NOW
         assert raised.value.do.startswith("Wait")
-    advice = advise(seen.network)
+    advice = advise(observed.network)
     assert (advice.who, advice.commands) == (NOBODY, ())
     assert advice.what.startswith("Wait")
 
 
 def test_a_recovery_that_was_started_can_be_called_off_until_nodes_are_ended() -> None:
     world = phases.ending()
-    made = plan(scene(world).network)
+    made = plan(observe(world).network)
     assert "drill of March" in made.why[0]
     assert commands(made) == ["kubectl ccf recovery abort bank"]
-    assert applied(world, decisions.abort_decision(scene(world).network, None)) == "Applied"
+    assert applied(world, decisions.abort_decision(observe(world).network, None)) == "Applied"
     assert world.deleted_running == []
     late = phases.ending()
     late.step()
     assert late.deleted_running
-    assert plan(scene(late).network).choices == ()
+    assert plan(observe(late).network).choices == ()
     with pytest.raises(Failure) as raised:
-        decisions.abort_decision(scene(late).network, None)
+        decisions.abort_decision(observe(late).network, None)
     assert raised.value.code is Exit.NOT_NOW
 
 
@@ -139,17 +139,17 @@ def test_a_recovery_can_be_started_of_a_service_that_runs_hangs_or_is_lost_in_mo
     disabled.kill(*disabled.living())
     disabled.settle()
     for world in (phases.running(), phases.suspected(), disabled):
-        assert applied(world, decisions.start_decision(scene(world).network, "drill")) == "Applied"
-    assert "kubectl ccf recovery start bank" in commands(plan(scene(phases.suspected()).network))
+        assert applied(world, decisions.start_decision(observe(world).network, "drill")) == "Applied"
+    assert "kubectl ccf recovery start bank" in commands(plan(observe(phases.suspected()).network))
 
 
 def test_it_is_shown_whose_word_an_attempt_began_by() -> None:
     world = phases.ending()
     world.settle()
-    seen = scene(world)
+    observed = observe(world)
     out = plain(80)
     with out.capture() as captured:
-        out.print(screen(seen.network, seen.live, seen.now))
+        out.print(screen(observed.network, observed.node_answers, observed.now))
     assert "started by decision-0: drill of March" in captured.get()
 
 
@@ -179,23 +179,23 @@ def test_where_both_have_been_lost_since_the_same_ways_are_shown() -> None:
 @pytest.mark.parametrize("name", ["awaiting open", "recovering", "awaiting members", "ending"])
 def test_no_recovery_is_started_beside_another_nor_of_what_was_never_open(name: str) -> None:
     with pytest.raises(Failure) as raised:
-        decisions.start_decision(scene(SCENES[name]()).network, None)
+        decisions.start_decision(observe(WORLDS[name]()).network, None)
     assert raised.value.code is Exit.NOT_NOW
 
 
 def test_what_a_start_does_is_shown_and_fits() -> None:
-    seen = scene(phases.running())
+    observed = observe(phases.running())
     out = plain(80)
     with out.capture() as captured:
-        out.print(what_a_start_does(seen.network))
+        out.print(what_a_start_does(observed.network))
     shown = captured.get()
-    assert all(name in shown for name in seen.network.pods)
+    assert all(name in shown for name in observed.network.pods)
     assert max(map(len, shown.splitlines())) <= 80
 
 
 def applied(world: World, decision: decisions.Decision) -> str:
     """What the operator makes of a decision that is made as its manifest says."""
-    spec = CCFRecoveryDecisionSpec.model_validate(decisions.manifest(scene(world).network, decision)["spec"])
+    spec = CCFRecoveryDecisionSpec.model_validate(decisions.manifest(observe(world).network, decision)["spec"])
     name = world.decide(spec.action, spec.token, volume=spec.volume, reason=spec.reason)
     world.settle()
     return world.answer(name)
@@ -203,37 +203,37 @@ def applied(world: World, decision: decisions.Decision) -> str:
 
 def test_the_operator_applies_what_is_decided() -> None:
     world = phases.awaiting_approval()
-    assert applied(world, decisions.approve_decision(scene(world).network, "gone")) == "Applied"
+    assert applied(world, decisions.approve_decision(observe(world).network, "gone")) == "Applied"
     world = phases.recovering()
-    attempt = scene(world).network.status.attempt
+    attempt = observe(world).network.status.attempt
     assert attempt is not None
     volume = attempt.candidates[0].volume
-    assert applied(world, decisions.volume_decision(scene(world).network, Action.PIN, volume, None)) == "Applied"
+    assert applied(world, decisions.volume_decision(observe(world).network, Action.PIN, volume, None)) == "Applied"
     world = phases.paused()
-    assert applied(world, decisions.resume_decision(scene(world).network, None)) == "Applied"
+    assert applied(world, decisions.resume_decision(observe(world).network, None)) == "Applied"
     world = phases.volumes_found()
-    assert applied(world, decisions.ignore_decision(scene(world).network, None)) == "Applied"
+    assert applied(world, decisions.ignore_decision(observe(world).network, None)) == "Applied"
 
 
-def refused(make: object, seen: Scene, *arguments: object) -> Exit:
+def refused(make: object, observed: ObservedNetwork, *arguments: object) -> Exit:
     assert callable(make)
     with pytest.raises(Failure) as failure:
-        make(seen.network, *arguments)
+        make(observed.network, *arguments)
     return failure.value.code
 
 
 def test_what_cannot_be_decided_now_says_so() -> None:
-    seen = scene(phases.running())
-    assert refused(decisions.approve_decision, seen, None) is Exit.NOT_NOW
-    assert refused(decisions.abort_decision, seen, None) is Exit.NOT_NOW
-    assert refused(decisions.resume_decision, seen, None) is Exit.NOT_NOW
-    assert refused(decisions.adopt_decision, seen, None, None) is Exit.NOT_NOW
-    assert refused(decisions.volume_decision, scene(phases.recovering()), Action.PIN, "other", None) is Exit.NOT_FOUND
+    observed = observe(phases.running())
+    assert refused(decisions.approve_decision, observed, None) is Exit.NOT_NOW
+    assert refused(decisions.abort_decision, observed, None) is Exit.NOT_NOW
+    assert refused(decisions.resume_decision, observed, None) is Exit.NOT_NOW
+    assert refused(decisions.adopt_decision, observed, None, None) is Exit.NOT_NOW
+    assert refused(decisions.volume_decision, observe(phases.recovering()), Action.PIN, "other", None) is Exit.NOT_FOUND
 
 
 def test_the_object_is_the_one_that_the_operator_tells_people_to_write() -> None:
     world = phases.awaiting_approval()
-    network = scene(world).network
+    network = observe(world).network
     made = decisions.manifest(network, decisions.approve_decision(network, None))
     told = decision_command(world.observe(), Action.APPROVE, made["spec"]["token"])
     made["metadata"].pop("namespace")

@@ -13,15 +13,15 @@ from ccf_operator.cli.errors import Failure
 from ccf_operator.cli.network import Network
 from ccf_operator.cli.rollout import abort_patch, describe, replace_patch, resume_patch
 from ccf_operator.domain.spec_digests import revision_settings
-from unit.cli.phases import running, scene
+from unit.cli.phases import observe, running
 from unit.domain.given import at, spec
 
 OLD, NEW = Revision(image="ccf:7", command=["/bin/ccf"]), Revision(image="ccf:8", command=["/bin/ccf"])
 
 
 def network(rollout: RolloutStatus | None = None, **spec: Any) -> Network:
-    seen = scene(running()).network
-    return replace(seen, spec=spec, status=seen.status.model_copy(update={"rollout": rollout}))
+    observed = observe(running()).network
+    return replace(observed, spec=spec, status=observed.status.model_copy(update={"rollout": rollout}))
 
 
 def rollout(**fields: Any) -> RolloutStatus:
@@ -51,11 +51,11 @@ def test_to_abort_twice_does_not_name_again_what_was_aborted() -> None:
 
 def test_there_is_no_way_back_to_an_older_major_version_once_the_newer_has_joined() -> None:
     images = [ImageRecord(image="ccf:7", at=at(0), version="6.0.28"), ImageRecord(image="ccf:8", at=at(0))]
-    seen = network(rollout())
+    observed = network(rollout())
     for newest, is_refused in (("6.0.28", False), ("7.0.22", True)):
         versions = LedgerVersions(oldest="6.0.28", newest=newest, running="6.0.28", running_since=0)
-        service = seen.status.service.model_copy(update={"versions": versions})
-        known = replace(seen, status=seen.status.model_copy(update={"images": images, "service": service}))
+        service = observed.status.service.model_copy(update={"versions": versions})
+        known = replace(observed, status=observed.status.model_copy(update={"images": images, "service": service}))
         with pytest.raises(Failure, match=r"CCF 7\.0\.22 have joined") if is_refused else nullcontext():
             abort_patch(known)
 
@@ -65,12 +65,12 @@ def test_each_resumption_is_another() -> None:
 
 
 def test_nodes_to_replace_are_added_and_those_that_are_gone_forgotten() -> None:
-    seen = network()
-    first, second, *_ = [record.name for record in seen.status.nodes]
-    before = replace(seen, spec={"rollout": {"replace": ["bank-gone", first]}})
+    observed = network()
+    first, second, *_ = [record.name for record in observed.status.nodes]
+    before = replace(observed, spec={"rollout": {"replace": ["bank-gone", first]}})
     assert replace_patch(before, second) == {"spec": {"rollout": {"replace": [first, second]}}}
     with pytest.raises(Failure, match="no node"):
-        replace_patch(seen, "bank-gone")
+        replace_patch(observed, "bank-gone")
 
 
 def test_how_far_it_is_fits_on_a_few_lines() -> None:
@@ -89,9 +89,9 @@ def test_the_machines_that_are_drained_are_named() -> None:
 def test_to_abort_takes_back_all_that_nodes_are_replaced_for_and_leaves_the_rest() -> None:
     before = spec(pods={"labels": {"team": "a"}})
     now = spec(nodes=5, workerThreads=64, pods={"labels": {"tier": "b"}, "hostSpread": "Preferred"})
-    seen = network(rollout(to=OLD), **now.model_dump(mode="json", by_alias=True, exclude_defaults=True))
-    seen.status.current_revision = CurrentRevision(**OLD.model_dump(), settings=revision_settings(before))
-    assert abort_patch(seen)["spec"] == {
+    observed = network(rollout(to=OLD), **now.model_dump(mode="json", by_alias=True, exclude_defaults=True))
+    observed.status.current_revision = CurrentRevision(**OLD.model_dump(), settings=revision_settings(before))
+    assert abort_patch(observed)["spec"] == {
         "workerThreads": before.worker_threads,
         "pods": {"labels": {"team": "a", "tier": None}},
         "rollout": {"paused": False},

@@ -15,29 +15,29 @@ from ccf_operator.cli.screen import screen
 from ccf_operator.cli.terminal import plain
 from ccf_operator.model.txid import TxID
 from unit.cli import phases
-from unit.cli.phases import SCENES, Scene, scene
+from unit.cli.phases import WORLDS, ObservedNetwork, observe
 
 
-def shown(seen: Scene, width: int = 80, *flags: str) -> str:
+def shown(observed: ObservedNetwork, width: int = 80, *flags: str) -> str:
     out = plain(width)
     with out.capture() as captured:
-        out.print(screen(seen.network, seen.live, seen.now, flags), crop=False)
+        out.print(screen(observed.network, observed.node_answers, observed.now, flags), crop=False)
     return captured.get()
 
 
 @pytest.mark.parametrize("width", [80, 160])
-@pytest.mark.parametrize("name", SCENES)
+@pytest.mark.parametrize("name", WORLDS)
 def test_every_phase_fits_and_is_plain_text_outside_a_terminal(name: str, width: int) -> None:
-    text = shown(scene(SCENES[name]()), width)
+    text = shown(observe(WORLDS[name]()), width)
     assert max(cell_len(line) for line in text.splitlines() if "kubectl taint" not in line) <= width
     assert "\x1b" not in text
 
 
-@pytest.mark.parametrize("name", SCENES)
+@pytest.mark.parametrize("name", WORLDS)
 def test_phase_reason_message_and_node_names_are_whole(name: str) -> None:
-    seen = scene(SCENES[name]())
-    status = seen.network.status
-    text = shown(seen)
+    observed = observe(WORLDS[name]())
+    status = observed.network.status
+    text = shown(observed)
     assert status.phase.value in text
     words = " ".join(text.split())
     for record in status.nodes:
@@ -48,13 +48,13 @@ def test_phase_reason_message_and_node_names_are_whole(name: str) -> None:
 
 
 def test_names_that_do_not_fit_lose_the_networks_name_alike() -> None:
-    seen = scene(phases.awaiting_members())
+    observed = observe(phases.awaiting_members())
     long = "payments-settlement-production-eu-west-1"
-    raw = seen.network.status.model_dump_json(by_alias=True)
+    raw = observed.network.status.model_dump_json(by_alias=True)
     status = NetworkStatus.model_validate_json(
         re.sub(r'"m(\d)"', r'"ip-10-42-117-\1.eu-west-1.compute.internal"', raw.replace("bank-", f"{long}-"))
     )
-    named = Scene(replace(seen.network, name=long, status=status), {}, seen.now)
+    named = ObservedNetwork(replace(observed.network, name=long, status=status), {}, observed.now)
     narrow, wide = shown(named, 80), shown(named, 200)
     for volume in status.volumes:
         assert re.search(rf"^ +★? +…{volume.name.removeprefix(long)}  Recovered", narrow, re.MULTILINE)
@@ -64,34 +64,34 @@ def test_names_that_do_not_fit_lose_the_networks_name_alike() -> None:
 
 
 def test_what_scrubbing_has_found_stands_beside_each_volume() -> None:
-    seen = scene(phases.degraded())
-    one, other, *_ = seen.network.status.volumes
-    known = {"at": seen.now, "generation": 0, "free_bytes": 60, "size_bytes": 80}
+    observed = observe(phases.degraded())
+    one, other, *_ = observed.network.status.volumes
+    known = {"at": observed.now, "generation": 0, "free_bytes": 60, "size_bytes": 80}
     one.check = LedgerCheck(**known, up_to=TxID(2, 480), newest_snapshot=400, unproven_snapshots=[500, 90])
     other.check = LedgerCheck(**known, up_to=TxID(2, 480), damage="ledger_1-42.committed: torn")
-    text = shown(seen, 160)
+    text = shown(observed, 160)
     assert re.search(rf"{one.name} .* 2\.480 +400 \(unproven: 500, 90\) +75 %", text)
     assert re.search(rf"{other.name} .* damaged +– +75 %", text)
 
 
 def test_an_ended_node_is_shown_as_long_as_it_is_counted_on() -> None:
-    assert "ended (137)" in shown(scene(phases.degraded()))
-    recovering = shown(scene(phases.awaiting_members()))
+    assert "ended (137)" in shown(observe(phases.degraded()))
+    recovering = shown(observe(phases.awaiting_members()))
     assert "ended (137)" not in recovering
     assert "5 earlier nodes have ended" in recovering
 
 
 def test_steps_are_not_broken_apart() -> None:
-    text = shown(scene(phases.awaiting_members()))
+    text = shown(observe(phases.awaiting_members()))
     assert re.search(r"recovered \+[\d.]+s", text)
     assert re.search(r"losers gone \+[\d.]+s", text)
 
 
 def test_on_call_is_given_the_word_to_say_of_each_silent_machine() -> None:
-    seen = scene(phases.suspected())
-    answering = {name for name, answers in seen.live.items() if answers.reached}
-    silent = [r.machine.name for r in seen.network.status.nodes if r.machine and r.name not in answering]
-    text = shown(seen, 160, "--context", "prod")
+    observed = observe(phases.suspected())
+    answering = {name for name, answers in observed.node_answers.items() if answers.reached}
+    silent = [r.machine.name for r in observed.network.status.nodes if r.machine and r.name not in answering]
+    text = shown(observed, 160, "--context", "prod")
     assert len(silent) == 2
     for machine in silent:
         taint = "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"
@@ -100,19 +100,19 @@ def test_on_call_is_given_the_word_to_say_of_each_silent_machine() -> None:
 
 
 def test_nobody_is_given_a_word_to_say_of_machines_that_are_ready_and_run_their_nodes() -> None:
-    text = shown(scene(phases.not_answering()), 160)
+    text = shown(observe(phases.not_answering()), 160)
     assert "kubectl taint" not in text
     assert "runs and does not answer at" in text
     assert "look at the network between the operator and the nodes first" in text.replace("Look", "look")
 
 
 def test_a_screen_that_is_too_low_says_that_there_is_more() -> None:
-    seen = scene(phases.awaiting_members())
-    whole = shown(seen).rstrip().splitlines()
+    observed = observe(phases.awaiting_members())
+    whole = shown(observed).rstrip().splitlines()
     low = plain(80)
     low.height = 12
     with low.capture() as captured:
-        low.print(Fitted(screen(seen.network, seen.live, seen.now)))
+        low.print(Fitted(screen(observed.network, observed.node_answers, observed.now)))
     lines = captured.get().rstrip().splitlines()
     assert [line.rstrip() for line in lines[:11]] == [line.rstrip() for line in whole[:11]]
     assert len(lines) == 12
@@ -120,30 +120,30 @@ def test_a_screen_that_is_too_low_says_that_there_is_more() -> None:
 
 
 def test_volumes_that_were_found_are_told_of_once() -> None:
-    seen = scene(phases.volumes_found())
-    found = seen.network.status.orphaned_volumes
+    observed = observe(phases.volumes_found())
+    found = observed.network.status.orphaned_volumes
     assert found is not None
-    head, _, rest = shown(seen, 400).partition("Next")
+    head, _, rest = shown(observed, 400).partition("Next")
     assert "no new service is started over ledgers that may hold committed transactions\n" in head
     for volume in found.volumes:
         assert shorten(volume.shows) in rest
 
 
 def test_what_an_attempt_waits_for_is_told_once_whatever_is_in_the_way() -> None:
-    seen = scene(phases.awaiting_approval())
-    status = seen.network.status
+    observed = observe(phases.awaiting_approval())
+    status = observed.network.status
     assert status.attempt is not None
     why = shorten(status.attempt.message)
     status.message = f"attempt 1: {status.attempt.message}; bank-1 is damaged. In the way: no room"
     status.attempt.message += ". In the way: no room"
-    assert " ".join(shown(seen, 1000).split()).count(why) == 1
+    assert " ".join(shown(observed, 1000).split()).count(why) == 1
 
     status.reason, status.message = Reason.OPERATOR_ISOLATED, "the operator reaches no node"
-    assert " ".join(shown(seen, 1000).split()).count(why) == 1
+    assert " ".join(shown(observed, 1000).split()).count(why) == 1
 
 
 def test_the_scenes_are_what_they_are_called() -> None:
-    found = {name: make().status.phase for name, make in SCENES.items()}
+    found = {name: make().status.phase for name, make in WORLDS.items()}
     assert found == {
         "creating": Phase.CREATING,
         "awaiting open": Phase.AWAITING_OPEN,
@@ -162,79 +162,79 @@ def test_the_scenes_are_what_they_are_called() -> None:
 
 
 def test_the_primary_commits_and_lags_are_the_nodes_own_words() -> None:
-    seen = scene(phases.running())
-    text = shown(seen)
+    observed = observe(phases.running())
+    text = shown(observed)
     assert text.count("primary") == 1
     assert text.count("backup") == 2
-    commit = next(iter(seen.live.values())).commit
+    commit = next(iter(observed.node_answers.values())).commit
     assert text.count(f"{commit}  0") == 3
 
 
 def test_a_node_that_is_silent_is_said_to_be() -> None:
-    lines = [line.split() for line in shown(scene(phases.suspected())).splitlines()]
+    lines = [line.split() for line in shown(observe(phases.suspected())).splitlines()]
     assert sum(line[2:4] == ["no", "answer"] for line in lines) == 2
 
 
 def test_without_asking_nodes_there_are_no_commits_but_all_that_the_operator_knows() -> None:
-    seen = scene(phases.running())
-    text = shown(Scene(seen.network, {}, seen.now))
+    observed = observe(phases.running())
+    text = shown(ObservedNetwork(observed.network, {}, observed.now))
     assert text.count("serving") == 3
     assert "primary" not in text
 
 
 def test_members_are_told_the_command_with_the_flags_that_find_the_network() -> None:
-    text = shown(scene(phases.awaiting_members()), 160, "--namespace", "consortium")
+    text = shown(observe(phases.awaiting_members()), 160, "--namespace", "consortium")
     assert "the members" in text
     assert "kubectl ccf open bank --namespace consortium" in text
 
 
 def test_commands_are_whole_however_long_the_flags_are() -> None:
     flags = ("--namespace", "x" * 63, "--context", "y" * 40)
-    lines = [line.strip() for line in shown(scene(phases.awaiting_members()), 80, *flags).splitlines()]
+    lines = [line.strip() for line in shown(observe(phases.awaiting_members()), 80, *flags).splitlines()]
     assert f"kubectl ccf open bank {' '.join(flags)}" in lines
 
 
 def test_on_call_is_told_how_to_go_on_where_approval_is_awaited() -> None:
-    text = shown(scene(phases.awaiting_approval()))
+    text = shown(observe(phases.awaiting_approval()))
     assert "whoever is on call" in text
     assert "kubectl ccf recovery plan bank" in text
     assert "may be missing" in text
 
 
 def test_candidates_show_txids_and_the_winner() -> None:
-    seen = scene(phases.awaiting_members())
-    attempt = seen.network.status.attempt
+    observed = observe(phases.awaiting_members())
+    attempt = observed.network.status.attempt
     assert attempt is not None
     assert attempt.winner is not None
-    lines = shown(seen).splitlines()
+    lines = shown(observed).splitlines()
     [chosen] = [line for line in lines if "★" in line]
     assert attempt.winner.volume in chosen
     assert str(attempt.winner.tx_id) in chosen
-    assert attempt.winner.public_key in shown(seen)
+    assert attempt.winner.public_key in shown(observed)
 
 
 def test_history_says_how_long_it_took_and_how_it_ended() -> None:
-    text = shown(scene(phases.recovered()))
+    text = shown(observe(phases.recovered()))
     assert re.search(r"1\s+Succeeded\s+2\.\d+\s+\d+", text)
 
 
 def test_a_pod_that_nobody_of_ours_made_stands_out() -> None:
-    text = shown(scene(phases.running(), "bank-fork"))
+    text = shown(observe(phases.running(), "bank-fork"))
     assert re.search(r"bank-fork.*not the operator's", " ".join(text.split()))
     assert "bank-fork: find out who made it; members sign nothing for it" in text
 
 
 @pytest.mark.parametrize("status", ["True", "False", "Unknown"])
 def test_how_the_operators_own_member_stands_is_shown_where_there_is_one(status: str) -> None:
-    seen = scene(phases.running())
-    assert "operator's member" not in shown(seen)
+    observed = observe(phases.running())
+    assert "operator's member" not in shown(observed)
     said = Condition(
         type="OperatorMemberUsable",
         status=status,
         reason="SecretMissing",
         message="Secret bank-operator does not exist",
-        last_transition_time=seen.now,
+        last_transition_time=observed.now,
     )
-    of = seen.network.status.model_copy(update={"conditions": [*seen.network.status.conditions, said]})
-    text = shown(Scene(replace(seen.network, status=of), {}, seen.now))
+    of = observed.network.status.model_copy(update={"conditions": [*observed.network.status.conditions, said]})
+    text = shown(ObservedNetwork(replace(observed.network, status=of), {}, observed.now))
     assert "operator's member: Secret bank-operator does not exist" in text

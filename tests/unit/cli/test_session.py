@@ -11,7 +11,7 @@ from ccf_operator.cli.session import Session
 from ccf_operator.model.identity import key_fingerprint
 from members import generate_operator_member
 from unit.cli import phases
-from unit.cli.phases import scene
+from unit.cli.phases import observe
 
 SERVICE = generate_operator_member("service").certificate_pem
 
@@ -30,7 +30,7 @@ async def test_a_message_that_may_have_been_carried_out_was_not_refused(
     answer = httpx.Response(status, json={"error": {"code": code, "message": "no response was received"}})
     client = GovernanceClient("node:8080", SERVICE, transport=httpx.MockTransport(lambda _: answer))
     expected = Expected(SERVICE, key_fingerprint(SERVICE))
-    session = Session(scene(phases.awaiting_members()).network, expected, "bank-0", {}, (), client)
+    session = Session(observe(phases.awaiting_members()).network, expected, "bank-0", {}, (), client)
     with pytest.raises(Failure) as failed:
         await session.send(Message("/gov/members/proposals/1/ballots/2:submit", b""))
     assert failed.value.code is exit_code

@@ -7,8 +7,8 @@ import pytest
 from ccf_operator.contract.scan_report import ManifestSummary, ScanReport, dump_report, parse_report
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
 
-FACTS = VolumeAnnotation(lineage=[0, 2], service_certificate="PEM", service_key="0" * 64, recovery_count=1)
-FOUND = ScanReport(FACTS, ManifestSummary(("uid",), ("v-a",), (2, 0)), ("gen-1: no ledger",))
+ANNOTATION = VolumeAnnotation(lineage=[0, 2], service_certificate="PEM", service_key="0" * 64, recovery_count=1)
+FOUND = ScanReport(ANNOTATION, ManifestSummary(("uid",), ("v-a",), (2, 0)), ("gen-1: no ledger",))
 
 
 @pytest.mark.parametrize("report", [FOUND, ScanReport()], ids=["a ledger", "nothing"])
@@ -17,7 +17,7 @@ def test_what_is_said_is_understood(report: ScanReport) -> None:
 
 
 def test_it_fits_a_termination_message() -> None:
-    report = ScanReport(FACTS, problems=tuple(f"gen-{number}: {'x' * 1000}" for number in range(100)))
+    report = ScanReport(ANNOTATION, problems=tuple(f"gen-{number}: {'x' * 1000}" for number in range(100)))
     assert len(dump_report(report)) < 2048
 
 

@@ -67,7 +67,7 @@ async def test_what_has_come_further_is_forgotten_and_begins_anew() -> None:
     assert world.events.read == ["a"]
 
 
-async def test_where_events_cannot_be_read_what_was_known_stays_and_nothing_is_asked_for_at_every_look() -> None:
+async def test_where_events_cannot_be_read_what_was_known_stays_and_nothing_is_asked_for_at_every_pass() -> None:
     world = Given()
     await world.said(0, "a")
     await world.said(FIRST, "a")

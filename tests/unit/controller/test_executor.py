@@ -60,11 +60,11 @@ def test_a_network_is_let_go_when_all_else_is_done() -> None:
 
 def planned(command: Command, **fields: object) -> Context:
     """A pass that plans a node from a spec with these fields."""
-    work = context(status(), stage_image="operator:1", spec=spec(**fields))
-    node = new_node(work, volume("v-a"), command, work.spec)
+    ctx = context(status(), stage_image="operator:1", spec=spec(**fields))
+    node = new_node(ctx, volume("v-a"), command, ctx.spec)
     node.join_address, node.service_certificate = "a:8080", "PEM"
-    work.status.nodes.append(node)
-    return work
+    ctx.status.nodes.append(node)
+    return ctx
 
 
 async def create(server: ApiServer, of: Context, now: CCFNetworkSpec, stage_image: str = "operator:1") -> list[Failure]:
@@ -75,7 +75,7 @@ async def create(server: ApiServer, of: Context, now: CCFNetworkSpec, stage_imag
     return await executor.execute((CreateNode(record.name),), {}, observation(of.status, spec=now), of.status)
 
 
-async def look(server: ApiServer, of: Context) -> Observation:
+async def observe(server: ApiServer, of: Context) -> Observation:
     """What an operator sees of the network in the next pass."""
     gateway = Gateway(server)
     raw = {
@@ -106,10 +106,10 @@ async def test_what_is_on_record_is_seen_though_it_was_given_other_labels(key: s
     for made in server.objects.values():
         made["metadata"]["labels"][key] = "another"
 
-    seen = await look(server, of)
+    observed = await observe(server, of)
 
-    assert set(seen.pods) == {record.name}
-    assert set(seen.claims) == {"v-a"}
+    assert set(observed.pods) == {record.name}
+    assert set(observed.claims) == {"v-a"}
 
 
 async def test_a_ledger_of_an_earlier_network_is_found_whoever_manages_its_claim() -> None:
@@ -119,7 +119,7 @@ async def test_a_ledger_of_an_earlier_network_is_found_whoever_manages_its_claim
     made = claim(of.spec, NetworkRef("bank", "default", "before"), "v-a", "a")
     made["metadata"]["labels"][labels.MANAGED_BY] = "another"
     await gateway.create(made)
-    assert set((await look(server, context(NetworkStatus()))).claims) == {"v-a"}
+    assert set((await observe(server, context(NetworkStatus()))).claims) == {"v-a"}
 
 
 async def test_a_pod_that_was_refused_is_made_of_what_its_node_was_planned_of() -> None:
@@ -181,9 +181,9 @@ async def test_a_node_whose_name_a_config_map_of_another_bears_makes_way_for_one
     [record] = of.status.nodes
     await create(server, of, of.spec)
 
-    assert not has_outdated_spec(Context.of(await look(server, of)), record)
+    assert not has_outdated_spec(Context.of(await observe(server, of)), record)
     record.generation += 1
-    assert has_outdated_spec(Context.of(await look(server, of)), record)
+    assert has_outdated_spec(Context.of(await observe(server, of)), record)
 
 
 @pytest.mark.parametrize("command", [Command.JOIN, Command.START])
@@ -196,10 +196,10 @@ async def test_no_node_is_made_of_what_two_operators_have_rendered(left: str, co
     server.objects = {path: one for path, one in server.objects.items() if left in path}
     gateway = Gateway(server)
     upgraded = Executor(gateway, Platform("operator:1", "cluster.example"), OperatorMember(gateway.get_secret))
-    pods = (await look(server, of)).pods
-    seen = observation(of.status, spec=of.spec, pods=pods)
+    pods = (await observe(server, of)).pods
+    observed = observation(of.status, spec=of.spec, pods=pods)
 
-    [failure] = await upgraded.execute((CreateNode(record.name),), {}, seen, of.status)
+    [failure] = await upgraded.execute((CreateNode(record.name),), {}, observed, of.status)
 
     assert "made of something else" in failure.why
     assert len(server.objects) == 1
@@ -233,8 +233,8 @@ async def test_what_changes_from_pass_to_pass_keeps_no_pod_from_being_made() -> 
 async def test_what_the_api_server_has_no_time_for_waits_for_as_long_as_it_says() -> None:
     gateway = Gateway(ApiServer(refuses={"persistentvolumeclaims"}, refusal=Answer(429, {}, {"Retry-After": "60"})))
     executor = Executor(gateway, Platform("operator:1"), OperatorMember(gateway.get_secret))
-    seen = observation(status())
-    tried = [len(await executor.execute((CreateClaim("v"),), {}, seen, seen.status)) for _ in range(2)]
+    observed = observation(status())
+    tried = [len(await executor.execute((CreateClaim("v"),), {}, observed, observed.status)) for _ in range(2)]
     assert tried == [1, 0]
 
 

@@ -39,66 +39,66 @@ class Primary:
         return GovernanceState(recovery_threshold=number)
 
 
-def asking_of(primary: Primary) -> GovernancePoller:
+def poller_of(primary: Primary) -> GovernancePoller:
     return GovernancePoller(primary.ask, primary.heard.set)
 
 
-async def test_each_look_has_an_answer_of_its_own() -> None:
+async def test_each_pass_has_an_answer_of_its_own() -> None:
     primary = Primary()
     primary.speaks.set()
-    asking = asking_of(primary)
-    said = [await asking.answers(HERE) for _ in range(2)]
+    poller = poller_of(primary)
+    said = [await poller.answers(HERE) for _ in range(2)]
     assert said == [GovernanceState(recovery_threshold=1), GovernanceState(recovery_threshold=2)]
     assert not primary.heard.is_set(), "nothing came late"
 
 
 async def test_nobody_is_asked_where_there_is_nobody_or_it_is_not_known_who() -> None:
     primary = Primary()
-    asking = asking_of(primary)
-    assert await asking.answers(None) is None
-    assert await asking.answers(Target("10.0.0.1", None)) is None
+    poller = poller_of(primary)
+    assert await poller.answers(None) is None
+    assert await poller.answers(Target("10.0.0.1", None)) is None
     assert primary.asked == []
 
 
-async def test_one_that_hangs_delays_a_look_by_little_and_is_heard_in_the_next() -> None:
+async def test_one_that_hangs_delays_a_pass_by_little_and_is_heard_in_the_next() -> None:
     primary = Primary()
-    asking = asking_of(primary)
+    poller = poller_of(primary)
     async with asyncio.timeout(30):  # the primary itself would hang for ever
-        assert await asking.answers(HERE) is None
+        assert await poller.answers(HERE) is None
     primary.speaks.set()
     await asyncio.wait_for(primary.heard.wait(), 30)
-    assert await asking.answers(HERE) == GovernanceState(recovery_threshold=1)
+    assert await poller.answers(HERE) == GovernanceState(recovery_threshold=1)
     assert len(primary.asked) == 1
 
 
 async def test_another_primary_is_asked_anew() -> None:
     primary = Primary()
-    asking = asking_of(primary)
-    assert await asking.answers(HERE) is None
+    poller = poller_of(primary)
+    assert await poller.answers(HERE) is None
     primary.speaks.set()
-    assert await asking.answers(THERE) == GovernanceState(recovery_threshold=2)
+    assert await poller.answers(THERE) == GovernanceState(recovery_threshold=2)
     assert primary.asked == [("10.0.0.1", "aa"), ("10.0.0.2", "bb")]
     assert primary.given_up == 1
 
 
 async def test_an_answer_that_has_become_old_counts_no_more(monkeypatch: pytest.MonkeyPatch) -> None:
     primary = Primary()
-    asking = asking_of(primary)
-    assert await asking.answers(HERE) is None
+    poller = poller_of(primary)
+    assert await poller.answers(HERE) is None
     primary.speaks.set()
     await asyncio.wait_for(primary.heard.wait(), 30)
     monkeypatch.setattr(governance_poller, "FRESH_SECONDS", -1.0)
-    assert await asking.answers(HERE) == GovernanceState(recovery_threshold=2)
+    assert await poller.answers(HERE) == GovernanceState(recovery_threshold=2)
 
 
 async def test_a_slow_primary_is_heard_however_far_apart_the_passes_are(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(governance_poller, "SILENT_SECONDS", 0.0)
     monkeypatch.setattr(governance_poller, "FRESH_SECONDS", -1.0)
     primary = Primary()
-    asking = asking_of(primary)
-    assert await asking.answers(HERE) is None
+    poller = poller_of(primary)
+    assert await poller.answers(HERE) is None
     primary.speaks.set()
     await asyncio.wait_for(primary.heard.wait(), 30)
     primary.speaks.clear()
     asyncio.get_running_loop().call_later(0.01, primary.speaks.set)
-    assert await asking.answers(HERE) == GovernanceState(recovery_threshold=2)
+    assert await poller.answers(HERE) == GovernanceState(recovery_threshold=2)

@@ -34,15 +34,15 @@ async def test_config_maps_are_known_by_their_metadata_and_the_identity_by_what_
     assert (await observer.observe(raw)).identity is None
 
     await gateway.create(identity_config_map(network, ServiceStatus(certificate="PEM", recovery_count=7)))
-    seen = await observer.observe(raw)
+    observation = await observer.observe(raw)
 
-    assert seen.identity is not None
-    assert seen.identity.recovery_count == 7
-    assert seen.config_map_digests == {record.name: node_digest(record)}
+    assert observation.identity is not None
+    assert observation.identity.recovery_count == 7
+    assert observation.config_map_digests == {record.name: node_digest(record)}
     assert all(set(one) == {"metadata"} for one in await gateway.list_config_maps(of.namespace, of.name))
 
     [path] = [path for path in server.objects if path.endswith("-service-identity")]
-    assert (await observer.observe(raw)).identity == seen.identity
+    assert (await observer.observe(raw)).identity == observation.identity
     assert server.read.count(path) == 1, "it has not changed"
     server.replace(path, identity_config_map(network, ServiceStatus(certificate="PEM", recovery_count=8)))
     changed = (await observer.observe(raw)).identity
@@ -57,6 +57,6 @@ async def test_a_user_that_cannot_read_the_volumes_is_seen_and_not_followed() ->
         "spec": of.spec.model_dump(mode="json", by_alias=True, exclude_none=True),
         "status": to_wire(of.status),
     }
-    seen = await Observer(gateway, member=OperatorMember(gateway.get_secret)).observe(raw)
+    observation = await Observer(gateway, member=OperatorMember(gateway.get_secret)).observe(raw)
 
-    assert (seen.spec.pods.run_as_user, seen.requested_user) == (1000, 2000)
+    assert (observation.spec.pods.run_as_user, observation.requested_user) == (1000, 2000)

@@ -62,12 +62,12 @@ GOOD = secret(tls_crt=MEMBER.certificate_pem, tls_key=MEMBER.key_pem)
 P384, K1 = ec.generate_private_key(ec.SECP384R1()), ec.generate_private_key(ec.SECP256K1())
 
 
-async def seen(raw: Raw | None) -> Any:
+async def read_member(raw: Raw | None) -> Any:
     return await api(raw).see("ns", "bank-operator")
 
 
 async def test_a_good_secret_shows_whose_it_is_and_nothing_else() -> None:
-    view = await seen(GOOD)
+    view = await read_member(GOOD)
     assert (view.member_id, view.problem) == (member_id(MEMBER.certificate_pem), None)
     assert MEMBER.key_pem.splitlines()[1] not in repr(view)
 
@@ -75,7 +75,7 @@ async def test_a_good_secret_shows_whose_it_is_and_nothing_else() -> None:
 async def test_a_key_in_the_older_form_and_a_chain_are_taken_too() -> None:
     older = P384.private_bytes(Encoding.PEM, PrivateFormat.TraditionalOpenSSL, NoEncryption()).decode()
     chain = certificate(P384) + MEMBER.certificate_pem
-    assert (await seen(secret(tls_crt=chain, tls_key=older))).member_id == member_id(certificate_of(chain))
+    assert (await read_member(secret(tls_crt=chain, tls_key=older))).member_id == member_id(certificate_of(chain))
 
 
 def certificate_of(chain: str) -> str:
@@ -116,7 +116,7 @@ def certificate_of(chain: str) -> str:
     ],
 )
 async def test_what_is_wrong_is_said_without_the_key(raw: Raw | None, reason: MemberReason, said: str) -> None:
-    view = await seen(raw)
+    view = await read_member(raw)
     assert (view.problem, view.member_id) == (reason, None)
     assert said in view.detail
     assert "PRIVATE KEY" not in view.detail

@@ -23,46 +23,46 @@ def counting() -> tuple[Reachability, Clock]:
 
 
 def test_it_counts_over_all_networks() -> None:
-    reach, _ = counting()
-    reach.update("one", pods=3, reached=0)
-    seen = reach.update("two", pods=3, reached=1)
-    assert (seen.pods, seen.networks, seen.unreached_since) == (6, 2, None)
-    assert (seen.pod, seen.machine) == ("op-1", "m9")
+    reachability, _ = counting()
+    reachability.update("one", pods=3, reached=0)
+    result = reachability.update("two", pods=3, reached=1)
+    assert (result.pods, result.networks, result.unreached_since) == (6, 2, None)
+    assert (result.pod, result.machine) == ("op-1", "m9")
 
 
 def test_since_when_none_is_reached() -> None:
-    reach, clock = counting()
-    assert reach.update("one", pods=3, reached=3).unreached_since is None
+    reachability, clock = counting()
+    assert reachability.update("one", pods=3, reached=3).unreached_since is None
     clock.now = at(5)
-    assert reach.update("two", pods=3, reached=0).unreached_since is None, "the other is"
+    assert reachability.update("two", pods=3, reached=0).unreached_since is None, "the other is"
     clock.now = at(10)
-    assert reach.update("one", pods=3, reached=0).unreached_since == at(10)
+    assert reachability.update("one", pods=3, reached=0).unreached_since == at(10)
     clock.now = at(15)
-    assert reach.update("two", pods=3, reached=0).unreached_since == at(10)
-    assert reach.update("one", pods=3, reached=1).unreached_since is None
+    assert reachability.update("two", pods=3, reached=0).unreached_since == at(10)
+    assert reachability.update("one", pods=3, reached=1).unreached_since is None
 
 
 def test_a_network_that_is_not_looked_at_any_more_does_not_count() -> None:
-    reach, clock = counting()
-    reach.update("gone", pods=3, reached=3)
+    reachability, clock = counting()
+    reachability.update("gone", pods=3, reached=3)
     clock.now = at(0) + REMEMBERED + timedelta(seconds=1)
-    seen = reach.update("one", pods=2, reached=0)
-    assert (seen.pods, seen.networks, seen.unreached_since) == (2, 1, clock.now)
+    result = reachability.update("one", pods=2, reached=0)
+    assert (result.pods, result.networks, result.unreached_since) == (2, 1, clock.now)
 
 
 def test_networks_without_pods_do_not_count() -> None:
-    reach, _ = counting()
-    seen = reach.update("one", pods=0, reached=0)
-    assert (seen.pods, seen.networks, seen.unreached_since) == (0, 0, None)
+    reachability, _ = counting()
+    result = reachability.update("one", pods=0, reached=0)
+    assert (result.pods, result.networks, result.unreached_since) == (0, 0, None)
 
 
 def test_a_network_at_rest_counts_until_long_after() -> None:
-    reach, clock = counting()
-    reach.update("steady", pods=3, reached=3)
-    with reach.at_rest("steady"):
+    reachability, clock = counting()
+    reachability.update("steady", pods=3, reached=3)
+    with reachability.at_rest("steady"):
         clock.now += 5 * REMEMBERED
-        assert reach.update("one", pods=2, reached=0).unreached_since is None, "the operator is not cut off"
+        assert reachability.update("one", pods=2, reached=0).unreached_since is None, "the operator is not cut off"
     clock.now += timedelta(seconds=1)
-    assert reach.update("one", pods=2, reached=0).networks == 2
+    assert reachability.update("one", pods=2, reached=0).networks == 2
     clock.now += REMEMBERED
-    assert reach.update("one", pods=2, reached=0).networks == 1
+    assert reachability.update("one", pods=2, reached=0).networks == 1

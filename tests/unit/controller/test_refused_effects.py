@@ -34,17 +34,22 @@ class Clock:
         return self.now
 
 
-def looked(**fields: object) -> Observation:
+def observation_with(**fields: object) -> Observation:
     return replace(given.observation(given.status(given.record("a"), given.record("b"))), **fields)  # type: ignore[arg-type]
 
 
-SEEN = looked()
+OBSERVATION = observation_with()
 
 
 def refuse(
-    refusals: RefusedEffects, effect: Effect, *, passing: bool = False, urgent: bool = False, seen: Observation = SEEN
+    refusals: RefusedEffects,
+    effect: Effect,
+    *,
+    passing: bool = False,
+    urgent: bool = False,
+    observation: Observation = OBSERVATION,
 ) -> None:
-    refusals.refuse(refusal(effect, NO, seen, passing=passing), dependencies(effect, seen), urgent=urgent)
+    refusals.refuse(refusal(effect, NO, observation, passing=passing), dependencies(effect, observation), urgent=urgent)
 
 
 def pauses(
@@ -58,7 +63,7 @@ def pauses(
         assert pause is not None
         found.append(pause)
         clock.now += pause
-        assert refusals.is_due(MAKE, dependencies(MAKE, SEEN))
+        assert refusals.is_due(MAKE, dependencies(MAKE, OBSERVATION))
     return found
 
 
@@ -83,8 +88,8 @@ def test_before_its_time_it_is_not_tried() -> None:
     refusals = RefusedEffects(clock)
     refuse(refusals, MAKE)
     clock.now = 0.9
-    assert not refusals.is_due(MAKE, dependencies(MAKE, SEEN))
-    assert refusals.is_due(CreateNode("b"), dependencies(CreateNode("b"), SEEN))
+    assert not refusals.is_due(MAKE, dependencies(MAKE, OBSERVATION))
+    assert refusals.is_due(CreateNode("b"), dependencies(CreateNode("b"), OBSERVATION))
 
 
 @pytest.mark.parametrize(
@@ -103,9 +108,9 @@ def test_it_is_tried_at_once_where_the_cause_may_be_gone(effect: Effect, changed
     refusals = RefusedEffects(clock)
     for _ in range(5):
         refuse(refusals, effect)
-    assert not refusals.is_due(effect, dependencies(effect, looked()))
-    assert refusals.is_due(effect, dependencies(effect, looked(**changed)))
-    refuse(refusals, effect, seen=looked(**changed))
+    assert not refusals.is_due(effect, dependencies(effect, observation_with()))
+    assert refusals.is_due(effect, dependencies(effect, observation_with(**changed)))
+    refuse(refusals, effect, observation=observation_with(**changed))
     assert refusals.next_due() == 1.0
 
 
@@ -113,8 +118,8 @@ def test_what_an_effect_writes_is_a_cause_too() -> None:
     refusals = RefusedEffects(Clock())
     refuse(refusals, LABEL)
     other = replace(LABEL, labels=(("traffic", None),))
-    assert not refusals.is_due(LABEL, dependencies(LABEL, SEEN))
-    assert refusals.is_due(other, dependencies(other, SEEN))
+    assert not refusals.is_due(LABEL, dependencies(LABEL, OBSERVATION))
+    assert refusals.is_due(other, dependencies(other, OBSERVATION))
     refuse(refusals, other)
     assert [one.effect for one in refusals.standing] == [other]
 
@@ -125,8 +130,8 @@ def test_others_of_its_kind_are_tried_at_once_when_one_is_done() -> None:
         refuse(refusals, effect)
     refusals.done(MAKE)
     assert [one.effect for one in refusals.standing] == [CreateNode("b"), LABEL]
-    assert refusals.is_due(CreateNode("b"), dependencies(CreateNode("b"), SEEN))
-    assert not refusals.is_due(LABEL, dependencies(LABEL, SEEN))
+    assert refusals.is_due(CreateNode("b"), dependencies(CreateNode("b"), OBSERVATION))
+    assert not refusals.is_due(LABEL, dependencies(LABEL, OBSERVATION))
 
 
 def test_one_that_changed_nothing_says_nothing_about_the_others() -> None:
@@ -134,7 +139,7 @@ def test_one_that_changed_nothing_says_nothing_about_the_others() -> None:
     for effect in (MAKE, CreateNode("b")):
         refuse(refusals, effect)
     refusals.forget(MAKE)
-    assert not refusals.is_due(CreateNode("b"), dependencies(CreateNode("b"), SEEN))
+    assert not refusals.is_due(CreateNode("b"), dependencies(CreateNode("b"), OBSERVATION))
 
 
 def test_what_is_not_asked_for_any_more_is_forgotten() -> None:
@@ -151,7 +156,7 @@ def test_what_is_not_asked_for_any_more_is_forgotten() -> None:
 def test_it_is_known_since_when_and_why_now() -> None:
     refusals = RefusedEffects(Clock())
     refuse(refusals, MAKE)
-    later = looked(now=given.at(60))
+    later = observation_with(now=given.at(60))
     refusals.refuse(refusal(MAKE, Conflict("taken", status=409), later, passing=True), None, urgent=False)
     assert [(one.since, one.reason) for one in refusals.standing] == [(given.START, "Conflict")]
 
@@ -167,7 +172,7 @@ def test_what_has_a_pace_of_its_own_is_left_alone(effect: Effect) -> None:
     refusals.keep([effect])
     refusals.done(effect)
     assert refusals.standing == ()
-    assert refusals.is_due(effect, dependencies(effect, SEEN))
+    assert refusals.is_due(effect, dependencies(effect, OBSERVATION))
 
 
 def about(kind: str) -> KubeError:
@@ -188,5 +193,5 @@ def about(kind: str) -> KubeError:
     ],
 )
 def test_who_has_refused_what(effect: Effect, error: Exception, expected: tuple[ObstacleSource, str, str]) -> None:
-    found = refusal(effect, error, SEEN, passing=False)
+    found = refusal(effect, error, OBSERVATION, passing=False)
     assert (found.source, found.about, found.reason) == expected

@@ -35,26 +35,26 @@ async def heard(stages: Stages) -> None:
         await asyncio.sleep(0)
 
 
-async def test_a_look_shows_what_was_said_last_and_has_them_asked_again(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_pass_shows_what_was_said_last_and_has_them_asked_again(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(stage_poller, "AGAIN_SECONDS", 0)
     stages = Stages()
-    asking = StagePoller(stages)
-    assert asking.said({"a": "1"}) == {}
+    poller = StagePoller(stages)
+    assert poller.said({"a": "1"}) == {}
     await heard(stages)
-    assert asking.said({"a": "1"}) == {"a": ReadProgress(1, 10)}
+    assert poller.said({"a": "1"}) == {"a": ReadProgress(1, 10)}
     await heard(stages)
-    assert asking.said({"a": "1"}) == {"a": ReadProgress(2, 10)}
+    assert poller.said({"a": "1"}) == {"a": ReadProgress(2, 10)}
 
 
 async def test_one_that_does_not_answer_keeps_nobody_waiting_and_is_shown_as_it_was() -> None:
     stages = Stages()
-    asking = StagePoller(stages)
-    asking.said({"a": "1", "d": "dumb"})
+    poller = StagePoller(stages)
+    poller.said({"a": "1", "d": "dumb"})
     await heard(stages)
     stages.answering.clear()
-    assert asking.said({"a": "1", "d": "dumb"}) == {"a": ReadProgress(1, 10)}
-    assert asking.said({}) == {}
-    assert asking.said({"a": "1"}) == {}, "what another pod said at this address is forgotten"
+    assert poller.said({"a": "1", "d": "dumb"}) == {"a": ReadProgress(1, 10)}
+    assert poller.said({}) == {}
+    assert poller.said({"a": "1"}) == {}, "what another pod said at this address is forgotten"
 
 
 async def test_nobody_is_asked_where_no_stage_runs() -> None:

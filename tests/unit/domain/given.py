@@ -375,7 +375,7 @@ def labels_of(record: NodeRecord) -> dict[str, str]:
 
 
 def observation(of: NetworkStatus, *, after: float = 0, **fields: Any) -> Observation:
-    """A look at a network with this status: every node that has not ended has a pod, every volume its claim."""
+    """An observation of a network with this status: every node that has not ended has a pod, every volume its claim."""
     known: dict[str, Any] = {
         "now": at(after),
         "namespace": "default",

@@ -13,7 +13,7 @@ from ccf_operator.api.crd import UNSEEN_STATUS
 from ccf_operator.controller.network_object import to_wire
 from ccf_operator.domain.observation import SpecReferences
 from ccf_operator.domain.pipeline import decide
-from unit.cli.phases import SCENES
+from unit.cli.phases import WORLDS
 from unit.domain.world import World
 
 
@@ -31,8 +31,8 @@ class Case:
 
 def _inputs_missing() -> World:
     world = World()
-    seen = replace(world.observe(), inputs=SpecReferences(problems=("ConfigMap constitution does not exist",)))
-    world.status = decide(seen).status
+    observed = replace(world.observe(), inputs=SpecReferences(problems=("ConfigMap constitution does not exist",)))
+    world.status = decide(observed).status
     return world
 
 
@@ -48,14 +48,14 @@ def _start_failed() -> World:
 
 
 def _lost_before_open() -> World:
-    world = SCENES["awaiting open"]()
+    world = WORLDS["awaiting open"]()
     world.kill(*world.living())
     world.settle()
     return world
 
 
 def _scaled(nodes: int) -> World:
-    world = SCENES["running"]()
+    world = WORLDS["running"]()
     world.spec = world.spec.model_copy(update={"nodes": nodes})
     world.generation += 1
     world.settle()
@@ -63,7 +63,7 @@ def _scaled(nodes: int) -> World:
 
 
 def _one_silent() -> World:
-    world = SCENES["running"]()
+    world = WORLDS["running"]()
     led = world.primary_of(world.service)
     world.silence(next(name for name, pod in world.pods.items() if pod.process and pod.process.node_id != led))
     world.settle()
@@ -80,14 +80,14 @@ def _disabled() -> World:
 
 
 def _shares_awaited() -> World:
-    world = SCENES["awaiting members"]()
+    world = WORLDS["awaiting members"]()
     world.vote()
     world.settle()
     return world
 
 
 def _decrypting() -> World:
-    world = SCENES["awaiting members"]()
+    world = WORLDS["awaiting members"]()
     world.vote()
     world.submit()
     world.settle()
@@ -95,7 +95,7 @@ def _decrypting() -> World:
 
 
 def _deleting() -> World:
-    world = SCENES["running"]()
+    world = WORLDS["running"]()
     world.deleting = True
     world.step()
     return world
@@ -116,22 +116,22 @@ def _has_no_status(of: dict[str, Any]) -> None:
 CASES = (
     Case("unseen", World, "InProgress", "Progressing", change=_has_no_status),
     Case("inputs missing", _inputs_missing, "InProgress", "Progressing"),
-    Case("awaiting open", SCENES["awaiting open"], "InProgress", "Suspended"),
+    Case("awaiting open", WORLDS["awaiting open"], "InProgress", "Suspended"),
     Case("start failed", _start_failed, "Failed", "Degraded"),
     Case("lost before open", _lost_before_open, "Failed", "Degraded"),
-    Case("running", SCENES["running"], "Current", "Healthy", ready=True),
-    Case("changed and not seen yet", SCENES["running"], "InProgress", "Progressing", ready=True, change=_is_changed),
+    Case("running", WORLDS["running"], "Current", "Healthy", ready=True),
+    Case("changed and not seen yet", WORLDS["running"], "InProgress", "Progressing", ready=True, change=_is_changed),
     Case("more nodes wanted", lambda: _scaled(4), "InProgress", "Suspended"),
     Case("fewer nodes wanted", lambda: _scaled(1), "InProgress", "Suspended", ready=True),
-    Case("one node ended", SCENES["degraded"], "InProgress", "Suspended"),
+    Case("one node ended", WORLDS["degraded"], "InProgress", "Suspended"),
     Case("one node silent", _one_silent, "InProgress", "Progressing"),
-    Case("quorum suspected", SCENES["suspected"], "Failed", "Degraded"),
-    Case("recovering", SCENES["recovering"], "InProgress", "Progressing"),
+    Case("quorum suspected", WORLDS["suspected"], "Failed", "Degraded"),
+    Case("recovering", WORLDS["recovering"], "InProgress", "Progressing"),
     Case("recovery disabled", _disabled, "Failed", "Degraded"),
-    Case("approval required", SCENES["awaiting approval"], "Failed", "Degraded"),
-    Case("paused", SCENES["paused"], "Failed", "Degraded"),
-    Case("volumes found", SCENES["volumes found"], "Failed", "Degraded"),
-    Case("service offered", SCENES["awaiting members"], "InProgress", "Suspended"),
+    Case("approval required", WORLDS["awaiting approval"], "Failed", "Degraded"),
+    Case("paused", WORLDS["paused"], "Failed", "Degraded"),
+    Case("volumes found", WORLDS["volumes found"], "Failed", "Degraded"),
+    Case("service offered", WORLDS["awaiting members"], "InProgress", "Suspended"),
     Case("shares awaited", _shares_awaited, "InProgress", "Suspended"),
     Case("decrypting", _decrypting, "InProgress", "Progressing"),
     Case("deleting", _deleting, "Terminating", "Progressing", change=_is_deleted),

@@ -14,18 +14,18 @@ from unit.domain.given import OLD, attempt, candidate, context, end, ended_conta
 STUCK = {"ccf": ContainerView(), "stage": ContainerView(waiting_reason="ImagePullBackOff")}
 
 
-def down(*pods: PodView, **seen: Any) -> Context:
-    work = context(status(record("a"), record("b", ended=end())), pods={p.name: p for p in pods}, **seen)
-    terminate_network(work, find_deletion(work))
-    return work
+def down(*pods: PodView, **observed: Any) -> Context:
+    ctx = context(status(record("a"), record("b", ended=end())), pods={p.name: p for p in pods}, **observed)
+    terminate_network(ctx, find_deletion(ctx))
+    return ctx
 
 
-def asked(*pods: PodView, **seen: Any) -> list[Effect]:
-    return to_pods(down(*pods, **seen))
+def asked(*pods: PodView, **observed: Any) -> list[Effect]:
+    return to_pods(down(*pods, **observed))
 
 
-def to_pods(work: Context) -> list[Effect]:
-    return [effect for effect in work.effects if not isinstance(effect, AnnotateClaim | PublishEvent)]
+def to_pods(ctx: Context) -> list[Effect]:
+    return [effect for effect in ctx.effects if not isinstance(effect, AnnotateClaim | PublishEvent)]
 
 
 def test_a_running_node_is_ended_and_its_end_waited_for() -> None:
@@ -56,23 +56,23 @@ def test_pods_that_are_not_on_record_are_taken_down_too() -> None:
 
 
 def test_it_is_said_and_nothing_runs_on() -> None:
-    work = down(pod("a"))
-    assert work.status.phase is Phase.DELETING
-    assert {r.name: r.stop for r in work.status.nodes} == {"a": "Deleted", "b": "Deleted"}
-    again = context(work.status, pods={"a": pod("a", deleting=True)}, after=60)
+    ctx = down(pod("a"))
+    assert ctx.status.phase is Phase.DELETING
+    assert {r.name: r.stop for r in ctx.status.nodes} == {"a": "Deleted", "b": "Deleted"}
+    again = context(ctx.status, pods={"a": pod("a", deleting=True)}, after=60)
     terminate_network(again, find_deletion(again))
-    assert again.status == work.status
+    assert again.status == ctx.status
     assert [event.reason for event in again.status.pending_events] == ["Deleting"]
 
 
 def test_in_the_middle_of_a_recovery_too() -> None:
-    work = context(status(record("r-a", attempt=1), attempt=attempt(candidate("a"))), pods={"r-a": pod("r-a")})
-    terminate_network(work, find_deletion(work))
-    assert to_pods(work) == [DeletePod("r-a", "uid-r-a")]
+    ctx = context(status(record("r-a", attempt=1), attempt=attempt(candidate("a"))), pods={"r-a": pod("r-a")})
+    terminate_network(ctx, find_deletion(ctx))
+    assert to_pods(ctx) == [DeletePod("r-a", "uid-r-a")]
 
 
 def test_members_are_not_waited_for_any_more() -> None:
     people = MembersStatus(active=1, total=2, not_active=["bob"])
-    work = context(status(record("a"), governance=GovernanceStatus(service=OLD, members=people)))
-    terminate_network(work, find_deletion(work))
-    assert work.status.governance is None
+    ctx = context(status(record("a"), governance=GovernanceStatus(service=OLD, members=people)))
+    terminate_network(ctx, find_deletion(ctx))
+    assert ctx.status.governance is None

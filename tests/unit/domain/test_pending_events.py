@@ -15,7 +15,7 @@ def events(*reasons: str) -> list[PendingEvent]:
     return made
 
 
-def test_events_of_one_look_keep_their_order_and_are_told_apart() -> None:
+def test_events_of_one_pass_keep_their_order_and_are_told_apart() -> None:
     told = events("Lost", "Lost", "Started")
     assert sorted(event.at for event in told) == [event.at for event in told]
     assert len({publication(event) for event in told}) == 3

@@ -38,8 +38,8 @@ def refused(effect: Effect, about: str = "Pod r-a", since: float = 0, **fields: 
     return RefusedEffect(effect, ObstacleSource.API_SERVER, about, "WebhookFailed", WORDS, at(since), **fields)
 
 
-def look(of: Attempt, *refusals: RefusedEffect, after: float, pods: dict[str, Any] | None = None) -> Plan:
-    """A look at an attempt: the nodes a, b and c have ended, candidates' pods are as given."""
+def reconcile(of: Attempt, *refusals: RefusedEffect, after: float, pods: dict[str, Any] | None = None) -> Plan:
+    """A pass over an attempt: the nodes a, b and c have ended, candidates' pods are as given."""
     ended = [given.record(name, ended=given.end(), stop="Fenced", released=True) for name in "abc"]
     nodes = [
         given.record(
@@ -65,7 +65,7 @@ def attempted(plan: Plan) -> Attempt:
 
 
 def test_a_candidate_whose_pod_is_refused_is_never_late_and_says_who_refuses_it() -> None:
-    plan = look(given.attempt(given.candidate("a")), refused(CreateNode("r-a")), after=100_000)
+    plan = reconcile(given.attempt(given.candidate("a")), refused(CreateNode("r-a")), after=100_000)
     (found,) = attempted(plan).candidates
     assert (found.stage, found.result) == (CandidateStage.REFUSED, None)
     assert found.detail is not None
@@ -80,7 +80,7 @@ def test_a_candidate_whose_pod_is_refused_is_never_late_and_says_who_refuses_it(
 
 def test_the_time_of_a_candidate_begins_when_its_pod_is_not_refused_any_more() -> None:
     waiting = given.candidate("a", stage=CandidateStage.REFUSED)
-    plan = look(given.attempt(waiting), after=100_000)
+    plan = reconcile(given.attempt(waiting), after=100_000)
     (found,) = attempted(plan).candidates
     assert found.result is None
     assert found.created_at == at(100_000)
@@ -105,14 +105,14 @@ def test_where_the_others_suffice_a_refused_candidate_is_done_without_after_a_wh
         )
         status = given.status(*ended, *nodes, none, attempt=three, configuration=given.configuration("a", "b", "c"))
         pods = {f"r-{name}": given.pod(f"r-{name}") for name in "bc"}
-        seen = given.observation(status, after=100, pods=pods, refusals=(refused(CreateNode("r-a"), since=since),))
-        found = attempted(decide(seen)).candidates[0]
+        observed = given.observation(status, after=100, pods=pods, refusals=(refused(CreateNode("r-a"), since=since),))
+        found = attempted(decide(observed)).candidates[0]
         assert found.result is expected, since
         assert (found.node is None) == (expected is not None)
 
 
 def test_where_they_do_not_suffice_it_is_waited_for() -> None:
-    plan = look(
+    plan = reconcile(
         given.attempt(
             given.candidate("a"), given.candidate("b", node=None, result=CandidateResult.EMPTY, stage="Done")
         ),

@@ -14,7 +14,7 @@ from unit.domain.given import at, attempt, context, inputs, record, status
 from unit.domain.world import World
 
 
-def pace(world: World) -> float:
+def requeue_delay(world: World) -> float:
     return world.step().wake_after
 
 
@@ -32,12 +32,12 @@ def lost_with_silent_candidates() -> World:
 def test_nothing_going_on_is_looked_at_seldom() -> None:
     world = World().running()
     world.settle()
-    assert pace(world) == STEADY
+    assert requeue_delay(world) == STEADY
 
 
 def test_a_node_that_has_just_started_is_asked_again_at_once_and_later_with_patience() -> None:
     world = lost_with_silent_candidates()
-    assert pace(world) == EAGER
+    assert requeue_delay(world) == EAGER
     later = replace(world.observe(), now=world.now + JUST_STARTED + timedelta(seconds=1))
     assert decide(later).wake_after == BUSY
 
@@ -48,9 +48,9 @@ def test_members_are_waited_for_without_haste_until_they_have_accepted() -> None
     world.settle()
     world.now += JUST_STARTED
     assert world.phase() is Phase.AWAITING_MEMBERS
-    assert pace(world) == WAITING
+    assert requeue_delay(world) == WAITING
     world.vote()
-    assert pace(world) == BUSY
+    assert requeue_delay(world) == BUSY
 
 
 LONG_AGO = at(-3600)

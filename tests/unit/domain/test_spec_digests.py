@@ -117,9 +117,9 @@ def test_claims_are_made_of_the_storage() -> None:
 
 def first_node() -> NodeRecord:
     """A first node, just planned."""
-    work = context(status())
-    work.apply(*plan_first_node(work))
-    return work.status.nodes[0]
+    ctx = context(status())
+    ctx.apply(*plan_first_node(ctx))
+    return ctx.status.nodes[0]
 
 
 def test_a_first_node_is_made_of_its_files_too() -> None:

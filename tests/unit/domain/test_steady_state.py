@@ -106,16 +106,16 @@ def test_nor_may_one_whose_volumes_are_read_more_often() -> None:
 
 @pytest.mark.parametrize(("minutes", "stays"), [(5, True), (55, True), (60, False)])
 def test_time_alone_brings_no_pass_before_the_resync(minutes: int, stays: bool) -> None:
-    seen = at_rest(storage={"scrubInterval": "0s"}).observe()
-    assert LastPass(seen, decide(seen).effects).stays_steady(seen.now + timedelta(minutes=minutes)) is stays
+    observed = at_rest(storage={"scrubInterval": "0s"}).observe()
+    assert LastPass(observed, decide(observed).effects).stays_steady(observed.now + timedelta(minutes=minutes)) is stays
 
 
 def test_what_is_due_by_the_clock_brings_one() -> None:
-    seen = at_rest(storage={"scrubInterval": "30m"}).observe()
-    assert not LastPass(seen, decide(seen).effects).stays_steady(seen.now + timedelta(minutes=45))
+    observed = at_rest(storage={"scrubInterval": "30m"}).observe()
+    assert not LastPass(observed, decide(observed).effects).stays_steady(observed.now + timedelta(minutes=45))
 
 
 def test_one_pass_is_enough_unless_it_does_more_than_every_pass_does() -> None:
-    seen = at_rest(storage={"scrubInterval": "30m"}).observe()
-    assert only_maintains(decide(seen).effects)
-    assert not only_maintains(decide(replace(seen, now=seen.now + timedelta(minutes=45))).effects)
+    observed = at_rest(storage={"scrubInterval": "30m"}).observe()
+    assert only_maintains(decide(observed).effects)
+    assert not only_maintains(decide(replace(observed, now=observed.now + timedelta(minutes=45))).effects)

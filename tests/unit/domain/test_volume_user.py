@@ -10,7 +10,7 @@ from ccf_operator.domain.volume_user import with_volume_user
 from unit.domain.given import configuration, observation, pod, quorum, record, spec, status
 
 
-def seen(*, recorded: int | None, a: int | None, b: int | None = None, leads: bool = True) -> Observation:
+def observation_with(*, recorded: int | None, a: int | None, b: int | None = None, leads: bool = True) -> Observation:
     """Two nodes, `a` the primary, whose pods run as these users."""
     of = status(record("a"), record("b"), configuration=configuration("a", "b"), run_as_user=recorded)
     pods = {name: pod(name, run_as_user=user) for name, user in (("a", a), ("b", b))}
@@ -18,18 +18,18 @@ def seen(*, recorded: int | None, a: int | None, b: int | None = None, leads: bo
 
 
 @pytest.mark.parametrize(
-    ("looked", "user"),
+    ("observed", "user"),
     [
-        (seen(recorded=None, a=1000), 1000),
-        (seen(recorded=None, a=1000, leads=False), None),
-        (seen(recorded=1000, a=2000, b=1000), 1000),
-        (seen(recorded=7, a=1000, b=1000), 1000),
-        (seen(recorded=7, a=1000, b=1000, leads=False), 7),
+        (observation_with(recorded=None, a=1000), 1000),
+        (observation_with(recorded=None, a=1000, leads=False), None),
+        (observation_with(recorded=1000, a=2000, b=1000), 1000),
+        (observation_with(recorded=7, a=1000, b=1000), 1000),
+        (observation_with(recorded=7, a=1000, b=1000, leads=False), 7),
     ],
     ids=["the primary's", "not known yet", "the first counts", "edited", "nobody to ask"],
 )
-def test_the_user_of_the_volumes_is_on_record(looked: Observation, user: int | None) -> None:
-    assert decide(looked).status.run_as_user == user
+def test_the_user_of_the_volumes_is_on_record(observed: Observation, user: int | None) -> None:
+    assert decide(observed).status.run_as_user == user
 
 
 @pytest.mark.parametrize(

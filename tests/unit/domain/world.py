@@ -298,7 +298,7 @@ class World:
             leader = self.history.ccf.leader(service.key)
             assert leader is not None, "nobody leads it"
             self.history.ccf.write(leader)
-            self.history.note_committed(leader)
+            self.history.record_committed(leader)
         return service.commit
 
     def accept(self) -> None:

@@ -17,9 +17,9 @@ def raw(**status: Any) -> dict[str, Any]:
 
 
 def test_a_pod_that_its_kubelet_has_rejected_says_why_and_has_no_containers() -> None:
-    seen = pod_view(raw(phase="Failed", reason="NodeAffinity", message="Pod was rejected: node affinity"))
-    assert (seen.phase, seen.reason, seen.message) == ("Failed", "NodeAffinity", "Pod was rejected: node affinity")
-    assert (seen.stage, seen.ccf) == (ContainerView(), ContainerView())
+    view = pod_view(raw(phase="Failed", reason="NodeAffinity", message="Pod was rejected: node affinity"))
+    assert (view.phase, view.reason, view.message) == ("Failed", "NodeAffinity", "Pod was rejected: node affinity")
+    assert (view.stage, view.ccf) == (ContainerView(), ContainerView())
 
 
 def test_a_pod_that_is_not_ready_says_why_and_what_it_mounts() -> None:
@@ -27,9 +27,9 @@ def test_a_pod_that_is_not_ready_says_why_and_what_it_mounts() -> None:
     found = raw(conditions=[{**ready, "lastTransitionTime": "2026-01-01T00:00:00Z"}])
     found["spec"]["securityContext"] = {"runAsUser": 1000}
     found["spec"]["volumes"] = [{"emptyDir": {}}, {"persistentVolumeClaim": {"claimName": "ledger-0"}}]
-    seen = pod_view(found)
-    assert seen.not_ready == NotReady("ReadinessGatesNotReady", "gate", moment("2026-01-01T00:00:00Z"))
-    assert (seen.volume, seen.run_as_user) == ("ledger-0", 1000)
+    view = pod_view(found)
+    assert view.not_ready == NotReady("ReadinessGatesNotReady", "gate", moment("2026-01-01T00:00:00Z"))
+    assert (view.volume, view.run_as_user) == ("ledger-0", 1000)
     assert pod_view(raw(conditions=[{**ready, "status": "True"}])).not_ready is None
 
 
@@ -38,15 +38,15 @@ def test_a_pod_that_reads_a_volume_is_known_by_its_earlier_name_too(name: str) -
     """One that an earlier operator has made may end after the upgrade."""
     found = raw(containerStatuses=[{"name": name, "state": {"terminated": {"exitCode": 0, "message": "{}"}}}])
     found["metadata"]["labels"] = {ROLE: name}
-    seen = pod_view(found)
-    assert (is_volume_scanner(seen), only_reads(seen), seen.others) == (True, True, {})
-    assert seen.scanner.terminated is not None
-    assert seen.scanner.terminated.message == "{}"
+    view = pod_view(found)
+    assert (is_volume_scanner(view), only_reads(view), view.others) == (True, True, {})
+    assert view.scanner.terminated is not None
+    assert view.scanner.terminated.message == "{}"
 
 
 def test_a_pod_that_nobody_has_spoken_of_has_no_reason() -> None:
-    seen = pod_view(raw())
-    assert (seen.phase, seen.reason, seen.message) == ("Pending", "", "")
+    view = pod_view(raw())
+    assert (view.phase, view.reason, view.message) == ("Pending", "", "")
 
 
 @pytest.mark.parametrize("command", Command)
@@ -54,8 +54,8 @@ def test_what_a_node_writes_is_known_by_its_spec_whatever_becomes_of_its_labels(
     order = order_of(command)
     made = rendered(order)
     made["metadata"] |= {"uid": "u", "labels": {}}
-    seen = pod_view(made)
-    assert (seen.volume, seen.generation) == (order.record.volume, order.record.generation)
+    view = pod_view(made)
+    assert (view.volume, view.generation) == (order.record.volume, order.record.generation)
 
 
 @pytest.mark.parametrize(
@@ -107,19 +107,19 @@ def test_an_event_has_the_times_of_whoever_wrote_it(fields: dict[str, Any], firs
 
 def test_an_event_without_any_time_says_nothing_and_the_words_are_told_without_what_was_put_before() -> None:
     assert event_view({"metadata": {}, "reason": "FailedMount"}) is None
-    seen = event_view({"metadata": {}, **KUBELET, "note": "(combined from similar events): no disk"})
-    assert seen is not None
-    assert seen.message == "no disk"
+    view = event_view({"metadata": {}, **KUBELET, "note": "(combined from similar events): no disk"})
+    assert view is not None
+    assert view.message == "no disk"
 
 
 def test_of_a_machine_it_is_seen_whether_it_is_cordoned_and_whether_it_goes() -> None:
-    seen = machine_view({"metadata": {"name": "m1", "uid": "u"}})
-    assert not seen.cordoned
-    assert not seen.deleting
+    view = machine_view({"metadata": {"name": "m1", "uid": "u"}})
+    assert not view.cordoned
+    assert not view.deleting
     going = {"name": "m1", "uid": "u", "deletionTimestamp": clock(1)}
-    seen = machine_view({"metadata": going, "spec": {"unschedulable": True}})
-    assert seen.cordoned
-    assert seen.deleting
+    view = machine_view({"metadata": going, "spec": {"unschedulable": True}})
+    assert view.cordoned
+    assert view.deleting
 
 
 @pytest.mark.parametrize(

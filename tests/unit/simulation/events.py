@@ -51,11 +51,11 @@ def _machine(history: History, pick: int) -> Machine:
     return machines[pick % len(machines)]
 
 
-def _look(history: History, pick: int, how: int) -> None:
+def _pass(history: History, pick: int, how: int) -> None:
     history.reconcile(stop_after=how if pick == 1 else None, lost_update=pick == 2)
 
 
-def _looks(history: History, pick: int, how: int) -> None:
+def _passes(history: History, pick: int, how: int) -> None:
     for _ in range(how + 1):
         history.reconcile()
 
@@ -100,7 +100,7 @@ def _lie(history: History, pod: Pod, how: int) -> None:
         pod.process.lie = 1 + how % 3
 
 
-def _torn_look(history: History, pick: int, how: int) -> None:
+def _torn_pass(history: History, pick: int, how: int) -> None:
     """Something happens while the operator looks: what it saw of the cluster is older than what nodes say."""
     meanwhile: tuple[Callable[[], None], ...] = (
         lambda: _on_pod(lambda history, pod, how: history.kill(pod.name))(history, pick, how),
@@ -325,9 +325,9 @@ PUT_BACK: dict[str, Callable[[History, int, int], None]] = {
 """A status of before is put back, or somebody edits it."""
 
 HAPPENS: dict[str, Callable[[History, int, int], None]] = {
-    "look": _look,
-    "torn look": _torn_look,
-    "looks": _looks,
+    "pass": _pass,
+    "torn pass": _torn_pass,
+    "passes": _passes,
     "write": _write,
     "kill": _on_pod(lambda history, pod, how: history.kill(pod.name)),
     "delete": _on_pod(lambda history, pod, how: history.delete_by_hand(pod.name)),
@@ -373,16 +373,16 @@ LOSSY = frozenset({"power cut", "lose claim", "damage", "lie", "take finalizer",
 
 UNDECIDED = tuple(kind for kind in HAPPENS if kind not in PEOPLE)
 HARMLESS = tuple(kind for kind in UNDECIDED if kind not in LOSSY)
-_OFTEN = ("look", "looks", "looks", "write", "kill", "delete", "accept", "shares")
+_OFTEN = ("pass", "passes", "passes", "write", "kill", "delete", "accept", "shares")
 
 
 def events(*kinds: str, least: int = 12, most: int = 60) -> st.SearchStrategy[list[Event]]:
-    """Sequences of events of these kinds, in which looks, writes, ends and members' acts are frequent."""
+    """Sequences of events of these kinds, in which passes, writes, ends and members' acts are frequent."""
     drawn = st.sampled_from([*kinds, *(kind for kind in _OFTEN if kind in kinds)])
     return st.lists(st.builds(Event, drawn, st.integers(0, 31), st.integers(0, 7)), min_size=least, max_size=most)
 
 
-def story(*steps: str | tuple[str, int, int]) -> list[Event]:
+def event_sequence(*steps: str | tuple[str, int, int]) -> list[Event]:
     """Events that were found to go wrong once; a name alone stands for its first kind."""
     return [Event(step, 0, 0) if isinstance(step, str) else Event(*step) for step in steps]
 

@@ -62,12 +62,12 @@ class GovernedHistory(History):
 
     def observe(self, between: Callable[[], object] = lambda: None) -> Observation:
         self.recorded = self.status.high_water_mark
-        seen = replace(super().observe(between), operator_member=OperatorMemberView("bank-operator", MEMBER))
-        whom = governance_target(seen)
+        observation = replace(super().observe(between), operator_member=OperatorMemberView("bank-operator", MEMBER))
+        whom = governance_target(observation)
         pod = self.cluster.pods.get(whom.name) if whom is not None else None
         if pod is None or not self.hears(pod) or pod.process is None:
-            return seen
-        return replace(seen, governance=self.consortium.said(pod.process))
+            return observation
+        return replace(observation, governance=self.consortium.said(pod.process))
 
     def trusted(self) -> frozenset[str]:
         """CCF node ids of those who are part of the service."""

@@ -1,4 +1,4 @@
-"""A network's history: the operator's looks, what fate, clients and members do, and what must hold at every moment."""
+"""A network's history: the operator's passes, what fate, clients and members do, and what must hold at every moment."""
 
 from __future__ import annotations
 
@@ -217,10 +217,10 @@ class History:
 
         `between` happens while it looks.
         """
-        seen = self.observe(between)
-        plan = decide(seen)
+        observation = self.observe(between)
+        plan = decide(observation)
         assert_told(plan.status)
-        assert_refusals_are_told(seen, plan.status)
+        assert_refusals_are_told(observation, plan.status)
         self.asked += 1
         if not lost_update:
             if plan.status != self.status:
@@ -228,14 +228,14 @@ class History:
             self.status = _as_persisted(plan.status) if self.asked % 8 == 0 else plan.status
             self.must.check_written(self)
             self.decided |= {effect for effect in plan.effects if isinstance(effect, fx.PublishEvent)}
-            left_behind = [(effect, self.status) for effect in self._do(plan, seen, stop_after)]
+            left_behind = [(effect, self.status) for effect in self._do(plan, observation, stop_after)]
             if self.leaves_late:
                 self.do_late()
             self.late += left_behind
         self.pass_time(min(plan.wake_after, 2.0))
         return plan
 
-    def _do(self, plan: Plan, seen: Observation, stop_after: int | None) -> list[fx.Effect]:
+    def _do(self, plan: Plan, observation: Observation, stop_after: int | None) -> list[fx.Effect]:
         """Carry out a plan until the operator stops; what is left of it."""
         self.refusals.keep(plan.effects)
         if stop_after is None and self.dies_after is not None:
@@ -244,7 +244,7 @@ class History:
             left = self.dies_after - len(traces)
             self.dies_after = left if left >= 0 else None
         for effect in plan.effects[:stop_after]:
-            self._try(effect, seen)
+            self._try(effect, observation)
         if stop_after is None:
             return []
         self.refusals = RefusedEffects(self._seconds)  # another operator knows nothing of what this one was refused
@@ -256,18 +256,18 @@ class History:
             return self.cluster.identity != _identity_of(self.status)
         return not isinstance(effect, fx.ApplyServices | _APPLIED)
 
-    def _try(self, effect: fx.Effect, seen: Observation) -> None:
+    def _try(self, effect: fx.Effect, observation: Observation) -> None:
         """Carry out an effect, unless it waits for its next try or the API server refuses it."""
-        if not self.refusals.is_due(effect, dependencies(effect, seen)):
+        if not self.refusals.is_due(effect, dependencies(effect, observation)):
             return
         if isinstance(effect, fx.CreateNode):
             record = self.status.node(effect.node)
             assert record is not None, "a node is created only when it is on record"
-            planned = spec_of_node(seen.spec, seen.inputs, record, self.status.current_revision)
+            planned = spec_of_node(observation.spec, observation.inputs, record, self.status.current_revision)
             assert planned is not None, f"{effect.node} cannot be made any more"
         if type(effect) in self.refused:
-            no = refusal(effect, Forbidden("a policy says no", status=403), seen, passing=False)
-            self.refusals.refuse(no, dependencies(effect, seen), urgent=self.status.attempt is not None)
+            no = refusal(effect, Forbidden("a policy says no", status=403), observation, passing=False)
+            self.refusals.refuse(no, dependencies(effect, observation), urgent=self.status.attempt is not None)
         else:
             self.carry_out(effect, self.status)
             self.refusals.done(effect)
@@ -292,9 +292,9 @@ class History:
                 self.cluster.reclaim(volume, persistent_volume)
             case fx.ApplyIdentity(instead_of):
                 self._tell_clients(instead_of, status)
-            case fx.AnnotateClaim(volume, uid, facts):
-                self.must.nothing_older_is_written(self, volume, facts, status)
-                self.cluster.annotate_claim(volume, uid, facts)
+            case fx.AnnotateClaim(volume, uid, annotation):
+                self.must.nothing_older_is_written(self, volume, annotation, status)
+                self.cluster.annotate_claim(volume, uid, annotation)
             case fx.CreateVolumeSnapshot(name):
                 self.volume_snapshots.setdefault(
                     name, VolumeSnapshotView(name, name, ready=self.snapshots_become_ready)
@@ -313,7 +313,7 @@ class History:
                 self.cluster.create_node(node, status, self.now, image, is_late=status is not self.status)
             case fx.DeletePod(name, uid, _):
                 self.must.rule_2_nothing_needed_is_ended(self, name, uid, status)
-                self.must.note_end_by_operator(self, name, uid)
+                self.must.record_end_by_operator(self, name, uid)
                 self.cluster.delete_pod(name, uid)
             case fx.ReleasePod(name, uid):
                 self.must.rule_2_nothing_is_released_that_runs(self, name, uid, status)
@@ -353,14 +353,14 @@ class History:
         had_claims = bool(self.cluster.claims)
         self.cluster.tick(self.now)
         if had_claims:
-            self._note_last_claim()
+            self._record_last_claim()
         self.ccf.tick()
         self.check()
 
-    def settle(self, looks: int = 80) -> None:
+    def settle(self, passes: int = 80) -> None:
         """Look until nothing changes any more."""
         before = None
-        for _ in range(looks):
+        for _ in range(passes):
             self.reconcile()
             after = (self.status, self.cluster.outline())
             if after == before:
@@ -397,7 +397,7 @@ class History:
             return
         followers = None if to is None else [self.process(n) for n in to if n in self.cluster.pods]
         self.ccf.write(leader, followers)
-        self.note_committed(leader)
+        self.record_committed(leader)
         self.check()
 
     def append_in_vain(self, name: str, count: int) -> None:
@@ -407,7 +407,7 @@ class History:
             for _ in range(count):
                 process.append(Entry(process.view, f"in vain {name} {len(process.log)}"))
 
-    def note_committed(self, leader: Process) -> None:
+    def record_committed(self, leader: Process) -> None:
         """What clients of an open service see."""
         if status_of(leader.log[: leader.commit]) != OPEN or self.must.is_forgone(leader):
             return
@@ -536,7 +536,7 @@ class History:
         self.statuses.clear()
         self._replace_status(NetworkStatus())
         if not (self.cluster.pods or self.cluster.config_maps):
-            self._note_last_claim()
+            self._record_last_claim()
 
     def put_back(self, age: int) -> None:
         """Somebody puts an older status back: that of so many writes before."""
@@ -547,13 +547,13 @@ class History:
         """Somebody puts this status back."""
         self.cluster.forgetful = True
         self._replace_status(status)
-        self._note_last_claim()
+        self._record_last_claim()
 
     def edit_status(self, **fields: object) -> None:
         """Somebody edits the status."""
         self.cluster.forgetful = True
         self._replace_status(self.status.model_copy(update=fields, deep=True))
-        self._note_last_claim()
+        self._record_last_claim()
 
     def _replace_status(self, status: NetworkStatus) -> None:
         self.status = _as_persisted(status)
@@ -586,14 +586,14 @@ class History:
         """A person deletes a claim that no running pod uses; after the last one only the status tells of a past."""
         if not any(p.volume == name and p.process and p.process.alive for p in self.cluster.pods.values()):
             self.lost_claims.add((name, self.cluster.claims.pop(name).uid))
-            self._note_last_claim()
+            self._record_last_claim()
 
     def lose_identity(self) -> None:
         """Somebody deletes what clients are told."""
         self.cluster.identity = None
-        self._note_last_claim()
+        self._record_last_claim()
 
-    def _note_last_claim(self) -> None:
+    def _record_last_claim(self) -> None:
         """With the last claim goes what tells of a past, where status and identity are gone too."""
         if not self.cluster.claims and self.status.service.public_key is None and self.cluster.identity is None:
             self._give_up_all()
@@ -717,8 +717,8 @@ class History:
         return pod is not None and not (pod.rejected is not None and pod.deleting and pod.seen.terminated is None)
 
     def is_whole(self) -> bool:
-        fit = sum(record.serving for record in self.status.nodes)
-        told = self.status.phase is Phase.RUNNING and fit == self.spec.nodes and not self.status.next_step
+        serving = sum(record.serving for record in self.status.nodes)
+        told = self.status.phase is Phase.RUNNING and serving == self.spec.nodes and not self.status.next_step
         return told and self.leader() is not None and self.is_rolled_out()
 
     def is_rolled_out(self) -> bool:

@@ -88,14 +88,14 @@ class Invariants:
         """All that there was is lost, and given up: the next service is the first."""
         self._opened = dict.fromkeys(self._opened, -1)
 
-    def note_committed(self, service: str, tx_id: TxID) -> None:
+    def record_committed(self, service: str, tx_id: TxID) -> None:
         """What a service has committed that was never seen here."""
         self._committed.setdefault(service, set()).add(tx_id)
 
     def check(self, history: History) -> None:
         """At any moment."""
-        self._note_what_was_opened(history)
-        self._note_what_was_committed(history)
+        self._record_what_was_opened(history)
+        self._record_what_was_committed(history)
         self.rule_4_ancestors_stay_as_they_are(history)
         self.rule_8_the_winner_has_all_that_was_committed(history)
         self.rule_9_the_mark_was_committed_by_the_open_service(history)
@@ -107,11 +107,11 @@ class Invariants:
     def check_written(self, history: History) -> None:
         """Whenever the operator has written the status, before it does anything."""
         self.blocked_names_its_cause_and_its_command(history)
-        self._note_what_was_said(history)
-        self._note_what_was_opened(history)
-        self._note_what_was_committed(history)
+        self._record_what_was_said(history)
+        self._record_what_was_opened(history)
+        self._record_what_was_committed(history)
         self.rule_1_attempts_follow_one_another(history)
-        self._note_what_was_given_up(history)
+        self._record_what_was_given_up(history)
         self.rule_2_who_is_said_to_have_ended_has(history)
         self.rule_5_all_candidates_start_at_once(history)
         self.rule_6_results_are_what_they_seem(history)
@@ -143,7 +143,7 @@ class Invariants:
                 raise Violation(f"{change.what}: those who stay are no quorum with all that was committed")
         self._caught_up |= {p.node_id for p in history.ccf.group(leader) if len(p.log) >= leader.commit}
 
-    def note_end_by_operator(self, history: History, name: str, uid: str) -> None:
+    def record_end_by_operator(self, history: History, name: str, uid: str) -> None:
         """The operator has a pod deleted; of an attempt other rules say whose end it may bring about."""
         if history.status.attempt is not None:
             return
@@ -221,7 +221,7 @@ class Invariants:
         if pod.process is not None and pod.process.alive and name not in _by_word(known):
             raise Violation(f"{name} is released while it runs")
 
-    def _note_what_was_said(self, history: History) -> None:
+    def _record_what_was_said(self, history: History) -> None:
         """Somebody's word that a machine is gone is good until what runs there is heard.
 
         Then it was wrong, and to be silent once more is no proof of anything.
@@ -246,7 +246,7 @@ class Invariants:
         chosen = attempt is not None and attempt.winner is not None and attempt.base_service in self._forgone
         return chosen or bool(status.prior_networks and self._forgone)
 
-    def _note_what_was_given_up(self, history: History) -> None:
+    def _record_what_was_given_up(self, history: History) -> None:
         """With one of two services a person gives up what it alone has committed, having been told so."""
         before, now = self._attempt, history.status.attempt
         if before is None or (now is not None and now.number == before.number):
@@ -287,11 +287,11 @@ class Invariants:
 
     # What is written besides the status
 
-    def nothing_older_is_written(self, history: History, volume: str, facts: str, status: NetworkStatus) -> None:
+    def nothing_older_is_written(self, history: History, volume: str, annotation: str, status: NetworkStatus) -> None:
         """No older fact takes the place of a newer one, but by a person's decision."""
         claim = history.cluster.claims.get(volume)
         before = read_annotation(claim.annotations.get(VOLUME_ANNOTATION)) if claim is not None else None
-        after = read_annotation(facts)
+        after = read_annotation(annotation)
         if before is None or after is None or status.adopted is not None or before.network_uid != after.network_uid:
             return
         if after.recovery_count < before.recovery_count:
@@ -389,7 +389,7 @@ class Invariants:
         for seqno in lost:
             del history.committed[seqno]
 
-    def _note_what_was_committed(self, history: History) -> None:
+    def _record_what_was_committed(self, history: History) -> None:
         for process in history.ccf.processes.values():
             seen = self._seen_commit.get(process.pod, 0)
             if process.alive and process.commit > seen:
@@ -424,7 +424,7 @@ class Invariants:
             if not told and history.status.outdated is None:
                 raise Violation(f"two services are open, and the status says {history.status.reason}")
 
-    def _note_what_was_opened(self, history: History) -> None:
+    def _record_what_was_opened(self, history: History) -> None:
         """Of the services recovered from one, no two are ever opened, as long as anything is left of the first."""
         for process in history.ccf.processes.values():
             committed = process.log[: process.commit]

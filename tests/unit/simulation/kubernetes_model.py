@@ -230,10 +230,10 @@ class Kubernetes:
         if name not in self.claims:
             self.claims[name] = Claim(self._uid(), self.network_uid, waits_for=volume, name=name, volume=volume)
 
-    def annotate_claim(self, name: str, uid: str, facts: str) -> None:
+    def annotate_claim(self, name: str, uid: str, annotation: str) -> None:
         claim = self.claims.get(name)
         if claim is not None and claim.uid == uid:
-            claim.annotations[labels.VOLUME_ANNOTATION] = facts
+            claim.annotations[labels.VOLUME_ANNOTATION] = annotation
 
     def scan(self, volume: str, claim_uid: str, now: datetime) -> None:
         name = names.volume_scanner("bank", claim_uid)

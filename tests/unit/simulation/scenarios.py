@@ -80,8 +80,8 @@ def ends_with_a_person(history: History) -> None:
     assert history.status.attempt.winner is None
 
 
-def reconcile_until(history: History, what: Callable[[], object], looks: int = 60) -> None:
-    for _ in range(looks):
+def reconcile_until(history: History, what: Callable[[], object], passes: int = 60) -> None:
+    for _ in range(passes):
         if what():
             return
         history.reconcile()
@@ -206,7 +206,7 @@ def a_candidate_that_could_be_no_better_hangs() -> None:
     kill(history)
     reconcile_until(history, lambda: len(history.processes()) == 3)
     freeze_candidates(history, *[pod.volume for pod in history.processes()[1:]])
-    reconcile_until(history, lambda: chosen(history), looks=5)
+    reconcile_until(history, lambda: chosen(history), passes=5)
     ends_whole(history)
 
 
@@ -1216,18 +1216,18 @@ def it_is_refused_to_end_the_losers() -> None:
 
 def the_namespace_is_deleted_at_any_moment() -> None:
     """Whatever the network waits for, that nothing comes of it is said."""
-    for looks in (0, 2, 4, 14, None):
-        history = opened() if looks is not None else History(3)
+    for passes in (0, 2, 4, 14, None):
+        history = opened() if passes is not None else History(3)
         kill(history)
-        for _ in range(looks or 0):
+        for _ in range(passes or 0):
             history.reconcile()
             history.accept()
             history.submit_shares()
         history.cluster.namespace_terminating = True
         for _ in range(10):
             history.reconcile()
-        assert "Namespace default: NamespaceTerminating" in history.status.message, looks
-        assert history.status.next_step, looks
+        assert "Namespace default: NamespaceTerminating" in history.status.message, passes
+        assert history.status.next_step, passes
         assert "makes claims anew" not in history.status.next_step
 
 

@@ -37,21 +37,23 @@ def assert_told(status: NetworkStatus) -> None:
         assert not any(words in status.next_step for words in _ENDS), status.next_step
 
 
-def assert_refusals_are_told(seen: Observation, status: NetworkStatus) -> None:
+def assert_refusals_are_told(observation: Observation, status: NetworkStatus) -> None:
     """What the API server refuses is said in its words, and nothing is called lost for it meanwhile."""
     told = {(one.object, one.reason) for one in status.obstacles}
-    for one in seen.refusals:
+    for one in observation.refusals:
         if len(status.obstacles) < KEPT and (one.about, one.reason) not in told:
             raise Violation(f"{one.about} is refused, and nobody is told")
     # One whose pod is there waits for a machine, whatever else of it is refused.
-    refused = {one.effect.node for one in seen.refusals if isinstance(one.effect, CreateNode)} - seen.pods.keys()
-    before = seen.status.attempt
+    refused = {
+        one.effect.node for one in observation.refusals if isinstance(one.effect, CreateNode)
+    } - observation.pods.keys()
+    before = observation.status.attempt
     waiting = {c.volume for c in (before.candidates if before else []) if c.result is None and c.node in refused}
     attempt = status.attempt
     if attempt is None or before is None or attempt.number != before.number:
         return
     for candidate in attempt.candidates:
-        claim = seen.claims.get(candidate.volume)
+        claim = observation.claims.get(candidate.volume)
         if candidate.volume not in waiting or claim is None or claim.deleting:
             continue  # no pod is ever placed on a claim that goes, refused or not
         if candidate.result is CandidateResult.EXCLUDED:

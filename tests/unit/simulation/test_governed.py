@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from ccf_operator.domain.governance import proposals
 from ccf_operator.domain.membership import reconfiguration
 from ccf_operator.domain.membership.reconfiguration import Membership, NodeChange
-from unit.simulation.events import HARMLESS, Event, events, happen, story
+from unit.simulation.events import HARMLESS, Event, event_sequence, events, happen
 from unit.simulation.governed import GovernedHistory, opened
 from unit.simulation.history import Violation
 from unit.simulation.scenarios import ends_whole, kill, names
@@ -20,9 +20,9 @@ from unit.simulation.search import SEARCH
 pytestmark = pytest.mark.filterwarnings("error::RuntimeWarning")
 
 
-def settled_after(history: GovernedHistory, looks: int = 40) -> None:
+def settled_after(history: GovernedHistory, passes: int = 40) -> None:
     """As many passes as a replacement takes, with the pauses between."""
-    for _ in range(looks):
+    for _ in range(passes):
         history.reconcile()
 
 
@@ -80,27 +80,29 @@ def test_a_recovered_service_is_opened_by_what_the_operator_proposes() -> None:
 
 @SEARCH
 @example(
-    sequence=story("look", "look", "torn look", "delete", "stuck", "look", "freeze", ("reject", 1, 0), *["look"] * 4),
+    sequence=event_sequence(
+        "pass", "pass", "torn pass", "delete", "stuck", "pass", "freeze", ("reject", 1, 0), *["pass"] * 4
+    ),
     nodes=3,
     alone=True,
 )
 @example(
-    sequence=story(
-        "torn look",
+    sequence=event_sequence(
+        "torn pass",
         ("cordon", 0, 1),
-        "look",
-        "torn look",
+        "pass",
+        "torn pass",
         ("image", 0, 1),
-        "look",
-        "torn look",
-        "look",
-        "look",
-        "torn look",
+        "pass",
+        "torn pass",
+        "pass",
+        "pass",
+        "torn pass",
     ),
     nodes=5,
     alone=True,
 )
-@example(sequence=story(*["look"] * 10, ("reject", 1, 6), ("new image", 0, 1)), nodes=2, alone=False)
+@example(sequence=event_sequence(*["pass"] * 10, ("reject", 1, 6), ("new image", 0, 1)), nodes=2, alone=False)
 @given(sequence=events(*HARMLESS), nodes=st.sampled_from([1, 2, 3, 3, 3, 4, 5]), alone=st.booleans())
 def test_whatever_happens_it_becomes_whole(sequence: list[Event], nodes: int, alone: bool) -> None:
     history = opened(nodes, alone=alone)

@@ -21,9 +21,9 @@ from unit.simulation.events import (
     TAKEN_AWAY,
     UNDECIDED,
     Event,
+    event_sequence,
     events,
     happen,
-    story,
 )
 from unit.simulation.history import History
 from unit.simulation.invariants import is_left
@@ -35,7 +35,7 @@ pytestmark = pytest.mark.filterwarnings("error::RuntimeWarning")
 
 
 @SEARCH
-@example(sequence=story("torn look", "write", "look", "freeze", *["look"] * 4, ("reject", 0, 6)), nodes=1)
+@example(sequence=event_sequence("torn pass", "write", "pass", "freeze", *["pass"] * 4, ("reject", 0, 6)), nodes=1)
 @given(sequence=events(*HARMLESS), nodes=st.sampled_from([1, 2, 3, 3, 3, 4]))
 def test_what_can_recover_does_and_nothing_committed_is_lost(sequence: list[Event], nodes: int) -> None:
     _check_that_it_recovers(opened(nodes, trusted=True), sequence)
@@ -45,10 +45,10 @@ def test_what_can_recover_does_and_nothing_committed_is_lost(sequence: list[Even
 @pytest.mark.parametrize("back", range(3), ids=["still given up", "taken back", "with its kubelet"])
 def test_a_candidate_that_was_wrongly_said_to_be_gone_is_heard_while_members_are_asked(said: int, back: int) -> None:
     history = opened(2, trusted=True)
-    happen(history, story("look", "look", "kill", "nodes", "look", "look", "look"))
-    happen(history, story(("believed gone", 1, said), ("look", 1, 0)))
+    happen(history, event_sequence("pass", "pass", "kill", "nodes", "pass", "pass", "pass"))
+    happen(history, event_sequence(("believed gone", 1, said), ("pass", 1, 0)))
     assert history.status.phase is Phase.AWAITING_MEMBERS
-    _check_that_it_recovers(history, story(("came back", 0, back), ("look", 1, 0), ("look", 1, 0)))
+    _check_that_it_recovers(history, event_sequence(("came back", 0, back), ("pass", 1, 0), ("pass", 1, 0)))
 
 
 @SEARCH
@@ -72,14 +72,16 @@ def _check_that_it_recovers(history: History, sequence: list[Event]) -> None:
 
 
 @SEARCH
-@example(sequence=story("stuck", ("nodes", 0, 2), "reject", "look", "look"), nodes=1)
+@example(sequence=event_sequence("stuck", ("nodes", 0, 2), "reject", "pass", "pass"), nodes=1)
 @example(
-    sequence=story("look", "power", ("edited status", 0, 2), "lose claim", ("reject", 0, 2), ("delete object", 0, 1)),
+    sequence=event_sequence(
+        "pass", "power", ("edited status", 0, 2), "lose claim", ("reject", 0, 2), ("delete object", 0, 1)
+    ),
     nodes=1,
 )
 @example(
-    sequence=story(
-        "look", "power", ("edited status", 0, 2), "delete claim", "reject", "delete object", "take finalizer"
+    sequence=event_sequence(
+        "pass", "power", ("edited status", 0, 2), "delete claim", "reject", "delete object", "take finalizer"
     ),
     nodes=1,
 )
@@ -90,7 +92,7 @@ def test_where_something_may_be_missing_a_person_is_asked(sequence: list[Event],
     history.see_to_the_end()
     waits = history.status.phase is Phase.BLOCKED or _forgot_ends(history, sequence)
     if waits:
-        powered_off = any(event.kind in ("power", "torn look", "believed gone", "reject", *LOSSY) for event in sequence)
+        powered_off = any(event.kind in ("power", "torn pass", "believed gone", "reject", *LOSSY) for event in sequence)
         assert powered_off, (history.status.reason, history.status.message)
         assert history.status.next_step
     else:
@@ -101,18 +103,20 @@ def test_where_something_may_be_missing_a_person_is_asked(sequence: list[Event],
 
 @SEARCH
 @example(
-    sequence=story("delete", "look", "torn look", "freeze", "freeze", ("edited status", 0, 4), ("lose claim", 1, 0)),
+    sequence=event_sequence(
+        "delete", "pass", "torn pass", "freeze", "freeze", ("edited status", 0, 4), ("lose claim", 1, 0)
+    ),
     nodes=3,
 )
 @example(
-    sequence=story(*["look"] * 4, "torn look", "delete claim", *["look"] * 5, ("old status", 14, 0)),
+    sequence=event_sequence(*["pass"] * 4, "torn pass", "delete claim", *["pass"] * 5, ("old status", 14, 0)),
     nodes=1,
 )
-@example(sequence=story("look", "kill", ("old status", 1, 0), "lose claim"), nodes=1)
+@example(sequence=event_sequence("pass", "kill", ("old status", 1, 0), "lose claim"), nodes=1)
 @example(
-    sequence=story(
+    sequence=event_sequence(
         "edited status",
-        ("looks", 0, 5),
+        ("passes", 0, 5),
         ("old status", 1, 5),
         ("power cut", 0, 7),
         *("kill", "delete", "conflicts"),
@@ -141,7 +145,7 @@ def test_what_a_person_decides_is_done_once_and_no_more_is_lost_than_was_told(
 
 
 @SEARCH
-@given(sequence=events(*PUT_BACK, *PLATFORM, "look", "looks", "write", "kill", "accept", "shares", "time"))
+@given(sequence=events(*PUT_BACK, *PLATFORM, "pass", "passes", "write", "kill", "accept", "shares", "time"))
 def test_an_old_or_edited_status_loses_nothing_and_its_command_is_told(sequence: list[Event]) -> None:
     history = opened(3)
     happen(history, sequence)
@@ -157,7 +161,7 @@ HOLDING = tuple(kind for kind in PLATFORM if kind != "take finalizer")
 
 
 @SEARCH
-@given(sequence=events(*TAKEN_AWAY, *HOLDING, "look", "looks", "write", "kill", "accept", "shares", "time", "decide"))
+@given(sequence=events(*TAKEN_AWAY, *HOLDING, "pass", "passes", "write", "kill", "accept", "shares", "time", "decide"))
 def test_claims_deleted_in_use_take_no_ledger_along_and_the_command_is_told(sequence: list[Event]) -> None:
     history = opened(3)
     happen(history, sequence)
@@ -175,40 +179,40 @@ def test_claims_deleted_in_use_take_no_ledger_along_and_the_command_is_told(sequ
         (
             1,
             [
-                ("torn look", 0, 0),
-                ("torn look", 0, 0),
+                ("torn pass", 0, 0),
+                ("torn pass", 0, 0),
                 ("edited status", 0, 2),
                 ("edited status", 0, 3),
-                ("looks", 0, 5),
+                ("passes", 0, 5),
             ],
         ),
-        (1, [("believed gone", 17, 0), ("edited status", 0, 3), ("edited status", 0, 2), ("look", 0, 0)]),
-        (3, [("believed gone", 1, 0), ("edited status", 0, 4), ("look", 0, 0)]),
-        (1, [("torn look", 0, 0), ("look", 0, 0), ("look", 0, 0), ("edited status", 0, 4)]),
-        (1, [("torn look", 0, 0), ("edited status", 0, 7)]),
-        (1, [("delete", 0, 0), ("look", 0, 0), ("lose claim", 0, 0), ("old status", 4, 0), ("edited status", 0, 0)]),
+        (1, [("believed gone", 17, 0), ("edited status", 0, 3), ("edited status", 0, 2), ("pass", 0, 0)]),
+        (3, [("believed gone", 1, 0), ("edited status", 0, 4), ("pass", 0, 0)]),
+        (1, [("torn pass", 0, 0), ("pass", 0, 0), ("pass", 0, 0), ("edited status", 0, 4)]),
+        (1, [("torn pass", 0, 0), ("edited status", 0, 7)]),
+        (1, [("delete", 0, 0), ("pass", 0, 0), ("lose claim", 0, 0), ("old status", 4, 0), ("edited status", 0, 0)]),
         (
             3,
             [
                 ("delete", 0, 0),
-                ("look", 0, 0),
-                ("look", 0, 0),
+                ("pass", 0, 0),
+                ("pass", 0, 0),
                 ("old status", 4, 0),
-                ("torn look", 0, 3),
+                ("torn pass", 0, 3),
                 ("delete", 0, 0),
-                ("looks", 0, 1),
+                ("passes", 0, 1),
                 ("edited status", 0, 4),
             ],
         ),
-        (3, [("stuck", 0, 4), ("kill", 0, 0), ("kill", 0, 0), ("looks", 0, 1), ("old status", 0, 0)]),
+        (3, [("stuck", 0, 4), ("kill", 0, 0), ("kill", 0, 0), ("passes", 0, 1), ("old status", 0, 0)]),
         (
             1,
             [
                 ("kill", 0, 0),
-                ("looks", 0, 7),
+                ("passes", 0, 7),
                 ("kill", 0, 0),
-                ("torn look", 0, 0),
-                ("look", 0, 0),
+                ("torn pass", 0, 0),
+                ("pass", 0, 0),
                 ("old status", 0, 0),
             ],
         ),
@@ -217,65 +221,65 @@ def test_claims_deleted_in_use_take_no_ledger_along_and_the_command_is_told(sequ
             [
                 ("nodes", 13, 6),
                 ("stuck", 14, 1),
-                ("look", 10, 3),
+                ("pass", 10, 3),
                 ("nodes", 20, 0),
-                ("looks", 11, 2),
-                ("torn look", 0, 2),
+                ("passes", 11, 2),
+                ("torn pass", 0, 2),
             ],
         ),
         (
             1,
             [
-                *[("look", 0, 0)] * 5,
+                *[("pass", 0, 0)] * 5,
                 ("delete claim", 0, 0),
-                ("look", 0, 0),
-                ("look", 0, 0),
-                ("torn look", 0, 0),
-                ("look", 0, 0),
-                ("look", 0, 0),
+                ("pass", 0, 0),
+                ("pass", 0, 0),
+                ("torn pass", 0, 0),
+                ("pass", 0, 0),
+                ("pass", 0, 0),
                 ("old status", 3, 0),
             ],
         ),
-        (3, [("reject", 0, 0), *[("image", 0, 0)] * 9, ("looks", 0, 2), ("reject", 14, 3)]),
-        (3, [*[("look", 0, 0)] * 9, ("believed gone", 3, 0), ("reject", 0, 6), ("look", 1, 0)]),
-        (3, [*[("look", 0, 0)] * 8, ("believed gone", 3, 2), ("reject", 0, 6), ("drain", 0, 0), ("look", 1, 0)]),
+        (3, [("reject", 0, 0), *[("image", 0, 0)] * 9, ("passes", 0, 2), ("reject", 14, 3)]),
+        (3, [*[("pass", 0, 0)] * 9, ("believed gone", 3, 0), ("reject", 0, 6), ("pass", 1, 0)]),
+        (3, [*[("pass", 0, 0)] * 8, ("believed gone", 3, 2), ("reject", 0, 6), ("drain", 0, 0), ("pass", 1, 0)]),
         (
             3,
             [
                 ("power cut", 5, 1),
                 ("delete", 27, 2),
-                ("torn look", 24, 0),
-                ("look", 10, 5),
+                ("torn pass", 24, 0),
+                ("pass", 10, 5),
                 ("rot", 30, 4),
                 ("stuck", 22, 4),
-                ("looks", 21, 2),
+                ("passes", 21, 2),
             ],
         ),
-        (3, [*[("look", 0, 0)] * 10, ("edited status", 0, 4), ("reject", 0, 0)]),
+        (3, [*[("pass", 0, 0)] * 10, ("edited status", 0, 4), ("reject", 0, 0)]),
         (3, [("edited status", 0, 4), ("reject", 0, 0), ("relabel", 0, 0)]),
-        (1, [*[("look", 0, 0)] * 10, ("torn look", 0, 0), ("old part", 18, 2)]),
-        (3, [*[("look", 0, 0)] * 9, ("kill", 0, 0), ("edited status", 0, 4), ("reject", 0, 6)]),
+        (1, [*[("pass", 0, 0)] * 10, ("torn pass", 0, 0), ("old part", 18, 2)]),
+        (3, [*[("pass", 0, 0)] * 9, ("kill", 0, 0), ("edited status", 0, 4), ("reject", 0, 6)]),
         (
             3,
             [
-                *[("look", 0, 0)] * 7,
-                ("torn look", 0, 0),
+                *[("pass", 0, 0)] * 7,
+                ("torn pass", 0, 0),
                 ("kill", 0, 0),
                 ("believed gone", 4, 2),
                 ("reject", 0, 2),
-                ("look", 1, 0),
+                ("pass", 1, 0),
             ],
         ),
-        (3, [("drain", 0, 0), ("looks", 0, 6), ("lose status", 0, 0), ("nodes", 0, 0)]),
+        (3, [("drain", 0, 0), ("passes", 0, 6), ("lose status", 0, 0), ("nodes", 0, 0)]),
         (
             3,
             [
                 ("reject", 1, 0),
-                ("look", 0, 0),
+                ("pass", 0, 0),
                 ("kill", 0, 0),
-                *[("look", 0, 0)] * 3,
+                *[("pass", 0, 0)] * 3,
                 ("cordon", 0, 5),
-                ("look", 0, 0),
+                ("pass", 0, 0),
                 ("delete claim", 0, 0),
                 ("accept", 0, 0),
                 ("shares", 0, 0),
@@ -287,11 +291,11 @@ def test_claims_deleted_in_use_take_no_ledger_along_and_the_command_is_told(sequ
             [
                 ("kill", 28, 0),
                 ("drain", 0, 0),
-                ("looks", 0, 4),
+                ("passes", 0, 4),
                 ("lose claim", 0, 0),
                 ("cordon", 0, 4),
-                ("look", 0, 0),
-                ("look", 0, 0),
+                ("pass", 0, 0),
+                ("pass", 0, 0),
                 ("old status", 0, 0),
             ],
         ),
@@ -335,26 +339,28 @@ def test_what_a_search_has_found_has_a_command(nodes: int, sequence: list[tuple[
 
 @SEARCH
 @example(
-    sequence=story(*["reject"] * 2, ("reject", 0, 3), *["reject"] * 5, "conflicts", "look", "look", ("reject", 0, 7)),
+    sequence=event_sequence(
+        *["reject"] * 2, ("reject", 0, 3), *["reject"] * 5, "conflicts", "pass", "pass", ("reject", 0, 7)
+    ),
     nodes=3,
 )
 @example(
-    sequence=story(
+    sequence=event_sequence(
         *["reject"] * 4,
         "delete object",
         ("cordon", 0, 1),
         "conflicts",
-        "look",
+        "pass",
         "delete object",
         ("refuse all", 0, 1),
-        "look",
+        "pass",
         ("time", 0, 3),
     ),
     nodes=1,
 )
-@example(sequence=story("crashing image", "look"), nodes=1)
+@example(sequence=event_sequence("crashing image", "pass"), nodes=1)
 @given(
-    sequence=events(*PLATFORM, "look", "looks", "write", "kill", "accept", "shares", "time", "trust", "cut", "late"),
+    sequence=events(*PLATFORM, "pass", "passes", "write", "kill", "accept", "shares", "time", "trust", "cut", "late"),
     nodes=st.sampled_from([1, 3, 3]),
 )
 def test_what_platforms_do_loses_nothing_and_sticks_nowhere(sequence: list[Event], nodes: int) -> None:

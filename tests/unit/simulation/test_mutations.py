@@ -113,7 +113,7 @@ def _finds_nothing(_context: Any, _since: Any, _trusted: Any) -> None:
     return None
 
 
-def _holds_nothing(_seen: Any, _pod: Any) -> None:
+def _holds_nothing(_observation: Any, _pod: Any) -> None:
     return None
 
 
@@ -397,21 +397,21 @@ MUTATIONS = (
         1,
         "a status is the newest there is",
         "domain.restore.stale_status.find_evidence",
-        lambda _draft: [],
+        lambda _context: [],
         scenarios.an_old_status_is_put_back_when_all_have_ended,
     ),
     Mutation(
         1,
         "what runs and is on no record is ended",
         "domain.restore.stale_status.may_run_ccf",
-        lambda _draft, _pod: False,
+        lambda _context, _pod: False,
         UnitTest("domain.restore.test_stale_status", "test_nothing_that_runs_is_ended_for_want_of_a_record"),
     ),
     Mutation(
         1,
         "a node whose record was taken out is let go",
         "domain.restore.stale_status.describe_written_ledger",
-        lambda _draft, _pod: None,
+        lambda _context, _pod: None,
         UnitTest(
             "domain.restore.test_stale_status",
             "test_nothing_is_decided_from_a_status_that_is_older",
@@ -422,14 +422,14 @@ MUTATIONS = (
         1,
         "an old status is decided from",
         "domain.decisions.apply.refuse_from_outdated_status",
-        lambda _draft, _decision: None,
+        lambda _context, _decision: None,
         scenarios.an_old_status_is_put_back_when_all_have_ended,
     ),
     Mutation(
         1,
-        "older facts take the place of newer ones",
+        "an older annotation takes the place of a newer one",
         "domain.restore.volume_annotations.is_older",
-        lambda _draft, _facts, _known: False,
+        lambda _context, _annotation, _known: False,
         UnitTest("domain.restore.test_stale_status", "test_a_network_that_is_deleted_writes_nothing_older_on_its_way"),
     ),
     Mutation(
@@ -925,7 +925,7 @@ MUTATIONS = (
         15,
         "certificates run out unseen",
         "domain.governance.certificates.expiring_certificates",
-        lambda _draft: (),
+        lambda _context: (),
         UnitTest(
             "domain.governance.test_certificates",
             "test_the_condition",

@@ -140,7 +140,7 @@ def test_whenever_it_comes_back_a_person_knows_and_nothing_is_lost_unapproved(
     if apart:
         happen(history, [Event("partition", 1, 2)])
     for who, how in back:
-        happen(history, [Event("came back", who, how), Event("write", 1), Event("look"), Event("write", 1)])
+        happen(history, [Event("came back", who, how), Event("write", 1), Event("pass"), Event("write", 1)])
     happen(history, tail)
     history.see_to_the_end(decides=True)
     assert history.is_whole(), (history.status.phase, history.status.reason, history.status.message)

@@ -28,9 +28,9 @@ def phase_of(history: History) -> RolloutPhase | None:
     return history.status.rollout.phase if history.status.rollout is not None else None
 
 
-def serves_until_rolled_out(history: GovernedHistory, looks: int = 300) -> None:
-    """Clients write before and after each look, and each time something is committed."""
-    for _ in range(looks):
+def serves_until_rolled_out(history: GovernedHistory, passes: int = 300) -> None:
+    """Clients write before and after each pass, and each time something is committed."""
+    for _ in range(passes):
         commits(history)
         history.reconcile()
         if phase_of(history) is RolloutPhase.COMPLETE:
@@ -334,10 +334,10 @@ def recovers_as_it_is(history: History) -> None:
 
 
 @pytest.mark.parametrize("image", [BROKEN_IMAGE, CRASHING_IMAGE, REFUSED, UNKNOWN])
-@pytest.mark.parametrize("looks", [1, 8, 90])
-def test_a_recovery_does_not_wait_for_an_image_that_nobody_has_seen_run(image: str, looks: int) -> None:
+@pytest.mark.parametrize("passes", [1, 8, 90])
+def test_a_recovery_does_not_wait_for_an_image_that_nobody_has_seen_run(image: str, passes: int) -> None:
     history = asks_for(image)
-    for _ in range(looks):
+    for _ in range(passes):
         history.pass_time(10)
         history.reconcile()
     kill(history)

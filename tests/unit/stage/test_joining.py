@@ -127,8 +127,8 @@ def test_files_of_a_connection_that_broke_do_no_harm(source: Path, target: Path)
 
 def used(volume: Path) -> int:
     """Bytes of all files, each counted once however many names it has."""
-    seen = (path.stat() for path in volume.rglob("*") if path.is_file())
-    return sum({it.st_ino: it.st_size for it in seen}.values())
+    stats = (path.stat() for path in volume.rglob("*") if path.is_file())
+    return sum({it.st_ino: it.st_size for it in stats}.values())
 
 
 class BreaksAt:

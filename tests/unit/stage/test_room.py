@@ -26,7 +26,7 @@ SERVICE = survey([LEDGERS / "damaged" / "intact" / "ledger"]).service_key
 def used(volume: Path) -> int:
     """Bytes on a volume: a file that has several names is there once."""
     files = (path.lstat() for path in volume.rglob("*") if path.is_file() and not path.is_symlink())
-    return sum({seen.st_ino: seen.st_size for seen in files}.values())
+    return sum({stat.st_ino: stat.st_size for stat in files}.values())
 
 
 def join(volume: Path, generation: int) -> None:

@@ -15,7 +15,7 @@ from ccf_operator.stage.staging import stage
 from unit.stage.volumes import LEDGERS, UID, fingerprints, plan, plan_json, put_ledger, silent, with_snapshots
 
 
-def facts(volume: Path) -> VolumeAnnotation:
+def annotation_of(volume: Path) -> VolumeAnnotation:
     found = scan_volume(volume).annotation
     assert found is not None
     return found
@@ -24,7 +24,7 @@ def facts(volume: Path) -> VolumeAnnotation:
 def test_a_node_s_ledger_tells_whose_it_is_and_nothing_is_changed(tmp_path: Path) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
     before = fingerprints(tmp_path)
-    found = facts(tmp_path)
+    found = annotation_of(tmp_path)
     assert (found.lineage, found.next_generation, found.recovery_count) == ([0], 1, 0)
     assert found.network_uid == UID
     assert found.service_key == key_fingerprint((LEDGERS / "damaged/previous_service_cert.pem").read_text())
@@ -35,7 +35,7 @@ def test_a_node_s_ledger_tells_whose_it_is_and_nothing_is_changed(tmp_path: Path
 @pytest.mark.parametrize("node", ["lagging/n2", "divergent/n0", "divergent/n1"])
 def test_a_ledger_that_another_hand_put_there_needs_no_manifest(tmp_path: Path, node: str) -> None:
     shutil.copytree(LEDGERS / node / "ledger", tmp_path / "gen-0" / "ledger")
-    found = facts(tmp_path)
+    found = annotation_of(tmp_path)
     assert found.network_uid is None
     assert found.service_key == key_fingerprint((LEDGERS / Path(node).parent / "previous_service_cert.pem").read_text())
 
@@ -46,7 +46,7 @@ def test_later_generations_that_came_to_nothing_are_passed_over(tmp_path: Path) 
         (tmp_path / f"gen-{number}" / "ledger").mkdir(parents=True)
     (tmp_path / "gen-4").mkdir()
     (tmp_path / "lost+found").mkdir()
-    found = facts(tmp_path)
+    found = annotation_of(tmp_path)
     assert (found.lineage, found.next_generation) == ([0], 5)
     assert len(scan_volume(tmp_path).problems) == 3
 
@@ -57,7 +57,7 @@ def test_a_winner_s_generation_counts_with_its_ancestors(tmp_path: Path) -> None
     tail.mkdir(parents=True)
     (tmp_path / "gen-0" / "ledger" / "ledger_168").rename(tail / "ledger_168")
     (tmp_path / "gen-2" / "manifest.json").write_text(json.dumps(plan_json(2, "Recover", [0])))
-    assert facts(tmp_path).lineage == [0, 2]
+    assert annotation_of(tmp_path).lineage == [0, 2]
 
 
 def test_a_volume_without_a_ledger_shows_nothing(tmp_path: Path) -> None:
@@ -70,4 +70,4 @@ def test_a_generation_whose_node_never_ran_is_not_the_end_of_the_ledger(tmp_path
     with_snapshots(tmp_path)
     history = {"leastSnapshot": 1, "lineage": [0], "service": survey([tmp_path / "gen-0" / "ledger"]).service_key}
     assert stage(tmp_path, plan(1, "Join", history=history), silent).snapshot == 167
-    assert facts(tmp_path).lineage == [0]
+    assert annotation_of(tmp_path).lineage == [0]

@@ -116,8 +116,8 @@ def digest_samples(path: Path, size: int) -> str:
 
 
 def _outside(file: LedgerFile) -> tuple[str, int, int]:
-    seen = file.path.stat()
-    return file.path.name, seen.st_size, seen.st_mtime_ns
+    stat = file.path.stat()
+    return file.path.name, stat.st_size, stat.st_mtime_ns
 
 
 def spread(checkpoints: Iterable[Checkpoint]) -> tuple[Checkpoint, ...]:

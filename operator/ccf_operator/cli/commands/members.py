@@ -96,15 +96,15 @@ async def proposals(
     """List open proposals: what each would do, and who voted."""
     async with session_of(kubectl, name, service) as at:
         at.insist()
-        seen = await governance_view.read_governance(kubectl, at, *([] if every else [VotingState.OPEN]))
+        governance = await governance_view.read_governance(kubectl, at, *([] if every else [VotingState.OPEN]))
     if output is not Format.TEXT:
-        write([one.document(seen.people) for one in seen.ballots], output)
+        write([one.document(governance.people) for one in governance.ballots], output)
         return
     out = console()
-    if not seen.ballots:
+    if not governance.ballots:
         out.print("no proposal is open" if not every else "no proposals")
-    for one in seen.ballots:
-        say(out, governance_view.proposal_section(one, seen.people, proposal_messages.names(at), at.expected))
+    for one in governance.ballots:
+        say(out, governance_view.proposal_section(one, governance.people, proposal_messages.names(at), at.expected))
 
 
 @on_cluster

@@ -63,13 +63,13 @@ def unreported_nodes(context: ReadOnlyContext, records: Iterable[NodeRecord]) ->
 def describe_unreported(context: ReadOnlyContext, record: NodeRecord) -> str | None:
     """What a person should know of such a node: what was seen, and what was said to it; None of any other."""
     pod = context.pod(record)
-    seen = unreported_state(record, pod)
-    if seen is None or pod is None or record.ended is not None:
+    state = unreported_state(record, pod)
+    if state is None or pod is None or record.ended is not None:
         return None
     if context.answers(record) is not None:
-        return f"{seen}; but it answers, so it still runs"
+        return f"{state}; but it answers, so it still runs"
     said = f": {pod.message[:_MESSAGE_LIMIT]}" if pod.message else ""
-    return f"{seen}; it may still run{said}{_rebooted(context, record)}"
+    return f"{state}; it may still run{said}{_rebooted(context, record)}"
 
 
 def advise_on_unreported(context: ReadOnlyContext, found: Sequence[NodeRecord]) -> str:

@@ -202,8 +202,8 @@ def updated_high_water_mark(context: ReadOnlyContext, observed: ServiceView) -> 
 def raised_high_water_mark(context: ReadOnlyContext, observed: ServiceView) -> HighWaterMark | None:
     """The same, with what is seen committed now, and what was since the last pass: its witnesses may have ended."""
     service, mark = context.status.service, context.status.high_water_mark
-    seen = (observed.commit(), committed_before(context))
-    commit = max((tx_id for tx_id in seen if tx_id is not None), default=None)
+    commits = (observed.commit(), committed_before(context))
+    commit = max((tx_id for tx_id in commits if tx_id is not None), default=None)
     if service.opened_at is None or commit is None or service.public_key is None:
         return mark
     if mark is not None and mark.service == service.public_key and mark.tx_id >= commit:

@@ -40,7 +40,7 @@ def nodes_without_primary(context: ReadOnlyContext, observed: ServiceView) -> li
     CCF 7.0.0-dev6 to dev8 can leave a backup so for ever, after it was cut off: it refuses what the primary sends, and
     the primary never goes back far enough (microsoft/CCF #7618).
     """
-    since = {seen.node: seen.at for seen in context.status.quorum.evidence}
+    since = {evidence.node: evidence.at for evidence in context.status.quorum.evidence}
     return [
         record
         for record in context.service_nodes()

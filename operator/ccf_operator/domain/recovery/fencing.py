@@ -85,8 +85,8 @@ def start_if_fenced(context: ReadOnlyContext, candidate: Mutable[Candidate], los
     if foreign and _waited(context) > context.spec.recovery.quorum_loss_window + STOPPING:
         return _give_up_candidate(candidate, f"pods that are not on record may write to it: {', '.join(foreign)}")
     if loss.proven and (hopeless := [r for r in running if is_hopeless(context, candidate, r)]):
-        seen = unreported_state(hopeless[0], context.pod(hopeless[0])) or "its end is not proven"
-        return _give_up_candidate(candidate, f"{hopeless[0].name} may still run: {seen}")
+        state = unreported_state(hopeless[0], context.pod(hopeless[0])) or "its end is not proven"
+        return _give_up_candidate(candidate, f"{hopeless[0].name} may still run: {state}")
     return []
 
 

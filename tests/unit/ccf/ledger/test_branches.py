@@ -48,8 +48,8 @@ def volume(tmp_path: Path) -> Volume:
 def test_what_both_generations_hold(volume: Volume, newer: Newer, names: set[str], found: tuple[str, int]) -> None:
     newer(volume)
     assert {path.name for path in volume.new.iterdir()} == names
-    seen = survey([volume.old, volume.new])
-    assert (seen.sound, str(seen.last_signed), seen.recovery_count) == (True, *found)
+    surveyed = survey([volume.old, volume.new])
+    assert (surveyed.sound, str(surveyed.last_signed), surveyed.recovery_count) == (True, *found)
 
 
 @pytest.mark.parametrize("up_to", [34, 25])

@@ -102,13 +102,13 @@ def test_a_file_that_was_changed_in_place_is_read_again_though_nothing_outside_s
 
 def change_in_place(path: Path, offset: int) -> None:
     """Invert a bit, as a disk may; size and time of the last change stay."""
-    seen = path.stat()
+    stat = path.stat()
     with path.open("r+b") as file:
         file.seek(offset)
         byte = file.read(1)[0]
         file.seek(offset)
         file.write(bytes([byte ^ 1]))
-    os.utime(path, ns=(seen.st_atime_ns, seen.st_mtime_ns))
+    os.utime(path, ns=(stat.st_atime_ns, stat.st_mtime_ns))
 
 
 MIB = 1 << 20

@@ -18,7 +18,7 @@ ASKED = VolumeSnapshotView("first", "of the snapshot", backup_uid="uid")
 READY = replace(ASKED, taken=True, ready=True)
 
 
-def seen(snapshot: VolumeSnapshotView, now: float = 0) -> BackupPlan:
+def plan_with(snapshot: VolumeSnapshotView, now: float = 0) -> BackupPlan:
     return decide(decide(spec=TO_SNAPSHOT).status, spec=TO_SNAPSHOT, volume_snapshot=snapshot, now=now)
 
 
@@ -47,7 +47,7 @@ def test_a_recovery_comes_first() -> None:
     ],
 )
 def test_what_becomes_of_it(snapshot: VolumeSnapshotView, after: int, reason: str) -> None:
-    assert condition(seen(snapshot, after))[1] == reason
+    assert condition(plan_with(snapshot, after))[1] == reason
 
 
 def test_its_deadline_does_not_run_while_no_operator_has_created_it() -> None:
@@ -62,7 +62,7 @@ def test_one_that_is_refused_is_tried_again_after_a_pause() -> None:
 
 
 def test_how_far_it_reaches_is_known_once_it_is_read() -> None:
-    begun = decide(seen(READY).status, spec=TO_SNAPSHOT, volume_snapshot=READY)
+    begun = decide(plan_with(READY).status, spec=TO_SNAPSHOT, volume_snapshot=READY)
     assert condition(begun, BackupCondition.VERIFIED) == ("Unknown", "NotRead")
     assert isinstance(begun.create, StartVerifier)
     reader = backup_pod(dump_report(BackupReport("2.90", 0, "key", verified=True)), name=begun.create.pod)

@@ -35,28 +35,28 @@ def read(shown: object, **fields: Any) -> PodView:
     return pod(names.volume_scanner("bank", "uid-new"), **{"scanner": ended, **fields})
 
 
-def looked(
-    of: VolumeRecord | None = None, found: PersistentVolumeView | None = VOLUME, *pods: PodView, **seen: Any
+def after_pass(
+    of: VolumeRecord | None = None, found: PersistentVolumeView | None = VOLUME, *pods: PodView, **observed: Any
 ) -> Context:
-    seen = {"claims": {"v-a": NEW}, "persistent_volumes": {"pv-v-a": found} if found else {}, **seen}
-    written = seen.pop("status", status(record("a", ended=end()), volumes=[of or known()]))
-    work = context(written, pods={p.name: p for p in pods}, **seen)
-    update_claims(work)
-    work.apply(*claim_changes(work))
-    return work
+    observed = {"claims": {"v-a": NEW}, "persistent_volumes": {"pv-v-a": found} if found else {}, **observed}
+    written = observed.pop("status", status(record("a", ended=end()), volumes=[of or known()]))
+    ctx = context(written, pods={p.name: p for p in pods}, **observed)
+    update_claims(ctx)
+    ctx.apply(*claim_changes(ctx))
+    return ctx
 
 
 def test_it_is_written_down_which_volume_a_claim_has() -> None:
-    [found] = looked(known(persistent_volume=None), claims={"v-a": claim("v-a")}).status.volumes
+    [found] = after_pass(known(persistent_volume=None), claims={"v-a": claim("v-a")}).status.volumes
     assert (found.persistent_volume, found.persistent_volume_uid) == ("pv-v-a", "uid-pv")
 
 
 def test_a_claim_that_is_gone_is_made_anew_for_the_volume_it_had() -> None:
-    assert looked(claims={}).effects == [RecreateClaim("v-a", "pv-v-a", "fast", "10Gi", ("ReadWriteOnce",))]
+    assert after_pass(claims={}).effects == [RecreateClaim("v-a", "pv-v-a", "fast", "10Gi", ("ReadWriteOnce",))]
 
 
 @pytest.mark.parametrize(
-    ("of", "found", "seen"),
+    ("of", "found", "observed"),
     [
         pytest.param(known(), VOLUME, {"claims": {"v-a": claim("v-a")}}, id="it is there"),
         pytest.param(known(), VOLUME, {"claims": {"v-a": NEW}}, id="one of its name is there"),
@@ -70,26 +70,26 @@ def test_a_claim_that_is_gone_is_made_anew_for_the_volume_it_had() -> None:
         pytest.param(known(), VOLUME, {"namespace_terminating": True}, id="the namespace goes"),
     ],
 )
-def test_none_is_made(of: VolumeRecord, found: PersistentVolumeView | None, seen: dict[str, Any]) -> None:
-    assert not [e for e in looked(of, found, **{"claims": {}, **seen}).effects if isinstance(e, RecreateClaim)]
+def test_none_is_made(of: VolumeRecord, found: PersistentVolumeView | None, observed: dict[str, Any]) -> None:
+    assert not [e for e in after_pass(of, found, **{"claims": {}, **observed}).effects if isinstance(e, RecreateClaim)]
 
 
 def test_one_that_was_put_back_is_read_before_it_is_used() -> None:
-    work = looked()
-    assert work.effects == [ScanVolume("v-a", "uid-new")]
-    assert work.status.volumes[0].uid == "uid-v-a"
-    assert work.claim("v-a") is None
-    assert "being read" in (work.status.volumes[0].note or "")
-    assert looked(None, VOLUME, read(OURS, scanner=ContainerView(running=True))).effects == []
+    ctx = after_pass()
+    assert ctx.effects == [ScanVolume("v-a", "uid-new")]
+    assert ctx.status.volumes[0].uid == "uid-v-a"
+    assert ctx.claim("v-a") is None
+    assert "being read" in (ctx.status.volumes[0].note or "")
+    assert after_pass(None, VOLUME, read(OURS, scanner=ContainerView(running=True))).effects == []
 
 
 def test_it_takes_the_place_of_the_old_one_when_its_volume_shows_that_it_is_the_one() -> None:
     going_on = attempt(candidate("a"), candidate("b"))
     of = status(record("a", ended=end()), volumes=[known()], attempt=going_on)
-    work = looked(None, VOLUME, read(OURS), status=of)
-    assert (work.status.volumes[0].uid, work.status.volumes[0].note) == ("uid-new", None)
-    assert work.status.attempt is not None
-    assert [c.claim_uid for c in work.status.attempt.candidates] == ["uid-new", "uid-v-b"]
+    ctx = after_pass(None, VOLUME, read(OURS), status=of)
+    assert (ctx.status.volumes[0].uid, ctx.status.volumes[0].note) == ("uid-new", None)
+    assert ctx.status.attempt is not None
+    assert [c.claim_uid for c in ctx.status.attempt.candidates] == ["uid-new", "uid-v-b"]
 
 
 @pytest.mark.parametrize(
@@ -105,13 +105,13 @@ def test_it_takes_the_place_of_the_old_one_when_its_volume_shows_that_it_is_the_
     ],
 )
 def test_it_is_never_used_where_its_volume_shows_something_else(shown: object, says: str) -> None:
-    work = looked(None, VOLUME, read(shown))
-    assert work.status.volumes[0].uid == "uid-v-a"
-    assert says in (work.status.volumes[0].note or "")
+    ctx = after_pass(None, VOLUME, read(shown))
+    assert ctx.status.volumes[0].uid == "uid-v-a"
+    assert says in (ctx.status.volumes[0].note or "")
 
 
 @pytest.mark.parametrize(
-    ("of", "found", "seen", "says"),
+    ("of", "found", "observed", "says"),
     [
         pytest.param(known(), VOLUME, {"claims": {"v-a": replace(NEW, volume_name="pv-x")}}, "on pv-x", id="elsewhere"),
         pytest.param(known(), replace(VOLUME, uid="x"), {}, "not the one it was", id="a volume of the same name"),
@@ -123,13 +123,15 @@ def test_it_is_never_used_where_its_volume_shows_something_else(shown: object, s
         ),
     ],
 )
-def test_it_is_not_even_read(of: VolumeRecord, found: PersistentVolumeView, seen: dict[str, Any], says: str) -> None:
+def test_it_is_not_even_read(
+    of: VolumeRecord, found: PersistentVolumeView, observed: dict[str, Any], says: str
+) -> None:
     """Not even a reading that says the right thing helps."""
-    work = looked(of, found, read(OURS), **seen)
-    assert work.status.volumes[0].uid == "uid-v-a"
-    assert says in (work.status.volumes[0].note or "")
-    assert not [e for e in work.effects if isinstance(e, ScanVolume)]
+    ctx = after_pass(of, found, read(OURS), **observed)
+    assert ctx.status.volumes[0].uid == "uid-v-a"
+    assert says in (ctx.status.volumes[0].note or "")
+    assert not [e for e in ctx.effects if isinstance(e, ScanVolume)]
 
 
 def test_another_s_pod_says_nothing() -> None:
-    assert looked(None, VOLUME, read(OURS, owner_uid="another")).status.volumes[0].uid == "uid-v-a"
+    assert after_pass(None, VOLUME, read(OURS, owner_uid="another")).status.volumes[0].uid == "uid-v-a"

@@ -53,14 +53,16 @@ def running(**fields: Any) -> NetworkStatus:
     return status(record("a"), **known_of)
 
 
-def seen(found: ClaimView | None, pv: PersistentVolumeView | None = RETAIN, of: Any = None, **fields: Any) -> Context:
+def context_with(
+    found: ClaimView | None, pv: PersistentVolumeView | None = RETAIN, of: Any = None, **fields: Any
+) -> Context:
     claims = {"v-a": found} if found is not None else {}
     return context(of or running(), claims=claims, persistent_volumes={"pv-v-a": pv} if pv else {}, **fields)
 
 
 def test_nothing_is_taken_where_all_is_there() -> None:
     for pv in (RETAIN, DELETE, None):
-        assert find_deletion(seen(claim("v-a"), pv)) is None
+        assert find_deletion(context_with(claim("v-a"), pv)) is None
 
 
 @pytest.mark.parametrize(
@@ -124,7 +126,7 @@ def test_nothing_is_taken_where_all_is_there() -> None:
 def test_what_goes_is_named_with_the_command_that_stops_it(
     found: ClaimView | None, pv: PersistentVolumeView | None, reason: DeletionReason, says: str, remedy: str
 ) -> None:
-    taken = find_deletion(seen(found, pv))
+    taken = find_deletion(context_with(found, pv))
     assert taken is not None
     assert taken.reason is reason
     assert says in taken.message
@@ -134,15 +136,15 @@ def test_what_goes_is_named_with_the_command_that_stops_it(
 
 def test_a_machine_that_goes_is_named_with_what_runs_there_and_holds_no_recovery_up() -> None:
     goes = {"m1": machine("m1", deleting=True)}
-    on = seen(claim("v-a"), pods={"a": pod("a")}, machines=goes)
+    on = context_with(claim("v-a"), pods={"a": pod("a")}, machines=goes)
     taken = find_deletion(on)
     assert taken is not None
     assert taken.reason is DeletionReason.MACHINES_TERMINATING
     assert "Node m1 with a" in taken.message
     assert "kubectl get node m1 -o yaml" in taken.remedy
-    assert find_deletion(seen(claim("v-a"), pods={"a": pod("a", machine="m2")}, machines=goes)) is None
-    assert find_deletion(seen(claim("v-a"), pods={"a": pod("a")}, machines={"m1": machine("m1")})) is None
-    gone = seen(None, None, pods={"a": pod("a")}, machines=goes)
+    assert find_deletion(context_with(claim("v-a"), pods={"a": pod("a", machine="m2")}, machines=goes)) is None
+    assert find_deletion(context_with(claim("v-a"), pods={"a": pod("a")}, machines={"m1": machine("m1")})) is None
+    gone = context_with(None, None, pods={"a": pod("a")}, machines=goes)
     both = find_deletion(gone)
     assert both is not None
     assert both.reason is DeletionReason.VOLUMES_MISSING
@@ -151,7 +153,7 @@ def test_a_machine_that_goes_is_named_with_what_runs_there_and_holds_no_recovery
 
 
 def test_a_namespace_that_goes_is_all_that_is_told() -> None:
-    taken = find_deletion(seen(GOING, DELETE, namespace_terminating=True))
+    taken = find_deletion(context_with(GOING, DELETE, namespace_terminating=True))
     assert taken is not None
     assert taken.reason is DeletionReason.NAMESPACE_TERMINATING
     assert "the ledgers on pv-v-a" in taken.message
@@ -161,17 +163,17 @@ def test_a_namespace_that_goes_is_all_that_is_told() -> None:
 def test_only_what_a_recovery_needs_counts() -> None:
     gone = {"volumes": [volume("v-a"), volume("v-b")]}
     removed = status(record("a", ended=end()), configuration=configuration("b"), **gone)
-    assert find_deletion(seen(None, None, removed)) is None
+    assert find_deletion(context_with(None, None, removed)) is None
     wanted = status(record("a", ended=end()), attempt=attempt(candidate("a")), **gone)
-    assert find_deletion(seen(None, None, wanted)) is not None
+    assert find_deletion(context_with(None, None, wanted)) is not None
     excluded = attempt(candidate("a", result=CandidateResult.EXCLUDED))
-    assert find_deletion(seen(None, None, status(record("a", ended=end()), attempt=excluded, **gone))) is None
+    assert find_deletion(context_with(None, None, status(record("a", ended=end()), attempt=excluded, **gone))) is None
     unborn = running(volumes=[volume("v-a", uid=None)])
-    assert find_deletion(seen(None, None, unborn)) is None
+    assert find_deletion(context_with(None, None, unborn)) is None
 
 
 def test_it_is_told_once() -> None:
-    taken = find_deletion(seen(GOING, DELETE))
+    taken = find_deletion(context_with(GOING, DELETE))
     assert taken is not None
     assert [event.reason for event in deletion_events(None, taken)] == ["ClaimsTerminating"]
     assert not [*deletion_events(taken.reported(), taken)]
@@ -179,15 +181,17 @@ def test_it_is_told_once() -> None:
 
 
 def test_a_recovery_waits_where_it_could_start_nothing_and_that_may_change() -> None:
-    assert deletion_blocking_recovery(seen(GOING), ["v-a"]) is not None
-    assert deletion_blocking_recovery(seen(None), ["v-a"]) is not None
-    assert deletion_blocking_recovery(seen(claim("v-a")), ["v-a"]) is None
-    assert deletion_blocking_recovery(seen(None, None), ["v-a"]) is None, "an attempt tells that nothing is left"
-    assert deletion_blocking_recovery(seen(claim("v-a"), namespace_terminating=True), ["v-a"]) is not None
+    assert deletion_blocking_recovery(context_with(GOING), ["v-a"]) is not None
+    assert deletion_blocking_recovery(context_with(None), ["v-a"]) is not None
+    assert deletion_blocking_recovery(context_with(claim("v-a")), ["v-a"]) is None
+    assert deletion_blocking_recovery(context_with(None, None), ["v-a"]) is None, (
+        "an attempt tells that nothing is left"
+    )
+    assert deletion_blocking_recovery(context_with(claim("v-a"), namespace_terminating=True), ["v-a"]) is not None
     both = running(volumes=[volume("v-a"), volume("v-b")])
-    work = context(both, claims={"v-a": GOING, "v-b": claim("v-b")})
-    assert deletion_blocking_recovery(work, ["v-a", "v-b"]) is None
-    assert [can_be_read(work, name) for name in ("v-a", "v-b", "v-c")] == [False, True, False]
+    ctx = context(both, claims={"v-a": GOING, "v-b": claim("v-b")})
+    assert deletion_blocking_recovery(ctx, ["v-a", "v-b"]) is None
+    assert [can_be_read(ctx, name) for name in ("v-a", "v-b", "v-c")] == [False, True, False]
 
 
 def test_members_stay_asked_and_what_helps_is_said_beside_it() -> None:
@@ -203,8 +207,8 @@ def test_members_stay_asked_and_what_helps_is_said_beside_it() -> None:
 
 
 def test_a_running_pod_is_no_obstacle_to_words() -> None:
-    work = seen(GOING, DELETE, pods={"a": pod("a")})
-    assert find_deletion(work) is not None
+    ctx = context_with(GOING, DELETE, pods={"a": pod("a")})
+    assert find_deletion(ctx) is not None
 
 
 @pytest.mark.parametrize(
@@ -237,12 +241,12 @@ def test_nobody_is_to_make_way_while_other_ledgers_come_again(
 def test_what_keeps_a_pod_from_being_let_go_is_told_whatever_it_holds() -> None:
     of = status(record("a", ended=end()), volumes=[volume("v-a")])
     held = {"a": pod("a", labels={labels.VOLUME: "v-a"})}
-    taken = find_deletion(seen(GOING, DELETE, of, pods=held))
+    taken = find_deletion(context_with(GOING, DELETE, of, pods=held))
     assert taken is not None
     assert taken.reason is DeletionReason.CLAIMS_TERMINATING
     assert KEEP in taken.remedy
-    assert find_deletion(seen(GOING, DELETE, of)) is None
-    assert find_deletion(seen(GOING, RETAIN, of, pods=held)) is not None, "it is kept for some seconds more"
+    assert find_deletion(context_with(GOING, DELETE, of)) is None
+    assert find_deletion(context_with(GOING, RETAIN, of, pods=held)) is not None, "it is kept for some seconds more"
 
 
 @pytest.mark.parametrize(
@@ -267,9 +271,9 @@ def test_a_claim_that_waits_for_its_volume_is_told_of_though_no_status_knows_it(
     found: ClaimView, pv: PersistentVolumeView | None, told: bool
 ) -> None:
     forgot = status(volumes=[])
-    taken = find_deletion(seen(found, pv, forgot))
+    taken = find_deletion(context_with(found, pv, forgot))
     assert (taken is not None and AGAIN in taken.remedy and taken.reason is DeletionReason.CLAIMS_REPLACED) is told
-    older = find_deletion(seen(found, pv, status(volumes=[volume("v-a", uid=None)])))
+    older = find_deletion(context_with(found, pv, status(volumes=[volume("v-a", uid=None)])))
     assert (older is not None and AGAIN in older.remedy) is told
     ignored = status(volumes=[], ignored=["new"])
-    assert find_deletion(seen(found, pv, ignored)) is None
+    assert find_deletion(context_with(found, pv, ignored)) is None

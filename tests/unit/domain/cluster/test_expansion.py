@@ -22,10 +22,10 @@ def network(size: str = "20Gi", *, ended: bool = False, service: ServiceStatus |
     """A node whose claim has 10Gi, unless the claim says otherwise, where the spec asks for `size`."""
     known = {"requested": "10Gi", "capacity": "10Gi", **of}
     node = record("a", ended=end() if ended else None)
-    seen = status(node, volumes=[volume("v-a")], **({"service": service} if service is not None else {}))
+    written = status(node, volumes=[volume("v-a")], **({"service": service} if service is not None else {}))
     refusals = known.pop("refusals", ())
     claims = {"v-a": claim("v-a", **known)}
-    return context(seen, spec=spec(storage={"size": size}), claims=claims, refusals=refusals)
+    return context(written, spec=spec(storage={"size": size}), claims=claims, refusals=refusals)
 
 
 @pytest.mark.parametrize(
@@ -65,13 +65,13 @@ def test_a_volume_that_is_left_behind_grows_only_for_a_recovery(
     why: dict[str, Any], ended: bool, recovers: bool, grows: bool
 ) -> None:
     node = record("a", ended=end() if ended else None)
-    work = context(
+    ctx = context(
         status(node, volumes=[volume("v-a", **why)], attempt=attempt() if recovers else None),
         spec=spec(storage={"size": "20Gi", "storageClassName": "new"}),
         claims={"v-a": claim("v-a", requested="10Gi", capacity="10Gi", storage_class="old")},
     )
-    assert list(expansion_changes(work)) == ([GROWS] if grows else [])
-    assert bool(pending_expansions(work)) is grows
+    assert list(expansion_changes(ctx)) == ([GROWS] if grows else [])
+    assert bool(pending_expansions(ctx)) is grows
 
 
 def refused() -> RefusedEffect:
@@ -99,6 +99,6 @@ def test_people_read_how_far_it_has_come(of: dict[str, Any], status: bool, reaso
 
 @pytest.mark.parametrize(("capacity", "grown"), [("20Gi", True), ("10Gi", False)])
 def test_a_volume_that_has_grown_is_what_the_spec_asks_for(capacity: str, grown: bool) -> None:
-    work = network(capacity=capacity)
-    update_node_and_claim_records(work, outdated=None)
-    assert (work.status.volumes[0].storage == storage_digest(work.spec)) is grown
+    ctx = network(capacity=capacity)
+    update_node_and_claim_records(ctx, outdated=None)
+    assert (ctx.status.volumes[0].storage == storage_digest(ctx.spec)) is grown

@@ -21,7 +21,7 @@ def network(**fields: Any) -> NetworkStatus:
 
 
 @pytest.mark.parametrize(
-    ("of", "seen", "asked"),
+    ("of", "observed", "asked"),
     [
         pytest.param(network(), {}, False, id="all is there"),
         pytest.param(status(record("a", pod_uid=None)), {"pods": {}}, False, id="a pod is still to be made"),
@@ -34,6 +34,6 @@ def network(**fields: Any) -> NetworkStatus:
         pytest.param(network(deletion=KNOWN), {}, True, id="it is known to go"),
     ],
 )
-def test_it_is_asked_where_anything_goes_or_is_gone(of: NetworkStatus, seen: dict[str, Any], asked: bool) -> None:
-    look = observation(of, **seen)
-    assert may_be_going(look, look.pods) is asked
+def test_it_is_asked_where_anything_goes_or_is_gone(of: NetworkStatus, observed: dict[str, Any], asked: bool) -> None:
+    of_this_pass = observation(of, **observed)
+    assert may_be_going(of_this_pass, of_this_pass.pods) is asked

@@ -17,8 +17,8 @@ OWNERLESS = pod("b", has_controller=False)
 THEIRS = pod("c", owner_uid="uid-of-another", has_controller=False)
 
 
-def wanted(**seen: Any) -> list[Effect]:
-    return list(missing_owner_references(context(status(), **seen)))
+def wanted(**observed: Any) -> list[Effect]:
+    return list(missing_owner_references(context(status(), **observed)))
 
 
 def test_all_that_has_lost_its_owner_is_taken_over_at_once() -> None:

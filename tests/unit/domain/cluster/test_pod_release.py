@@ -20,13 +20,13 @@ def holder(**fields: Any) -> PodView:
     return pod("a", ccf=ended_container(), labels={labels.VOLUME: "v-a"}, **fields)
 
 
-def kept(found: dict[str, PersistentVolumeView | None], *, since: float | None = 0, **seen: Any) -> bool:
+def kept(found: dict[str, PersistentVolumeView | None], *, since: float | None = 0, **observed: Any) -> bool:
     """Whether a pod is held back that names claim v-a, which is being deleted, ten seconds on."""
     known = volume("v-a", retained_since=at(since) if since is not None else None)
     of = status(record("a", ended=end()), volumes=[known])
     claims = {"v-a": claim("v-a", deleting=True)}
-    seen = {"claims": claims, "persistent_volumes": found, **seen}
-    return claim_held_by(observation(of, after=10, **seen), holder()) is not None
+    observed = {"claims": claims, "persistent_volumes": found, **observed}
+    return claim_held_by(observation(of, after=10, **observed), holder()) is not None
 
 
 @pytest.mark.parametrize(
@@ -53,7 +53,7 @@ def test_a_volume_stays_for_sure_when_that_was_seen_a_while_ago() -> None:
 
 
 @pytest.mark.parametrize(
-    "seen",
+    "observed",
     [
         pytest.param({"claims": {"v-a": claim("v-a")}}, id="the claim stays"),
         pytest.param({"claims": {}}, id="it is gone already"),
@@ -61,15 +61,15 @@ def test_a_volume_stays_for_sure_when_that_was_seen_a_while_ago() -> None:
         pytest.param({"namespace_terminating": True}, id="somebody has deleted the namespace"),
     ],
 )
-def test_nothing_is_kept_that_would_take_nothing_along(seen: dict[str, Any]) -> None:
-    assert not kept({"pv-v-a": DELETE}, **seen)
+def test_nothing_is_kept_that_would_take_nothing_along(observed: dict[str, Any]) -> None:
+    assert not kept({"pv-v-a": DELETE}, **observed)
 
 
 def test_what_reads_a_volume_holds_it_too() -> None:
     found = claim("v-a", deleting=True)
     scanner = pod(names.volume_scanner("bank", found.uid), labels={})
-    seen = observation(status(), claims={"v-a": found}, persistent_volumes={"pv-v-a": DELETE})
-    assert claim_held_by(seen, scanner) == found
+    observed = observation(status(), claims={"v-a": found}, persistent_volumes={"pv-v-a": DELETE})
+    assert claim_held_by(observed, scanner) == found
 
 
 @pytest.mark.parametrize(
@@ -82,9 +82,9 @@ def test_a_node_that_has_ended_makes_way_for_a_claim_whose_volume_stays(
     """Only when it has gone can the claim be made anew."""
     of = status(record("a", ended=end()), volumes=[volume("v-a", retained_since=at(0))])
     claims, volumes = {"v-a": claim("v-a", deleting=deleting)}, {"pv-v-a": found}
-    work = context(of, after=10, pods={"a": holder()}, claims=claims, persistent_volumes=volumes)
-    assert hinders_recreation(work.observation, holder()) is goes
-    assert (ReleasePod("a", "uid-a") in pod_changes(work)) is goes
+    ctx = context(of, after=10, pods={"a": holder()}, claims=claims, persistent_volumes=volumes)
+    assert hinders_recreation(ctx.observation, holder()) is goes
+    assert (ReleasePod("a", "uid-a") in pod_changes(ctx)) is goes
 
 
 @pytest.mark.parametrize("fields", [{"stop": "Fenced"}, {"stop": "Retired"}, {"stop": None, "deleting": True}])
@@ -92,7 +92,7 @@ def test_no_reason_to_let_a_node_go_takes_its_ledger_along(fields: dict[str, Any
     of = status(record("a", ended=end(), stop=fields["stop"]))
     held = holder(deleting=fields.get("deleting", False))
     claims = {"v-a": claim("v-a", deleting=True)}
-    work = context(of, pods={"a": held}, claims=claims, persistent_volumes={"pv-v-a": DELETE})
-    assert list(pod_changes(work)) == []
-    work = context(of, pods={"a": held}, persistent_volumes={"pv-v-a": DELETE})
-    assert list(pod_changes(work)) == [ReleasePod("a", "uid-a")]
+    ctx = context(of, pods={"a": held}, claims=claims, persistent_volumes={"pv-v-a": DELETE})
+    assert list(pod_changes(ctx)) == []
+    ctx = context(of, pods={"a": held}, persistent_volumes={"pv-v-a": DELETE})
+    assert list(pod_changes(ctx)) == [ReleasePod("a", "uid-a")]

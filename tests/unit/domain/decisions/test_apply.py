@@ -261,7 +261,7 @@ def test_a_chosen_recovery_is_aborted_only_while_its_members_have_not_accepted_i
     assert world.status.attempt is not None
 
 
-def test_what_members_have_opened_at_once_is_not_lost_by_an_abort_that_came_before_a_look() -> None:
+def test_what_members_have_opened_at_once_is_not_lost_by_an_abort_that_came_before_a_pass() -> None:
     world = World().running()
     world.kill(*world.living())
     while (attempt := world.status.attempt) is None or attempt.winner is None:
@@ -281,12 +281,12 @@ def test_what_members_have_opened_at_once_is_not_lost_by_an_abort_that_came_befo
     assert max(c.tx_id for c in awaiting(world).candidates if c.tx_id) == committed
 
 
-@pytest.mark.parametrize("looks", [1, 2, 3, 4, 60])
-def test_an_attempt_is_aborted_at_any_step_before_its_members_accept(looks: int) -> None:
+@pytest.mark.parametrize("passes", [1, 2, 3, 4, 60])
+def test_an_attempt_is_aborted_at_any_step_before_its_members_accept(passes: int) -> None:
     world = World().running()
     committed = world.write(5)
     world.kill(*world.living())
-    for _ in range(looks):
+    for _ in range(passes):
         world.step()
     attempt = world.status.attempt
     assert attempt is not None

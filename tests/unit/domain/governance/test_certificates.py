@@ -62,8 +62,8 @@ def open_until(service_ends: datetime, *nodes: tuple[str, datetime], **fields: A
     return status(*records, service=service(certificate=certificate(service_ends)), **{**known, **fields})
 
 
-def actions(work: Context) -> list[str]:
-    return [one.action for one in expiring_certificates(work)]
+def actions(ctx: Context) -> list[str]:
+    return [one.action for one in expiring_certificates(ctx)]
 
 
 @pytest.mark.parametrize(
@@ -83,10 +83,10 @@ def test_of_the_last_month_or_the_last_third(days: int, left: timedelta, due: bo
 
 
 def test_nodes_are_renewed_together_and_the_first_to_end_counts() -> None:
-    work = context(
+    ctx = context(
         open_until(START + 300 * DAY, ("a", START + 9 * DAY), ("b", START + 8 * DAY), ("c", START + 90 * DAY))
     )
-    assert expiring_certificates(work) == (Expiring("a, b", START + 8 * DAY, NODES, 365),)
+    assert expiring_certificates(ctx) == (Expiring("a, b", START + 8 * DAY, NODES, 365),)
 
 
 def test_the_ends_are_told_of_the_service_and_of_the_first_node() -> None:
@@ -139,8 +139,8 @@ def test_the_proposal_is_exact_and_the_same_all_day() -> None:
 
 
 def test_words_tell_what_has_ended_from_what_will() -> None:
-    work = context(open_until(START - DAY, ("a", START + DAY)))
-    said = describe_expiry(work, expiring_certificates(work))
+    ctx = context(open_until(START - DAY, ("a", START + DAY)))
+    said = describe_expiry(ctx, expiring_certificates(ctx))
     assert "the service ran out at 2025-12-31 00:00" in said
     assert "a runs out at 2026-01-02 00:00" in said
     assert SERVICE in said
@@ -150,14 +150,14 @@ def test_words_tell_what_has_ended_from_what_will() -> None:
     ("left", "status", "reason"), [(300, "False", "Valid"), (1, "True", "RunOutSoon"), (-1, "True", "Expired")]
 )
 def test_the_condition(left: int, status: str, reason: str) -> None:
-    work = context(open_until(START + left * DAY))
-    found = next(c for c in updated_conditions(work) if c.type == "CertificatesExpiring")
+    ctx = context(open_until(START + left * DAY))
+    found = next(c for c in updated_conditions(ctx) if c.type == "CertificatesExpiring")
     assert (found.status, found.reason) == (status, reason)
 
 
 def test_a_node_that_is_silent_keeps_the_end_that_was_seen() -> None:
-    seen = replace(answers("a"), certificate_expires_at=START + DAY)
-    first = context(status(record("a")), answers={"a": seen})
+    observed = replace(answers("a"), certificate_expires_at=START + DAY)
+    first = context(status(record("a")), answers={"a": observed})
     update_records(first)
     second = context(first.status)
     update_records(second)
@@ -166,14 +166,14 @@ def test_a_node_that_is_silent_keeps_the_end_that_was_seen() -> None:
 
 def test_a_certificate_of_one_day_is_renewed_for_a_day_from_now() -> None:
     of = open_until(START + 300 * DAY, ("a", START + timedelta(hours=26)))
-    work = context(of, after=20 * 3600, spec=spec(certificates={"nodeValidityDays": 1}))
-    assert renewals(work) == ({"name": NODES, "args": {"valid_from": "260101190000Z", "validity_period_days": 1}},)
+    ctx = context(of, after=20 * 3600, spec=spec(certificates={"nodeValidityDays": 1}))
+    assert renewals(ctx) == ({"name": NODES, "args": {"valid_from": "260101190000Z", "validity_period_days": 1}},)
 
 
 @pytest.mark.parametrize(("left", "due"), [(122, False), (121, True), (31, True), (-1, True)])
 def test_the_operators_member_renews_after_two_thirds_of_their_life(left: int, due: bool) -> None:
-    work = context(open_until(START + left * DAY))
-    assert [one["name"] for one in early_renewals(work)] == ([SERVICE] if due else [])
+    ctx = context(open_until(START + left * DAY))
+    assert [one["name"] for one in early_renewals(ctx)] == ([SERVICE] if due else [])
 
 
 def test_members_read_the_command_that_renews_them() -> None:

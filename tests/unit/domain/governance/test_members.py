@@ -65,25 +65,25 @@ def accepted() -> dict[str, Any]:
     return waits(status="WaitingForRecoveryShares")
 
 
-def look(of: NetworkStatus, **seen: Any) -> Observation:
+def observe(of: NetworkStatus, **observed: Any) -> Observation:
     said = {"key": KEY, "status": "Opening"} if of.attempt is None else waits()
-    return observation(of, **{"answers": quorum("a", "b", **said), "inputs": KNOWN, **seen})
+    return observation(of, **{"answers": quorum("a", "b", **said), "inputs": KNOWN, **observed})
 
 
-def kept(of: NetworkStatus, **seen: Any) -> GovernanceStatus | None:
+def kept(of: NetworkStatus, **observed: Any) -> GovernanceStatus | None:
     """What is kept, where governance was read of the service as the nodes' answers in this pass show it."""
-    context = Context.of(_of_this_look(look(of, **seen)))
+    context = Context.of(_of_this_pass(observe(of, **observed)))
     view = view_service(context, context.status.service.public_key, context.status.nodes)
     winner = context.status.attempt.winner if context.status.attempt is not None else None
     again = view_service(context, winner.public_key, context.status.nodes) if winner is not None else None
     return updated_governance(context, view, again)
 
 
-def _of_this_look(seen: Observation) -> Observation:
-    said, network = seen.governance, seen.answers["a"].network
+def _of_this_pass(observed: Observation) -> Observation:
+    said, network = observed.governance, observed.answers["a"].network
     if said is None or said.service_status is not None or network is None:
-        return seen
-    return replace(seen, governance=replace(said, service_status=network.service_status))
+        return observed
+    return replace(observed, governance=replace(said, service_status=network.service_status))
 
 
 def member(name: str, status: str = "Active", role: str = "Participant", *, recovers: bool = True) -> MemberState:
@@ -103,22 +103,22 @@ ACCEPTING = gov_api.transition_service_to_open(SERVICE, BEFORE)
 # Whom to ask
 
 
-def asked(seen: Observation) -> str | None:
-    node = governance_target(seen)
+def asked(observed: Observation) -> str | None:
+    node = governance_target(observed)
     return node.name if node is not None else None
 
 
 def test_the_agreed_primary_is_asked_while_members_are_awaited() -> None:
-    assert asked(look(unopened())) == "a"
-    assert asked(look(recovering())) == "a"
-    assert asked(look(recovering(), answers=quorum("b", "a", **accepted()))) == "b"
+    assert asked(observe(unopened())) == "a"
+    assert asked(observe(recovering())) == "a"
+    assert asked(observe(recovering(), answers=quorum("b", "a", **accepted()))) == "b"
 
 
 def test_nobody_is_asked_where_nobody_leads_or_members_have_no_frontend_yet() -> None:
     alone = {"a": answers("a", configs=[config("a", "b")], primary="a", **waits())}
-    assert asked(look(recovering(), answers=alone)) is None
+    assert asked(observe(recovering(), answers=alone)) is None
     closed = {name: replace(said, ready_gov=False) for name, said in quorum("a", "b", **waits()).items()}
-    assert asked(look(recovering(), answers=closed)) is None
+    assert asked(observe(recovering(), answers=closed)) is None
 
 
 @pytest.mark.parametrize(
@@ -132,24 +132,24 @@ def test_nobody_is_asked_where_nobody_leads_or_members_have_no_frontend_yet() ->
     ],
 )
 def test_nobody_is_asked_where_nothing_is_awaited_of_members(of: NetworkStatus) -> None:
-    assert asked(look(of)) is None
+    assert asked(observe(of)) is None
 
 
 def test_of_an_open_service_the_primary_is_asked_where_the_operator_is_a_member() -> None:
     open_service = status(record("a"), record("b"), phase=Phase.RUNNING, service=ServiceStatus(public_key=KEY))
     with_member = spec(governance={"operatorMember": {"secretRef": {"name": "operator"}}})
-    seen = look(open_service, spec=with_member, answers=quorum("a", "b", key=KEY))
-    assert asked(seen) == "a"
+    observed = observe(open_service, spec=with_member, answers=quorum("a", "b", key=KEY))
+    assert asked(observed) == "a"
 
 
 @pytest.mark.parametrize("reason", ["LossDoubted", "TwoServices"])
 def test_while_members_had_better_wait_an_operator_that_is_one_looks_what_it_has_proposed(reason: str) -> None:
     with_member = spec(governance={"operatorMember": {"secretRef": {"name": "operator"}}})
-    seen = look(recovering(reason=reason), spec=with_member, governance=ALL)
-    assert asked(seen) == "a"
+    observed = observe(recovering(reason=reason), spec=with_member, governance=ALL)
+    assert asked(observed) == "a"
     assert kept(recovering(reason=reason), spec=with_member, governance=ALL) is None, "people are shown nothing of it"
-    assert asked(look(recovering(AttemptPhase.JOINING), spec=with_member)) is None
-    assert asked(look(recovering(reason=reason), spec=with_member, answers=quorum("b", "a", **accepted()))) is None
+    assert asked(observe(recovering(AttemptPhase.JOINING), spec=with_member)) is None
+    assert asked(observe(recovering(reason=reason), spec=with_member, answers=quorum("b", "a", **accepted()))) is None
 
 
 # What is kept

@@ -61,10 +61,10 @@ ROWS = {"a": "Trusted", "b": "Trusted", "c": "Trusted", "j": "Pending"}
 TRUSTED = transition_node_to_trusted(node_id("j"), "251231000000Z")
 
 
-def sign(work: Context, recovering: ServiceView | None, asked: MembershipChanges) -> None:
-    work.status.operator_member = member_with_refusal(work)
-    work.status.operator_member = updated_operator_member(work)
-    work.status.operator_member = work.take(sign_what_is_due(work, view(work), recovering, asked))
+def sign(ctx: Context, recovering: ServiceView | None, asked: MembershipChanges) -> None:
+    ctx.status.operator_member = member_with_refusal(ctx)
+    ctx.status.operator_member = updated_operator_member(ctx)
+    ctx.status.operator_member = ctx.take(sign_what_is_due(ctx, view(ctx), recovering, asked))
 
 
 def member(**fields: Any) -> MemberState:
@@ -86,7 +86,7 @@ def without_minority(*, joiner: bool = True, members: str = "abc") -> dict[str, 
     return {**said, "j": pending("j")} if joiner else said
 
 
-def work_on(
+def context_with(
     nodes: list[NodeRecord],
     said: dict[str, NodeAnswers],
     governance: GovernanceState | None = None,
@@ -95,26 +95,26 @@ def work_on(
     before: NetworkStatus | None = None,
     verdict: Verdict = Verdict.DEGRADED,
     wanted: int = 3,
-    **seen: Any,
+    **observed: Any,
 ) -> Context:
     """What a pass leads to, where the operator's member is there and active."""
     of = before or status(
         *nodes, configuration=known or configuration("a", "b", "c"), quorum=QuorumStatus(verdict=verdict)
     )
-    looked: dict[str, Any] = {"operator_member": KEY, "governance": governance or consortium(), **seen}
-    work = context(of, answers=said, spec=spec(nodes=wanted), **looked)
-    asked = ensure_nodes(work, view(work)) if of.attempt is None else MembershipChanges()
-    sign(work, None, asked)
-    return work
+    defaults: dict[str, Any] = {"operator_member": KEY, "governance": governance or consortium(), **observed}
+    ctx = context(of, answers=said, spec=spec(nodes=wanted), **defaults)
+    asked = ensure_nodes(ctx, view(ctx)) if of.attempt is None else MembershipChanges()
+    sign(ctx, None, asked)
+    return ctx
 
 
-def signed(work: Context) -> list[SignAsMember]:
-    return [effect for effect in work.effects if isinstance(effect, AcknowledgeState | Propose | Withdraw)]
+def signed(ctx: Context) -> list[SignAsMember]:
+    return [effect for effect in ctx.effects if isinstance(effect, AcknowledgeState | Propose | Withdraw)]
 
 
-def proposed(work: Context) -> list[tuple[str, str]]:
+def proposed(ctx: Context) -> list[tuple[str, str]]:
     """Names of actions with the nodes they are about."""
-    made = [effect for effect in signed(work) if isinstance(effect, Propose)]
+    made = [effect for effect in signed(ctx) if isinstance(effect, Propose)]
     assert len(made) <= 1
     names = {node_id(name): name for name in "abcdefgj"}
     return [(action["name"], names[action["args"]["node_id"]]) for effect in made for action in effect.actions]
@@ -127,9 +127,9 @@ REPLACED = [("remove_node", "c"), ("transition_node_to_trusted", "j")]
 
 
 def test_a_lost_minority_is_replaced_in_one_proposal() -> None:
-    work = work_on([*DEAD, JOINER], without_minority())
-    assert proposed(work) == REPLACED
-    [message] = signed(work)
+    ctx = context_with([*DEAD, JOINER], without_minority())
+    assert proposed(ctx) == REPLACED
+    [message] = signed(ctx)
     assert (message.through, message.member_id) == ("a", MEMBER)
 
 
@@ -142,7 +142,7 @@ def expiring(*proposals: ProposalState, nodes: Sequence[NodeRecord] = ABC) -> Co
     records = [record.model_copy(update={"certificate_expires_at": SOON}) for record in nodes]
     ended = any(record.ended for record in nodes)
     said = without_minority(joiner=False) if ended else quorum("a", "b", "c", rows=ROWS)
-    return work_on(records, said, consortium(*proposals), verdict=Verdict.DEGRADED if ended else Verdict.HEALTHY)
+    return context_with(records, said, consortium(*proposals), verdict=Verdict.DEGRADED if ended else Verdict.HEALTHY)
 
 
 def test_certificates_are_renewed_before_they_run_out() -> None:
@@ -169,15 +169,15 @@ def test_certificates_go_before_snapshots() -> None:
 
 
 def test_the_dead_are_removed_at_once_while_nobody_waits_to_be_trusted() -> None:
-    assert proposed(work_on(DEAD, without_minority(joiner=False))) == REPLACED[:1]
+    assert proposed(context_with(DEAD, without_minority(joiner=False))) == REPLACED[:1]
 
 
 def test_where_all_is_well_nothing_is_signed() -> None:
-    assert not signed(work_on(ABC, quorum("a", "b", "c", rows={n: "Trusted" for n in "abc"})))
+    assert not signed(context_with(ABC, quorum("a", "b", "c", rows={n: "Trusted" for n in "abc"})))
 
 
 @pytest.mark.parametrize(
-    "seen",
+    "observed",
     [
         {"j": NodeAnswers(reached=False, problem="timed out")},
         {"j": replace(pending("j"), node_id=node_id("x"))},
@@ -185,41 +185,41 @@ def test_where_all_is_well_nothing_is_signed() -> None:
     ],
     ids=["silent", "another node answers", "not waiting"],
 )
-def test_a_joiner_that_does_not_prove_to_be_there_is_not_trusted(seen: dict[str, NodeAnswers]) -> None:
-    assert proposed(work_on([*DEAD, JOINER], {**without_minority(), **seen})) == REPLACED[:1]
+def test_a_joiner_that_does_not_prove_to_be_there_is_not_trusted(observed: dict[str, NodeAnswers]) -> None:
+    assert proposed(context_with([*DEAD, JOINER], {**without_minority(), **observed})) == REPLACED[:1]
 
 
 def test_a_joiner_that_is_being_ended_is_not_trusted() -> None:
     pods = {name: pod(name, deleting=name == "j") for name in "abj"}
-    assert proposed(work_on([*DEAD, JOINER], without_minority(), pods=pods)) == REPLACED[:1]
+    assert proposed(context_with([*DEAD, JOINER], without_minority(), pods=pods)) == REPLACED[:1]
     stopped = record("j", join_target="a", stop="NotNeeded")
-    assert proposed(work_on([*DEAD, stopped], without_minority())) == REPLACED[:1]
+    assert proposed(context_with([*DEAD, stopped], without_minority())) == REPLACED[:1]
 
 
 def test_a_node_that_the_operator_did_not_make_is_not_trusted() -> None:
-    assert proposed(work_on(DEAD, without_minority())) == REPLACED[:1]
+    assert proposed(context_with(DEAD, without_minority())) == REPLACED[:1]
 
 
 def test_what_has_been_applied_and_not_committed_is_not_proposed_again() -> None:
     rows = {**ROWS, "c": "Retired", "j": "Trusted"}
     said = {**quorum("a", "b", members="abc", rows=rows), "j": pending("j")}
-    assert not signed(work_on([*DEAD, JOINER], said))
+    assert not signed(context_with([*DEAD, JOINER], said))
 
 
 def test_surplus_nodes_leave_one_at_a_time() -> None:
     five = [*ABC, record("d"), record("e")]
     said = quorum("a", "b", "c", "d", "e", rows={n: "Trusted" for n in "abcde"})
     known = configuration(*"abcde")
-    assert len(proposed(work_on(five, said, known=known))) == 1
-    assert not signed(work_on(five, said, known=known, wanted=5))
+    assert len(proposed(context_with(five, said, known=known))) == 1
+    assert not signed(context_with(five, said, known=known, wanted=5))
 
 
-def too_many(*silent: str, trusted: str = "abcd", leads: str = "a", **seen: Any) -> Context:
-    """A look at a service of one node more than is wanted."""
+def too_many(*silent: str, trusted: str = "abcd", leads: str = "a", **observed: Any) -> Context:
+    """A pass over a service of one node more than is wanted."""
     told = [name for name in trusted if name not in silent and name != leads]
     said = quorum(leads, *told, members=trusted, rows={n: "Trusted" for n in trusted})
     known = configuration(*trusted)
-    return work_on([record(n) for n in trusted], said, known=known, wanted=len(trusted) - 1, **seen)
+    return context_with([record(n) for n in trusted], said, known=known, wanted=len(trusted) - 1, **observed)
 
 
 @pytest.mark.parametrize("votes", [[], [OTHER]])
@@ -227,11 +227,11 @@ def too_many(*silent: str, trusted: str = "abcd", leads: str = "a", **seen: Any)
 def test_the_surplus_node_whose_removal_is_open_stays_the_one_whoever_is_silent(silent: str, votes: list[str]) -> None:
     for name in "bcd":
         governance = consortium(is_open(remove_node(node_id(name)), votes=votes))
-        work = too_many(*silent, governance=governance)
-        assert not signed(work), name
-        assert work.status.operator_member is not None
-        assert work.status.operator_member.proposal is not None
-        assert name in work.status.operator_member.proposal.what[0]
+        ctx = too_many(*silent, governance=governance)
+        assert not signed(ctx), name
+        assert ctx.status.operator_member is not None
+        assert ctx.status.operator_member.proposal is not None
+        assert name in ctx.status.operator_member.proposal.what[0]
 
 
 def test_one_that_has_come_to_lead_is_the_surplus_one_no_more() -> None:
@@ -254,7 +254,7 @@ def test_of_nodes_that_are_as_new_it_is_always_the_same() -> None:
     for order in ("abcd", "dcba", "cdba"):
         nodes = [record(n) for n in order]
         said = quorum("a", "b", "c", "d", rows={n: "Trusted" for n in "abcd"})
-        assert proposed(work_on(nodes, said, known=configuration(*"abcd"))) == [("remove_node", "d")]
+        assert proposed(context_with(nodes, said, known=configuration(*"abcd"))) == [("remove_node", "d")]
 
 
 def test_odd_actions_of_its_own_member_trouble_nobody() -> None:
@@ -266,36 +266,36 @@ def test_odd_actions_of_its_own_member_trouble_nobody() -> None:
 
 @pytest.mark.parametrize("verdict", [Verdict.SUSPECTED, Verdict.LOST, Verdict.UNKNOWN])
 def test_in_doubt_nothing_is_signed(verdict: Verdict) -> None:
-    assert not signed(work_on([*DEAD, JOINER], without_minority(), verdict=verdict))
+    assert not signed(context_with([*DEAD, JOINER], without_minority(), verdict=verdict))
 
 
 def test_nodes_that_a_person_has_ended_to_have_it_recovered_are_not_removed() -> None:
     known = {"configuration": configuration("a", "b", "c"), "quorum": QuorumStatus(verdict=Verdict.DEGRADED)}
     begun = Start(token="1-x", attempt=1, decision="drill", at=DEAD[0].planned_at)
     of = status(*DEAD, JOINER, start=begun, **known)
-    work = context(of, answers=without_minority(), operator_member=KEY, governance=consortium())
-    sign(work, None, MembershipChanges())
-    assert not signed(work)
+    ctx = context(of, answers=without_minority(), operator_member=KEY, governance=consortium())
+    sign(ctx, None, MembershipChanges())
+    assert not signed(ctx)
 
 
 def test_while_a_change_is_under_way_no_other_is_proposed() -> None:
     two = (config("a", "b", "c"), config("a", "b", "j", seqno=20))
     said = {n: answers(n, configs=two, primary="a", acks={"a": 20, "b": 20}, rows=ROWS) for n in "abj"}
-    assert not signed(work_on([*DEAD, JOINER], said))
+    assert not signed(context_with([*DEAD, JOINER], said))
 
 
 def test_without_a_primary_or_an_open_service_nothing_is_signed() -> None:
     alone = {"a": answers("a", configs=[config("a", "b", "c")], rows=ROWS), "j": pending("j")}
-    assert not signed(work_on([*DEAD, JOINER], alone))
+    assert not signed(context_with([*DEAD, JOINER], alone))
     shut = {name: replace(one, ready_app=False) for name, one in without_minority().items()}
-    assert not signed(work_on([*DEAD, JOINER], shut))
+    assert not signed(context_with([*DEAD, JOINER], shut))
 
 
 def test_a_service_that_was_never_open_is_the_members_to_open() -> None:
     of = status(*ABC, configuration=configuration("a", "b", "c"), quorum=QuorumStatus(verdict=Verdict.HEALTHY))
     of.service.opened_at = None
     said = quorum("a", "b", "c", status="Opening")
-    assert not signed(work_on(ABC, said, consortium(service="Opening"), before=of))
+    assert not signed(context_with(ABC, said, consortium(service="Opening"), before=of))
 
 
 # What is open already
@@ -304,7 +304,7 @@ def test_a_service_that_was_never_open_is_the_members_to_open() -> None:
 @pytest.mark.parametrize("by", [MEMBER, OTHER])
 def test_what_is_open_is_not_proposed_again(by: str) -> None:
     open_one = is_open(TRUSTED, remove_node(node_id("c")), by=by)
-    assert not signed(work_on([*DEAD, JOINER], without_minority(), consortium(open_one)))
+    assert not signed(context_with([*DEAD, JOINER], without_minority(), consortium(open_one)))
 
 
 @pytest.mark.parametrize(
@@ -315,36 +315,36 @@ def test_what_is_open_is_not_proposed_again(by: str) -> None:
 def test_who_would_trust_a_node_with_an_odd_certificate_does_not_do_what_is_due(by: str, valid_from: Any) -> None:
     odd = {"name": "transition_node_to_trusted", "args": {"node_id": node_id("j"), "valid_from": valid_from}}
     governance = consortium(is_open(remove_node(node_id("c")), odd, by=by, votes=[OTHER]))
-    work = work_on([*DEAD, JOINER], without_minority(), governance)
-    assert work.status.operator_member is not None
-    assert work.status.operator_member.proposal is None, "nobody is asked to vote for it"
+    ctx = context_with([*DEAD, JOINER], without_minority(), governance)
+    assert ctx.status.operator_member is not None
+    assert ctx.status.operator_member.proposal is None, "nobody is asked to vote for it"
     if by == MEMBER:
-        assert isinstance(signed(work)[0], Withdraw)
+        assert isinstance(signed(ctx)[0], Withdraw)
     else:
-        assert proposed(work) == REPLACED
+        assert proposed(ctx) == REPLACED
 
 
 @pytest.mark.parametrize("days", [1, 400, "90", 0])
 def test_nor_does_who_would_trust_it_for_another_time(days: Any) -> None:
     limited = transition_node_to_trusted(node_id("j"), "251231000000Z", days)
     governance = consortium(is_open(remove_node(node_id("c")), limited, by=OTHER))
-    assert proposed(work_on([*DEAD, JOINER], without_minority(), governance)) == REPLACED
+    assert proposed(context_with([*DEAD, JOINER], without_minority(), governance)) == REPLACED
 
 
 @pytest.mark.parametrize("valid_from", ["251231000000Z", "251203000000Z", "251231120000Z"])
 def test_on_which_day_it_was_proposed_makes_no_other_proposal(valid_from: str) -> None:
     some_day = is_open(remove_node(node_id("c")), transition_node_to_trusted(node_id("j"), valid_from), by=OTHER)
-    assert not signed(work_on([*DEAD, JOINER], without_minority(), consortium(some_day)))
+    assert not signed(context_with([*DEAD, JOINER], without_minority(), consortium(some_day)))
 
 
 def test_another_proposal_of_a_member_is_no_reason_to_wait() -> None:
     other = is_open(remove_node(node_id("b")), by=OTHER)
-    assert proposed(work_on([*DEAD, JOINER], without_minority(), consortium(other))) == REPLACED
+    assert proposed(context_with([*DEAD, JOINER], without_minority(), consortium(other))) == REPLACED
 
 
 def test_what_is_not_right_any_more_is_withdrawn_first() -> None:
     outdated = is_open(remove_node(node_id("c")), transition_node_to_trusted(node_id("x"), ""), votes=[OTHER])
-    [message] = signed(work_on([*DEAD, JOINER], without_minority(), consortium(outdated)))
+    [message] = signed(context_with([*DEAD, JOINER], without_minority(), consortium(outdated)))
     assert isinstance(message, Withdraw)
     assert message.proposal_id == outdated.proposal_id
 
@@ -356,61 +356,61 @@ def test_what_is_open_stays_while_a_node_is_silent_for_a_moment(silent: str, vot
     rows = {**ROWS, "d": "Trusted", "e": "Trusted"}
     said = {**quorum("a", "b", "d", "e", members="abcde", rows=rows), "j": pending("j")}
     known = configuration(*"abcde")
-    begun = work_on(five, said, known=known, wanted=5)
+    begun = context_with(five, said, known=known, wanted=5)
     [sent] = signed(begun)
     assert isinstance(sent, Propose)
     assert len(sent.actions) == 2
     quiet = {name: one for name, one in said.items() if name != silent}
-    work = work_on(five, quiet, consortium(is_open(*sent.actions, votes=votes)), known=known, wanted=5)
-    assert not signed(work)
-    assert work.status.operator_member is not None
-    assert work.status.operator_member.proposal is not None
+    ctx = context_with(five, quiet, consortium(is_open(*sent.actions, votes=votes)), known=known, wanted=5)
+    assert not signed(ctx)
+    assert ctx.status.operator_member is not None
+    assert ctx.status.operator_member.proposal is not None
 
 
 def test_what_would_trust_a_joiner_that_has_ended_does_not() -> None:
     gone = record("j", join_target="a", ended=end())
     both = is_open(remove_node(node_id("c")), TRUSTED, votes=[OTHER])
-    [message] = signed(work_on([*DEAD, gone], without_minority(), consortium(both)))
+    [message] = signed(context_with([*DEAD, gone], without_minority(), consortium(both)))
     assert isinstance(message, Withdraw)
 
 
 def test_what_nobody_has_voted_for_makes_way_for_what_says_more() -> None:
     less = is_open(remove_node(node_id("c")))
-    assert isinstance(signed(work_on([*DEAD, JOINER], without_minority(), consortium(less)))[0], Withdraw)
+    assert isinstance(signed(context_with([*DEAD, JOINER], without_minority(), consortium(less)))[0], Withdraw)
     voted = is_open(remove_node(node_id("c")), votes=[OTHER])
-    work = work_on([*DEAD, JOINER], without_minority(), consortium(voted))
-    assert not signed(work)
-    assert work.status.operator_member is not None
-    assert work.status.operator_member.proposal is not None, "members are asked to go on with it"
-    assert work.status.operator_member.proposal.id == voted.proposal_id
+    ctx = context_with([*DEAD, JOINER], without_minority(), consortium(voted))
+    assert not signed(ctx)
+    assert ctx.status.operator_member is not None
+    assert ctx.status.operator_member.proposal is not None, "members are asked to go on with it"
+    assert ctx.status.operator_member.proposal.id == voted.proposal_id
 
 
 def test_what_the_operator_would_never_propose_is_left_to_whoever_did() -> None:
     theirs = is_open(set_recovery_threshold(2))
-    assert proposed(work_on([*DEAD, JOINER], without_minority(), consortium(theirs))) == REPLACED
+    assert proposed(context_with([*DEAD, JOINER], without_minority(), consortium(theirs))) == REPLACED
     others = is_open(remove_node(node_id("b")), by=OTHER)
-    assert not signed(work_on(ABC, quorum("a", "b", "c", rows={n: "Trusted" for n in "abc"}), consortium(others)))
+    assert not signed(context_with(ABC, quorum("a", "b", "c", rows={n: "Trusted" for n in "abc"}), consortium(others)))
 
 
 def test_what_is_not_known_to_be_absent_is_not_proposed() -> None:
     later = replace(consortium(), service_status="WaitingForRecoveryShares")
-    assert not signed(work_on([*DEAD, JOINER], without_minority(), later))
+    assert not signed(context_with([*DEAD, JOINER], without_minority(), later))
     partly = replace(consortium(), problem="no answer from /gov/members/proposals")
-    assert not signed(work_on([*DEAD, JOINER], without_minority(), partly))
+    assert not signed(context_with([*DEAD, JOINER], without_minority(), partly))
 
 
 # How often
 
 
-def after_a_crash(work: Context, seconds: float, governance: GovernanceState | None = None, **key: Any) -> Context:
+def after_a_crash(ctx: Context, seconds: float, governance: GovernanceState | None = None, **key: Any) -> Context:
     """A pass of another operator, which has nothing but the status that was written."""
-    kept = NetworkStatus.model_validate_json(work.status.model_dump_json(by_alias=True))
-    seen: dict[str, Any] = {"after": seconds, "operator_member": replace(KEY, **key)}
-    return work_on([], without_minority(), governance, before=kept, **seen)
+    kept = NetworkStatus.model_validate_json(ctx.status.model_dump_json(by_alias=True))
+    observed: dict[str, Any] = {"after": seconds, "operator_member": replace(KEY, **key)}
+    return context_with([], without_minority(), governance, before=kept, **observed)
 
 
 def test_a_message_that_may_have_been_sent_is_signed_again_only_after_a_while() -> None:
-    first = work_on([*DEAD, JOINER], without_minority())
+    first = context_with([*DEAD, JOINER], without_minority())
     assert not signed(after_a_crash(first, 4))
     again = after_a_crash(first, 5)
     assert signed(again) == signed(first)
@@ -419,7 +419,7 @@ def test_a_message_that_may_have_been_sent_is_signed_again_only_after_a_while() 
 
 
 def test_nor_sooner_because_the_secret_could_not_be_read_in_between() -> None:
-    first = work_on([*DEAD, JOINER], without_minority())
+    first = context_with([*DEAD, JOINER], without_minority())
     unread = after_a_crash(first, 1, member_id=None, problem=MemberReason.SECRET_UNUSABLE, detail="no answer")
     assert not usable(unread)
     assert not signed(after_a_crash(unread, 4))
@@ -427,7 +427,7 @@ def test_nor_sooner_because_the_secret_could_not_be_read_in_between() -> None:
 
 
 def test_what_was_refused_to_one_member_is_not_held_against_another() -> None:
-    first = work_on([*DEAD, JOINER], without_minority())
+    first = context_with([*DEAD, JOINER], without_minority())
     [sent] = signed(first)
     refused = after_a_crash(first, 1, refused={sent.token: "403 not allowed"})
     new = "ff" * 32
@@ -437,22 +437,22 @@ def test_what_was_refused_to_one_member_is_not_held_against_another() -> None:
 
 
 def test_a_message_that_arrived_is_not_signed_again() -> None:
-    first = work_on([*DEAD, JOINER], without_minority())
+    first = context_with([*DEAD, JOINER], without_minority())
     [sent] = signed(first)
     assert isinstance(sent, Propose)
     assert not signed(after_a_crash(first, 3600, consortium(is_open(*sent.actions))))
 
 
 def test_one_message_is_followed_by_another_only_after_a_breath() -> None:
-    first = work_on(DEAD, without_minority(joiner=False))
+    first = context_with(DEAD, without_minority(joiner=False))
     known = {key: getattr(first.status, key) for key in ("configuration", "quorum", "operator_member")}
     kept = status(*DEAD, JOINER, **known)
-    assert not signed(work_on([], without_minority(), before=kept, after=0.5))
-    assert proposed(work_on([], without_minority(), before=kept, after=1)) == REPLACED
+    assert not signed(context_with([], without_minority(), before=kept, after=0.5))
+    assert proposed(context_with([], without_minority(), before=kept, after=1)) == REPLACED
 
 
 def test_what_ccf_refuses_is_told_in_its_words_and_left_to_the_members_until_it_is_taken() -> None:
-    first = work_on([*DEAD, JOINER], without_minority())
+    first = context_with([*DEAD, JOINER], without_minority())
     [sent] = signed(first)
     refused = after_a_crash(first, 6, refused={sent.token: "400 ProposalFailedToValidate: unknown action remove_node"})
     how = member_standing(refused)
@@ -469,33 +469,33 @@ def test_what_ccf_refuses_is_told_in_its_words_and_left_to_the_members_until_it_
     assert usable(after_a_crash(taken, 21, consortium(is_open(*sent.actions))))  # type: ignore[union-attr]
 
 
-def usable(work: Context) -> bool:
-    return work.status.operator_member is not None and work.status.operator_member.usable
+def usable(ctx: Context) -> bool:
+    return ctx.status.operator_member is not None and ctx.status.operator_member.usable
 
 
 # Who signs
 
 
 def test_a_member_that_has_not_acknowledged_the_state_does_so_first() -> None:
-    work = work_on([*DEAD, JOINER], without_minority(), consortium(status="Accepted"))
-    [message] = signed(work)
+    ctx = context_with([*DEAD, JOINER], without_minority(), consortium(status="Accepted"))
+    [message] = signed(ctx)
     assert isinstance(message, AcknowledgeState)
-    assert not usable(work)
+    assert not usable(ctx)
 
 
 def test_it_acknowledges_a_service_that_is_yet_to_be_opened() -> None:
     of = status(*ABC, configuration=configuration("a", "b", "c"), quorum=QuorumStatus(verdict=Verdict.HEALTHY))
     of.service.opened_at = None
     opening = consortium(status="Accepted", service="Opening")
-    work = work_on(ABC, quorum("a", "b", "c", status="Opening"), opening, before=of)
-    assert isinstance(signed(work)[0], AcknowledgeState)
+    ctx = context_with(ABC, quorum("a", "b", "c", status="Opening"), opening, before=of)
+    assert isinstance(signed(ctx)[0], AcknowledgeState)
 
 
 FORBIDDEN = OperatorMemberView("bank-operator", problem=MemberReason.SECRET_FORBIDDEN, detail="may not")
 
 
 @pytest.mark.parametrize(
-    ("seen", "reason"),
+    ("observed", "reason"),
     [
         ({"operator_member": FORBIDDEN}, MemberReason.SECRET_FORBIDDEN),
         ({"governance": GovernanceState(problem="no answer")}, MemberReason.NOT_ASKED),
@@ -505,34 +505,34 @@ FORBIDDEN = OperatorMemberView("bank-operator", problem=MemberReason.SECRET_FORB
         ({}, MemberReason.USABLE),
     ],
 )
-def test_how_the_member_stands(seen: dict[str, Any], reason: MemberReason) -> None:
-    work = work_on([*DEAD, JOINER], without_minority(), **seen)
-    how = member_standing(work)
+def test_how_the_member_stands(observed: dict[str, Any], reason: MemberReason) -> None:
+    ctx = context_with([*DEAD, JOINER], without_minority(), **observed)
+    how = member_standing(ctx)
     assert how is not None
     assert how.reason is reason
     assert how.message
-    assert usable(work) is (reason is MemberReason.USABLE)
-    assert any(isinstance(effect, Propose) for effect in work.effects) is (reason is MemberReason.USABLE)
+    assert usable(ctx) is (reason is MemberReason.USABLE)
+    assert any(isinstance(effect, Propose) for effect in ctx.effects) is (reason is MemberReason.USABLE)
 
 
 def test_without_a_member_nothing_is_signed_or_said() -> None:
-    work = work_on([*DEAD, JOINER], without_minority(), operator_member=None)
-    assert not signed(work)
-    assert work.status.operator_member is None
-    assert member_standing(work) is None
+    ctx = context_with([*DEAD, JOINER], without_minority(), operator_member=None)
+    assert not signed(ctx)
+    assert ctx.status.operator_member is None
+    assert member_standing(ctx) is None
 
 
-def test_a_look_that_could_not_ask_leaves_what_was_known() -> None:
+def test_a_pass_that_could_not_ask_leaves_what_was_known() -> None:
     voting = consortium(is_open(remove_node(node_id("c")), TRUSTED, votes=[OTHER]))
-    first = work_on([*DEAD, JOINER], without_minority(), voting)
+    first = context_with([*DEAD, JOINER], without_minority(), voting)
     assert first.status.operator_member is not None
     known = first.status.operator_member.proposal
     assert known is not None
     assert known.ballots == 1
-    second = work_on([], without_minority(), GovernanceState(problem="no answer"), before=first.status)
+    second = context_with([], without_minority(), GovernanceState(problem="no answer"), before=first.status)
     assert second.status.operator_member == first.status.operator_member
     another = replace(KEY, member_id="ff" * 32)
-    third = work_on(
+    third = context_with(
         [], without_minority(), GovernanceState(problem="no answer"), before=first.status, operator_member=another
     )
     assert not usable(third)
@@ -557,12 +557,12 @@ def recovering(
     said = quorum("a", "b", key=NEW, status=state, state="PartOfPublicNetwork", previous=previous, ready_app=False)
     of = status(*nodes, attempt=attempt(**known))
     answered = replace(governance or consortium(), service_status=state)
-    work = context(of, answers=said, operator_member=KEY, governance=answered)
-    assert work.status.attempt is not None
-    assert work.status.attempt.winner is not None
-    offered = recovering_view(work)
-    sign(work, offered, MembershipChanges())
-    return work
+    ctx = context(of, answers=said, operator_member=KEY, governance=answered)
+    assert ctx.status.attempt is not None
+    assert ctx.status.attempt.winner is not None
+    offered = recovering_view(ctx)
+    sign(ctx, offered, MembershipChanges())
+    return ctx
 
 
 def test_the_opening_of_the_winner_is_proposed_with_both_identities() -> None:
@@ -600,8 +600,8 @@ def test_it_is_proposed_only_where_members_may_be_asked_for_it(fields: dict[str,
 def test_certificates_are_renewed_while_shares_are_awaited(reason: str | None, renewed: list[Action]) -> None:
     """Who would join a recovered service aborts once they have run out."""
     network = configuration("a", "b").model_copy(update={"service": NEW})
-    work = recovering(state="WaitingForRecoveryShares", reason=reason, network=network, expires_at=SOON)
-    assert [action for message in signed(work) if isinstance(message, Propose) for action in message.actions] == renewed
+    ctx = recovering(state="WaitingForRecoveryShares", reason=reason, network=network, expires_at=SOON)
+    assert [action for message in signed(ctx) if isinstance(message, Propose) for action in message.actions] == renewed
 
 
 @pytest.mark.parametrize("reason", [Reason.LOSS_DOUBTED, Reason.TWO_SERVICES])

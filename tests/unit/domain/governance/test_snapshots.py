@@ -47,8 +47,8 @@ def test_none_is_proposed_where_the_primary_makes_them_in_time(own: int | None, 
 
 @pytest.mark.parametrize(("version", "own"), [("6.0.28", None), ("7.0.0-dev5", None), ("7.0.0", 3600000)])
 def test_nodes_are_planned_with_the_interval_that_their_version_keeps(version: str, own: int | None) -> None:
-    work = context(status(), spec=spec(snapshots={"timeInterval": "1h"}, ccfVersion=version))
-    assert new_node(work, new_volume(work), Command.START, work.node_spec).snapshot_interval_ms == own
+    ctx = context(status(), spec=spec(snapshots={"timeInterval": "1h"}, ccfVersion=version))
+    assert new_node(ctx, new_volume(ctx), Command.START, ctx.node_spec).snapshot_interval_ms == own
 
 
 @pytest.mark.parametrize(

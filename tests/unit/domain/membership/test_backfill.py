@@ -65,9 +65,9 @@ def planned(of: NetworkStatus, count: int = 1, last_signed: int = 100) -> list[b
     said = {of.nodes[0].name: answers(of.nodes[0].name, primary=of.nodes[0].name, last_signed=last_signed)}
     for one in of.volumes:
         one.check = one.check or LedgerCheck(at=START, generation=0, newest_snapshot=100)
-    work = context(of, answers=said, spec=spec(snapshots={"txCount": 100}, pods={"hostSpread": "Preferred"}))
-    plan_joiners(work, WantedJoiners(count, work.status.nodes[0], "PEM", work.node_spec))
-    new = work.status.nodes[len(of.nodes) :]
+    ctx = context(of, answers=said, spec=spec(snapshots={"txCount": 100}, pods={"hostSpread": "Preferred"}))
+    plan_joiners(ctx, WantedJoiners(count, ctx.status.nodes[0], "PEM", ctx.node_spec))
+    new = ctx.status.nodes[len(of.nodes) :]
     assert [bool(it.history and it.history.backfill) for it in new] == [it.backfill is not None for it in new]
     return [it.backfill is not None for it in new]
 
@@ -119,7 +119,7 @@ def filler(name: str = FILL, **fields: Any) -> PodView:
     return pod(name, **{**known, **fields})
 
 
-def seen(node: NodeRecord, *others: PodView, of: dict[str, Any] | None = None, **fields: Any) -> Context:
+def context_with(node: NodeRecord, *others: PodView, of: dict[str, Any] | None = None, **fields: Any) -> Context:
     pods = {one.name: one for one in (pod("a"), pod("b"), pod("j"), *others)}
     known = {"pods": pods, "answers": quorum("a", "b", "j"), **fields}
     return context(status(A, B, node, **{"configuration": configuration("a", "b", "j"), **(of or {})}), **known)
@@ -157,27 +157,27 @@ def failed(why: str, after: float = 0) -> Backfill:
 def test_a_volume_is_whole_only_when_its_own_pod_has_ended_well(
     shown: PodView, after: float, expected: Backfill | None, event: str | None
 ) -> None:
-    assert updated_backfill(seen(joiner(), shown, after=after), joiner()) == expected
+    assert updated_backfill(context_with(joiner(), shown, after=after), joiner()) == expected
     assert [one.reason for one in backfill_events(joiner(), expected)] == ([event] if event else [])
 
 
 def test_people_read_how_far_it_has_come_and_why_it_has_failed() -> None:
     node = joiner(backfill=failed("no room"))
-    work = seen(node, filler("j-backfill-1"), read={"j-backfill-1": ReadProgress(5 << 20, 9 << 20)})
-    said = describe_backfills(seen(joiner(backfill=updated_backfill(work, node))))
+    ctx = context_with(node, filler("j-backfill-1"), read={"j-backfill-1": ReadProgress(5 << 20, 9 << 20)})
+    said = describe_backfills(context_with(joiner(backfill=updated_backfill(ctx, node))))
     assert said.endswith("is copied to v-j (5.0 MiB so far); the last try failed: no room")
 
 
 def test_a_person_is_asked_when_it_fails_again_and_again() -> None:
-    assert advise_on_backfills(seen(joiner(backfill=Backfill(failures=2)))) is None
-    step = advise_on_backfills(seen(joiner(backfill=Backfill(failures=3))))
+    assert advise_on_backfills(context_with(joiner(backfill=Backfill(failures=2)))) is None
+    step = advise_on_backfills(context_with(joiner(backfill=Backfill(failures=3))))
     assert step is not None
     assert step.words.endswith("kubectl -n default delete pod j")
 
 
 def test_a_status_that_is_rebuilt_knows_of_it_as_long_as_it_lasts() -> None:
     def rebuilt(node: NodeRecord) -> Backfill | None:
-        [change] = (one for one in label_changes(seen(node)) if one.pod == "j")
+        [change] = (one for one in label_changes(context_with(node)) if one.pod == "j")
         shown = pod("j", generation=0, labels={key: value for key, value in change.labels if value is not None})
         return records_from_pods([shown], UID)[0].backfill
 
@@ -185,11 +185,11 @@ def test_a_status_that_is_rebuilt_knows_of_it_as_long_as_it_lasts() -> None:
 
 
 def test_it_has_a_pod_as_soon_as_its_node_runs_and_another_a_while_after_a_failure() -> None:
-    assert list(backfill_changes(seen(joiner(joined_at=None, serving=False)))) == [BackfillVolume("j", FILL)]
-    assert list(backfill_changes(seen(joiner(), filler()))) == []
+    assert list(backfill_changes(context_with(joiner(joined_at=None, serving=False)))) == [BackfillVolume("j", FILL)]
+    assert list(backfill_changes(context_with(joiner(), filler()))) == []
     again = joiner(backfill=failed("no room"))
-    assert list(backfill_changes(seen(again, filler(), after=4))) == [DeletePod(FILL, f"uid-{FILL}")]
-    assert list(backfill_changes(seen(again, after=5))) == [BackfillVolume("j", "j-backfill-1")]
+    assert list(backfill_changes(context_with(again, filler(), after=4))) == [DeletePod(FILL, f"uid-{FILL}")]
+    assert list(backfill_changes(context_with(again, after=5))) == [BackfillVolume("j", "j-backfill-1")]
 
 
 @pytest.mark.parametrize(
@@ -202,13 +202,13 @@ def test_it_has_a_pod_as_soon_as_its_node_runs_and_another_a_while_after_a_failu
     ],
 )
 def test_its_pod_goes(node: NodeRecord, of: dict[str, Any]) -> None:
-    assert list(backfill_changes(seen(node, of=of))) == []
-    assert list(backfill_changes(seen(node, filler(), of=of))) == [DeletePod(FILL, f"uid-{FILL}")]
+    assert list(backfill_changes(context_with(node, of=of))) == []
+    assert list(backfill_changes(context_with(node, filler(), of=of))) == [DeletePod(FILL, f"uid-{FILL}")]
 
 
 def test_the_plan_that_its_pods_mount_is_made_again_if_somebody_deletes_it() -> None:
-    assert CreateNode("j") in pod_changes(seen(joiner()))
-    assert CreateNode("j") not in pod_changes(seen(joiner(backfill=None)))
+    assert CreateNode("j") in pod_changes(context_with(joiner()))
+    assert CreateNode("j") not in pod_changes(context_with(joiner(backfill=None)))
 
 
 # Who sends it
@@ -218,7 +218,9 @@ def sent(failures: int, *others: PodView, **fields: Any) -> list[Effect]:
     name = f"j-backfill-{failures}"
     read = {name: ReadProgress(0, 0, awaits_history=True)}
     return list(
-        sender_changes(seen(joiner(backfill=Backfill(failures=failures)), filler(name), *others, read=read, **fields))
+        sender_changes(
+            context_with(joiner(backfill=Backfill(failures=failures)), filler(name), *others, read=read, **fields)
+        )
     )
 
 
@@ -240,7 +242,7 @@ def test_a_sender_stays_as_long_as_the_node_beside_it(beside: str, stays: bool) 
 
 
 def gets_clients(node: NodeRecord) -> bool:
-    changes: list[LabelPod] = [one for one in label_changes(seen(node)) if one.pod == "j"]
+    changes: list[LabelPod] = [one for one in label_changes(context_with(node)) if one.pod == "j"]
     return (labels.TRAFFIC, "true") in changes[0].labels
 
 
@@ -250,7 +252,7 @@ def test_its_node_gets_no_clients() -> None:
 
 def test_its_volume_does_not_count_for_a_recovery_even_when_its_node_has_ended() -> None:
     nodes = joiner(), joiner(ended=end()), joiner(backfill=None)
-    assert [tolerated_volume_losses(seen(node)) for node in nodes] == [0, 0, 1]
+    assert [tolerated_volume_losses(context_with(node)) for node in nodes] == [0, 0, 1]
 
 
 def test_no_backup_is_made_of_it() -> None:
@@ -265,17 +267,17 @@ def test_the_last_node_with_the_whole_ledger_is_not_removed() -> None:
 
 
 def test_members_are_not_asked_to_remove_it() -> None:
-    work = seen(joiner(), answers=quorum("j", "a", "b"), spec=spec(nodes=1))
-    now = current_membership(work, view(work))
+    ctx = context_with(joiner(), answers=quorum("j", "a", "b"), spec=spec(nodes=1))
+    now = current_membership(ctx, view(ctx))
     assert now is not None
     assert now.incomplete == {node_id("j")}
-    assert len(ensure_nodes(work, view(work)).remove) == 1
+    assert len(ensure_nodes(ctx, view(ctx)).remove) == 1
 
 
 def test_a_damaged_ledger_beside_it_goes_before_a_whole_one() -> None:
-    work = seen(joiner(), answers=quorum("j", "a", "b"), spec=spec(nodes=2))
-    damaged(work.status, "v-a")
-    assert ensure_nodes(work, view(work)).spare == (node_id("a"), node_id("b"))
+    ctx = context_with(joiner(), answers=quorum("j", "a", "b"), spec=spec(nodes=2))
+    damaged(ctx.status, "v-a")
+    assert ensure_nodes(ctx, view(ctx)).spare == (node_id("a"), node_id("b"))
 
 
 def test_a_full_volume_is_an_obstacle_and_is_tried_again() -> None:
@@ -283,8 +285,8 @@ def test_a_full_volume_is_an_obstacle_and_is_tried_again() -> None:
     of = status(A, B, joiner(backfill=Backfill(failures=9), machine=on("m-j")))
     ended = pod("j-backfill-9", scanner=ended_container(ExitCode.NO_ROOM, message=said))
     of.nodes[2].backfill = updated_backfill(context(of, pods={ended.name: ended}), of.nodes[2])
-    work = context(of, after=300, pods={"j": pod("j", ccf=RUNS)})
-    told = [(it.object, it.missing_bytes) for it in find_obstacles(work) if "ENOSPC" in it.message]
+    ctx = context(of, after=300, pods={"j": pod("j", ccf=RUNS)})
+    told = [(it.object, it.missing_bytes) for it in find_obstacles(ctx) if "ENOSPC" in it.message]
     assert told == [("PersistentVolumeClaim v-j", 7)]
-    assert advise_on_backfills(work) is None
-    assert list(backfill_changes(work)) == [BackfillVolume(node="j", pod="j-backfill-10")]
+    assert advise_on_backfills(ctx) is None
+    assert list(backfill_changes(ctx)) == [BackfillVolume(node="j", pod="j-backfill-10")]

@@ -37,10 +37,10 @@ ABC = [record("a", command=Command.START), record("b"), record("c")]
 EMPTY = NetworkStatus()
 
 
-def begun(**seen: Any) -> Context:
-    work = context(EMPTY, **seen)
-    work.apply(*plan_first_node(work))
-    return work
+def begun(**observed: Any) -> Context:
+    ctx = context(EMPTY, **observed)
+    ctx.apply(*plan_first_node(ctx))
+    return ctx
 
 
 def test_the_first_node_starts_a_service_on_a_new_volume() -> None:
@@ -54,11 +54,11 @@ def starting(view_of_it: Any = None, **fields: Any) -> NetworkStatus:
     return of
 
 
-def tries(of: NetworkStatus, **seen: Any) -> list[NodeRecord]:
+def tries(of: NetworkStatus, **observed: Any) -> list[NodeRecord]:
     known: dict[str, Any] = {"pods": {}}
-    work = context(of, **{**known, **seen})
-    work.apply(*retry_first_node(work))
-    return work.status.nodes
+    ctx = context(of, **{**known, **observed})
+    ctx.apply(*retry_first_node(ctx))
+    return ctx.status.nodes
 
 
 CORRECTED: dict[str, Any] = {"spec": spec(image="ccf:8")}
@@ -216,8 +216,8 @@ def test_no_try_is_made_while_something_is_missing_or_once_there_is_a_service() 
 
 
 def met(of: list[NodeRecord], said: dict[str, NodeAnswers]) -> str | None:
-    work = context(status(*of, service=ServiceStatus()), answers=said)
-    return identified_service(work).public_key
+    ctx = context(status(*of, service=ServiceStatus()), answers=said)
+    return identified_service(ctx).public_key
 
 
 def test_the_service_is_met_once_its_first_node_leads_it() -> None:

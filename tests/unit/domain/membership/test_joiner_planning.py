@@ -35,9 +35,9 @@ CHOSEN = chosen_node("a", public_key="key")
 
 def free(of: VolumeRecord, *nodes: NodeRecord, **fields: Any) -> bool:
     """Whether a joiner would be given this volume."""
-    seen = {key: fields.pop(key) for key in ("claims", "machines", "spec") if key in fields}
-    work = context(status(*nodes, volumes=[volume("v-a", machine="m9"), of], **fields), **seen)
-    return of.name in [found.name for found in free_volumes(work)]
+    observed = {key: fields.pop(key) for key in ("claims", "machines", "spec") if key in fields}
+    ctx = context(status(*nodes, volumes=[volume("v-a", machine="m9"), of], **fields), **observed)
+    return of.name in [found.name for found in free_volumes(ctx)]
 
 
 def test_a_volume_is_free_when_all_that_used_it_have_ended() -> None:
@@ -95,8 +95,8 @@ def test_where_nodes_need_not_be_apart_they_are_as_far_as_possible() -> None:
     volumes = [volume("v-a", machine="m1"), volume("v-b", machine="m2"), volume("v-c", machine="m3")]
     runs = record("b", machine=on("m1"), volume="v-d")
     machines = {name: machine(name) for name in ("m1", "m2", "m3")}
-    work = context(status(runs, volumes=volumes), spec=spec(pods={"hostSpread": "Preferred"}), machines=machines)
-    assert [found.name for found in free_volumes(work)] == ["v-b", "v-c", "v-a"]
+    ctx = context(status(runs, volumes=volumes), spec=spec(pods={"hostSpread": "Preferred"}), machines=machines)
+    assert [found.name for found in free_volumes(ctx)] == ["v-b", "v-c", "v-a"]
 
 
 def test_a_volume_without_room_is_tried_again_until_the_spec_gives_new_ones_more() -> None:
@@ -108,11 +108,11 @@ def test_a_volume_without_room_is_tried_again_until_the_spec_gives_new_ones_more
 
 
 def test_a_joiner_writes_to_a_new_generation_of_a_free_volume_or_to_a_new_volume() -> None:
-    work = context(status(A, record("b", ended=end()), volumes=[volume("v-a"), volume("v-b")]))
-    plan_joiners(work, WantedJoiners(1, A, "PEM", work.node_spec))
-    work.status.nodes[2].machine = on("m2")
-    plan_joiners(work, WantedJoiners(1, A, "PEM", work.node_spec))
-    first, second = work.status.nodes[2:]
+    ctx = context(status(A, record("b", ended=end()), volumes=[volume("v-a"), volume("v-b")]))
+    plan_joiners(ctx, WantedJoiners(1, A, "PEM", ctx.node_spec))
+    ctx.status.nodes[2].machine = on("m2")
+    plan_joiners(ctx, WantedJoiners(1, A, "PEM", ctx.node_spec))
+    first, second = ctx.status.nodes[2:]
     assert (first.volume, first.generation) == ("v-b", 1)
     assert second.volume not in ("v-a", "v-b")
     assert second.generation == 0
@@ -120,9 +120,9 @@ def test_a_joiner_writes_to_a_new_generation_of_a_free_volume_or_to_a_new_volume
 
 def test_a_joiner_is_told_where_the_node_it_joins_through_takes_joiners() -> None:
     target = record("a", join_port=8444)
-    work = context(status(target))
-    plan_joiners(work, WantedJoiners(1, target, "PEM", work.node_spec))
-    assert work.status.nodes[-1].join_address == "a.bank-nodes.default.svc.cluster.local:8444"
+    ctx = context(status(target))
+    plan_joiners(ctx, WantedJoiners(1, target, "PEM", ctx.node_spec))
+    assert ctx.status.nodes[-1].join_address == "a.bank-nodes.default.svc.cluster.local:8444"
 
 
 @pytest.mark.parametrize(("snapshot", "planned"), [(None, 0), (40, 1)])
@@ -135,26 +135,26 @@ def test_a_joiner_of_the_next_major_version_waits_for_a_snapshot_where_it_joins(
     checks = [LedgerCheck(at=at(0), generation=0, newest_snapshot=seqno) for seqno in (snapshot, 40)]
     volumes = [volume(one.volume, check=check) for one, check in zip(nodes, checks, strict=True)]
     of = status(*nodes, volumes=volumes, service=service(versions=written))
-    work = context(of, spec=spec(ccfVersion="7.0.22", image="registry.example/app:7.0.22"))
-    plan_joiners(work, WantedJoiners(1, nodes[0], "PEM", work.node_spec))
-    assert len(work.status.nodes) == 2 + planned
+    ctx = context(of, spec=spec(ccfVersion="7.0.22", image="registry.example/app:7.0.22"))
+    plan_joiners(ctx, WantedJoiners(1, nodes[0], "PEM", ctx.node_spec))
+    assert len(ctx.status.nodes) == 2 + planned
 
 
 def test_a_new_volume_waits_until_joiners_on_used_ones_have_their_machines() -> None:
-    work = context(status(A, record("b", ended=end()), volumes=[volume("v-a"), volume("v-b")]))
-    plan_joiners(work, WantedJoiners(2, A, "PEM", work.node_spec))
-    assert [r.volume for r in work.status.nodes[2:]] == ["v-b"]
-    work.status.nodes[2].machine = A.machine
-    plan_joiners(work, WantedJoiners(1, A, "PEM", work.node_spec))
-    assert [r.generation for r in work.status.nodes[2:]] == [1, 0]
+    ctx = context(status(A, record("b", ended=end()), volumes=[volume("v-a"), volume("v-b")]))
+    plan_joiners(ctx, WantedJoiners(2, A, "PEM", ctx.node_spec))
+    assert [r.volume for r in ctx.status.nodes[2:]] == ["v-b"]
+    ctx.status.nodes[2].machine = A.machine
+    plan_joiners(ctx, WantedJoiners(1, A, "PEM", ctx.node_spec))
+    assert [r.generation for r in ctx.status.nodes[2:]] == [1, 0]
 
 
 def test_nor_does_it_wait_for_ever() -> None:
-    work = context(status(A, record("b", ended=end()), volumes=[volume("v-a"), volume("v-b")]))
-    plan_joiners(work, WantedJoiners(1, A, "PEM", work.node_spec))
-    work.status.nodes[2].planned_at = work.now - PLACING
-    plan_joiners(work, WantedJoiners(1, A, "PEM", work.node_spec))
-    assert len(work.status.nodes) == 4
+    ctx = context(status(A, record("b", ended=end()), volumes=[volume("v-a"), volume("v-b")]))
+    plan_joiners(ctx, WantedJoiners(1, A, "PEM", ctx.node_spec))
+    ctx.status.nodes[2].planned_at = ctx.now - PLACING
+    plan_joiners(ctx, WantedJoiners(1, A, "PEM", ctx.node_spec))
+    assert len(ctx.status.nodes) == 4
 
 
 def test_whoever_makes_way_for_the_winner_holds_neither_volume_nor_machine() -> None:
@@ -168,9 +168,9 @@ def test_the_next_joiner_waits_longer_with_each_that_fails(failed: int, wait: in
     failures = JoinFailures(count=failed, last_at=at(0))
 
     def plans(after: float, failures: JoinFailures | None) -> bool:
-        work = context(status(A, join_failures=failures), after=after)
-        plan_joiners(work, WantedJoiners(1, A, "PEM", work.node_spec))
-        return len(work.status.nodes) > 1
+        ctx = context(status(A, join_failures=failures), after=after)
+        plan_joiners(ctx, WantedJoiners(1, A, "PEM", ctx.node_spec))
+        return len(ctx.status.nodes) > 1
 
     assert not plans(wait - 0.1, failures)
     assert plans(wait, failures)
@@ -179,9 +179,9 @@ def test_the_next_joiner_waits_longer_with_each_that_fails(failed: int, wait: in
 
 def planned_on(*volumes: VolumeRecord, claims: Any, **fields: Any) -> str:
     of = status(A, volumes=[volume("v-a", machine="m9"), *volumes], **fields)
-    work = context(of, claims={"v-a": claim("v-a"), **claims})
-    plan_joiners(work, WantedJoiners(1, A, "PEM", work.node_spec))
-    return work.status.nodes[-1].volume
+    ctx = context(of, claims={"v-a": claim("v-a"), **claims})
+    plan_joiners(ctx, WantedJoiners(1, A, "PEM", ctx.node_spec))
+    return ctx.status.nodes[-1].volume
 
 
 def test_a_volume_that_was_never_bound_is_used_before_another_is_made_if_it_is_of_the_storage_wanted() -> None:

@@ -56,10 +56,10 @@ def joiner(**fields: Any) -> NodeRecord:
     return record("j", **{"join_target": "a", **fields})
 
 
-def stopped(of: NodeRecord, *others: NodeRecord, trusted: str = "", **seen: Any) -> Context:
-    work = context(status(A, of, *others), **seen)
-    stop_failed_joiners(work, work.status.nodes[1:2], LED, {node_id(name) for name in trusted})
-    return work
+def stopped(of: NodeRecord, *others: NodeRecord, trusted: str = "", **observed: Any) -> Context:
+    ctx = context(status(A, of, *others), **observed)
+    stop_failed_joiners(ctx, ctx.status.nodes[1:2], LED, {node_id(name) for name in trusted})
+    return ctx
 
 
 # Where the service has a primary
@@ -72,7 +72,7 @@ NOT_YET = {"j": pod("j", ccf=ContainerView(), stage=ContainerView())}
 
 
 @pytest.mark.parametrize(
-    ("fields", "seen", "stop", "counts"),
+    ("fields", "observed", "stop", "counts"),
     [
         pytest.param({}, {}, None, False, id="it runs"),
         pytest.param({"ended": end()}, {}, "NotJoined", True, id="it has ended"),
@@ -114,11 +114,11 @@ NOT_YET = {"j": pod("j", ccf=ContainerView(), stage=ContainerView())}
     ],
 )
 def test_a_joiner_is_stopped_when_it_cannot_join_and_counted_when_it_failed(
-    fields: dict[str, Any], seen: dict[str, Any], stop: str | None, counts: bool
+    fields: dict[str, Any], observed: dict[str, Any], stop: str | None, counts: bool
 ) -> None:
-    work = stopped(joiner(**fields), **seen)
-    assert work.status.nodes[1].stop == stop
-    assert (work.status.join_failures is not None) is counts
+    ctx = stopped(joiner(**fields), **observed)
+    assert ctx.status.nodes[1].stop == stop
+    assert (ctx.status.join_failures is not None) is counts
 
 
 def test_something_follows_from_every_state() -> None:
@@ -126,9 +126,9 @@ def test_something_follows_from_every_state() -> None:
 
 
 def test_one_whose_target_has_ended_asks_no_other() -> None:
-    work = stopped(joiner(join_target="b"), record("b", ended=end()))
-    assert work.status.nodes[1].stop == "TargetGone"
-    assert work.status.join_failures is None
+    ctx = stopped(joiner(join_target="b"), record("b", ended=end()))
+    assert ctx.status.nodes[1].stop == "TargetGone"
+    assert ctx.status.join_failures is None
 
 
 def test_of_one_that_ended_it_is_told_how_and_the_next_waits_since_then() -> None:
@@ -158,16 +158,16 @@ def waiting(state: PodState, **fields: Any) -> NodeRecord:
     return joiner(state=state, state_since=at(0), node_id=None, **fields)
 
 
-def left_waiting(of: NodeRecord, *, after: float, view: PodView = UNSCHEDULED, **seen: Any) -> Context:
-    return stopped(of, pods={"a": pod("a"), "j": view}, after=after, **seen)
+def left_waiting(of: NodeRecord, *, after: float, view: PodView = UNSCHEDULED, **observed: Any) -> Context:
+    return stopped(of, pods={"a": pod("a"), "j": view}, after=after, **observed)
 
 
 def test_one_that_finds_no_place_for_its_volume_gets_another_and_without_a_volume_waiting_is_right() -> None:
     unplaced = waiting(PodState.UNSCHEDULED, generation=2)
     assert left_waiting(unplaced, after=599).status.nodes[1].stop is None
-    work = left_waiting(unplaced, after=601)
-    assert work.status.nodes[1].stop == "NotStarted"
-    used = work.status.volume("v-j")
+    ctx = left_waiting(unplaced, after=601)
+    assert ctx.status.nodes[1].stop == "NotStarted"
+    used = ctx.status.volume("v-j")
     assert used is not None
     assert used.set_aside is not None
     assert left_waiting(waiting(PodState.UNSCHEDULED), after=601).status.nodes[1].stop == "NotStarted"
@@ -179,16 +179,16 @@ def test_one_that_finds_no_place_for_its_volume_gets_another_and_without_a_volum
 def test_one_that_never_becomes_is_let_go_in_whichever_state_it_is_stuck(state: PodState, generation: int) -> None:
     stuck = pod("j", ccf=ContainerView(), stage=ContainerView())
     assert left_waiting(waiting(state, generation=generation), view=stuck, after=600).status.nodes[1].stop is None
-    work = left_waiting(waiting(state, generation=generation), view=stuck, after=601)
-    assert work.status.nodes[1].stop == "NotStarted"
-    assert work.status.join_failures is not None
-    used = work.status.volume("v-j")
+    ctx = left_waiting(waiting(state, generation=generation), view=stuck, after=601)
+    assert ctx.status.nodes[1].stop == "NotStarted"
+    assert ctx.status.join_failures is not None
+    used = ctx.status.volume("v-j")
     assert used is not None
     assert (used.set_aside is not None) == (state is PodState.ATTACHING), "it may not be the volume's fault"
     again = status(A, waiting(state), volumes=[volume("v-a"), volume("v-j", unstarted=1)])
-    work = context(again, pods={"a": pod("a"), "j": stuck}, after=601)
-    stop_failed_joiners(work, work.status.nodes[1:], LED, set())
-    assert work.status.volumes[1].set_aside is not None, "the second time it may be"
+    ctx = context(again, pods={"a": pod("a"), "j": stuck}, after=601)
+    stop_failed_joiners(ctx, ctx.status.nodes[1:], LED, set())
+    assert ctx.status.volumes[1].set_aside is not None, "the second time it may be"
 
 
 def test_one_whose_process_has_been_seen_is_waited_for_in_whatever_state_its_pod_is() -> None:
@@ -202,10 +202,10 @@ def test_a_corrected_spec_ends_the_wait_for_the_next_try_and_the_count_of_those_
     corrected, as_before = (context(of, after=1, spec=spec(image=image)) for image in ("ccf:7", "mistyped"))
     assert may_plan_joiner(corrected, corrected.spec)
     assert not may_plan_joiner(as_before, as_before.spec)
-    work = context(of, after=1)
-    stop_failed_joiners(work, work.status.nodes[1:], LED, set())
-    assert work.status.join_failures is not None
-    assert work.status.join_failures.count == 1
+    ctx = context(of, after=1)
+    stop_failed_joiners(ctx, ctx.status.nodes[1:], LED, set())
+    assert ctx.status.join_failures is not None
+    assert ctx.status.join_failures.count == 1
 
 
 @pytest.mark.parametrize(
@@ -225,10 +225,12 @@ def test_one_without_a_machine_is_not_waited_for_where_there_is_another_place(
     def stop_of(after: float, **fields: Any) -> str | None:
         known = [volume("v-a"), volume("v-j", machine="m3"), *([volume(another)] if another else [])]
         of = status(A, waiting(PodState.UNSCHEDULED, generation=2, machine=None), volumes=known)
-        seen = {name: machine(name) for name in (*machines, "m3")}
-        work = context(of, pods={"a": pod("a"), "j": replace(unplaced, **fields)}, machines=seen, after=after)
-        stop_failed_joiners(work, work.status.nodes[1:], LED, set())
-        return work.status.nodes[1].stop
+        observed_machines = {name: machine(name) for name in (*machines, "m3")}
+        ctx = context(
+            of, pods={"a": pod("a"), "j": replace(unplaced, **fields)}, machines=observed_machines, after=after
+        )
+        stop_failed_joiners(ctx, ctx.status.nodes[1:], LED, set())
+        return ctx.status.nodes[1].stop
 
     assert stop_of(29) is None
     assert stop_of(31) == ("NotStarted" if elsewhere else None)
@@ -258,7 +260,7 @@ def network(**joiner: Any) -> NetworkStatus:
     return status(dead, *joiners, configuration=configuration("a"))
 
 
-def seen(**fields: Any) -> dict[str, Any]:
+def observed_fields(**fields: Any) -> dict[str, Any]:
     machines = {"m1": machine("m1"), "m2": machine("m2")}
     return {"pods": {"a": pod("a", ccf=ended_container()), **STUCK}, "machines": machines, **fields}
 
@@ -277,9 +279,9 @@ def seen(**fields: Any) -> dict[str, Any]:
 def test_a_joiner_that_has_not_started_is_let_go_where_nobody_leads(
     joiner: dict[str, Any], after: float, stop: str | None
 ) -> None:
-    work = context(network(**joiner), after=after, **seen())
-    stop_failed_joiners(work, service_joiners(work), view(work), set())
-    assert work.status.nodes[1].stop == stop
+    ctx = context(network(**joiner), after=after, **observed_fields())
+    stop_failed_joiners(ctx, service_joiners(ctx), view(ctx), set())
+    assert ctx.status.nodes[1].stop == stop
 
 
 @pytest.mark.parametrize(
@@ -295,22 +297,22 @@ def test_a_joiner_that_has_not_started_is_let_go_where_nobody_leads(
     ],
 )
 def test_one_that_may_have_started_is_left_alone(fields: dict[str, Any]) -> None:
-    work = context(network(spec_digest="another"), after=3600, **seen(**fields))
-    stop_failed_joiners(work, service_joiners(work), view(work), set())
-    assert work.status.nodes[1].stop is None
-    assert judge_joiner(work, work.status.nodes[1], view(work), set())[0] is JoinerState.RUNNING
+    ctx = context(network(spec_digest="another"), after=3600, **observed_fields(**fields))
+    stop_failed_joiners(ctx, service_joiners(ctx), view(ctx), set())
+    assert ctx.status.nodes[1].stop is None
+    assert judge_joiner(ctx, ctx.status.nodes[1], view(ctx), set())[0] is JoinerState.RUNNING
 
 
 def test_one_whose_pod_somebody_deletes_is_let_go_at_once() -> None:
     going = replace(STUCK["j"], deleting=True)
-    work = context(network(), after=60, **seen(pods={"a": pod("a", ccf=ended_container()), "j": going}))
-    stop_failed_joiners(work, service_joiners(work), view(work), set())
-    assert work.status.nodes[1].stop == "NotStarted"
+    ctx = context(network(), after=60, **observed_fields(pods={"a": pod("a", ccf=ended_container()), "j": going}))
+    stop_failed_joiners(ctx, service_joiners(ctx), view(ctx), set())
+    assert ctx.status.nodes[1].stop == "NotStarted"
 
 
 def test_while_it_is_waited_for_nobody_is_told_to_give_machines_up() -> None:
-    first = decide(observation(network(), **seen()))
-    plan = decide(observation(first.status, after=60, **seen()))
+    first = decide(observation(network(), **observed_fields()))
+    plan = decide(observation(first.status, after=60, **observed_fields()))
     assert plan.status.quorum.verdict is Verdict.SUSPECTED
     assert "an image is not there" in plan.status.next_step
     assert "kubectl -n default delete pod j k" in plan.status.next_step
@@ -332,18 +334,18 @@ def heard(**fields: Any) -> dict[str, NodeAnswers]:
     return {**quorum("a", "b", members="abj", **{"rows": ROWS, **fields}), "j": pending("j")}
 
 
-def look(
+def after_pass(
     *nodes: NodeRecord, said: Mapping[str, NodeAnswers] | None = None, known: Configuration | None = None, after: float
 ) -> Context:
     of = status(A, B, *nodes, configuration=known or configuration("a", "b", "j"))
     return context(of, answers=heard() if said is None else said, after=after)
 
 
-def orphaned(*nodes: NodeRecord, after: float = 31, **seen: Any) -> bool:
-    work = look(*nodes, after=after, **seen)
-    of = view(work)
+def orphaned(*nodes: NodeRecord, after: float = 31, **observed: Any) -> bool:
+    ctx = after_pass(*nodes, after=after, **observed)
+    of = view(ctx)
     trusted = frozenset[str]().union(*(config.nodes for config in of.configs))
-    states = [judge_joiner(work, r, of, trusted)[0] for r in service_joiners(work)]
+    states = [judge_joiner(ctx, r, of, trusted)[0] for r in service_joiners(ctx)]
     return JoinerState.ORPHANED in states
 
 
@@ -407,11 +409,11 @@ def test_one_that_has_ended_is_theirs_to_remove_as_long_as_somebody_leads() -> N
 
 
 def test_it_is_stopped_then_and_replaced_and_removed_once_it_has_ended() -> None:
-    work = look(asking_c(), GONE, after=31)
-    ensure_nodes(work, view(work))
-    assert {r.name: r.stop for r in work.status.nodes if r.ended is None} == {"a": None, "b": None, "j": "TargetGone"}
+    ctx = after_pass(asking_c(), GONE, after=31)
+    ensure_nodes(ctx, view(ctx))
+    assert {r.name: r.stop for r in ctx.status.nodes if r.ended is None} == {"a": None, "b": None, "j": "TargetGone"}
     asked_c = asking_c(stop="TargetGone", ended=end(after=32))
-    later = look(asked_c, GONE, said={n: s for n, s in heard().items() if n != "j"}, after=33)
+    later = after_pass(asked_c, GONE, said={n: s for n, s in heard().items() if n != "j"}, after=33)
     asked = ensure_nodes(later, view(later))
     assert asked.ended == (node_id("j"),)
     assert [r.command for r in later.status.nodes if r.name.startswith("bank-")] == [Command.JOIN]

@@ -48,55 +48,55 @@ def joiner(**fields: Any) -> NodeRecord:
 # Who serves clients, and who has joined
 
 
-def fit(said: dict[str, NodeAnswers], verdict: Verdict = Verdict.HEALTHY, **fields: Any) -> set[str]:
+def serving(said: dict[str, NodeAnswers], verdict: Verdict = Verdict.HEALTHY, **fields: Any) -> set[str]:
     of = status(*[r.model_copy(update=fields) for r in ABC], quorum=QuorumStatus(verdict=verdict))
-    work = context(of, answers=said)
-    update_serving(work, view(work))
-    return {r.name for r in work.status.nodes if r.serving}
+    ctx = context(of, answers=said)
+    update_serving(ctx, view(ctx))
+    return {r.name for r in ctx.status.nodes if r.serving}
 
 
-def test_fit_is_who_follows_the_primary_of_an_open_service() -> None:
-    assert fit(quorum("a", "b", "c")) == {"a", "b", "c"}
-    assert fit(quorum("a", "b", members="abc"), serving=True) == {"a", "b"}
-    assert fit(quorum("a", "b", "c", ready_app=False)) == set()
-    assert fit(quorum("a", "b", "c", status="Opening", ready_app=True)) == set()
+def test_serving_is_who_follows_the_primary_of_an_open_service() -> None:
+    assert serving(quorum("a", "b", "c")) == {"a", "b", "c"}
+    assert serving(quorum("a", "b", members="abc"), serving=True) == {"a", "b"}
+    assert serving(quorum("a", "b", "c", ready_app=False)) == set()
+    assert serving(quorum("a", "b", "c", status="Opening", ready_app=True)) == set()
 
 
 def test_a_node_that_is_not_trusted_or_follows_another_serves_nobody() -> None:
     said = quorum("a", "b")
     said["c"] = answers("c", configs=[config("a", "b")], primary="a")
-    assert fit(said) == {"a", "b"}
+    assert serving(said) == {"a", "b"}
     said = quorum("a", "b", members="abc")
     said["c"] = answers("c", configs=[config(*"abc")])
-    assert fit(said) == {"a", "b"}
+    assert serving(said) == {"a", "b"}
 
 
 def test_a_doubt_takes_nobody_from_traffic_that_may_be_the_operators_own() -> None:
-    assert fit({}, Verdict.HEALTHY, serving=True) == {"a", "b", "c"}
-    assert fit({}, Verdict.SUSPECTED, serving=True) == {"a", "b", "c"}
+    assert serving({}, Verdict.HEALTHY, serving=True) == {"a", "b", "c"}
+    assert serving({}, Verdict.SUSPECTED, serving=True) == {"a", "b", "c"}
     alone = {"a": answers("a", configs=[config(*"abc")])}
-    assert fit(alone, Verdict.SUSPECTED, serving=True) == {"b", "c"}
+    assert serving(alone, Verdict.SUSPECTED, serving=True) == {"b", "c"}
 
 
 @pytest.mark.parametrize("heard", [NodeAnswers(), replace(answers("c"), ready_app=None)], ids=["nothing", "a part"])
 def test_who_has_not_had_its_time_to_answer_stays_as_it_was(heard: NodeAnswers) -> None:
     """As after each start of an operator: clients are not to notice."""
     led = quorum("a", "b", members="abc")
-    assert fit({**led, "c": replace(heard, awaited=True)}, serving=True) == {"a", "b", "c"}
-    assert fit({**led, "c": replace(heard, awaited=True)}) == {"a", "b"}
-    assert fit({**led, "c": heard}, serving=True) == {"a", "b"}
+    assert serving({**led, "c": replace(heard, awaited=True)}, serving=True) == {"a", "b", "c"}
+    assert serving({**led, "c": replace(heard, awaited=True)}) == {"a", "b"}
+    assert serving({**led, "c": heard}, serving=True) == {"a", "b"}
 
 
 def test_a_proven_loss_takes_all() -> None:
-    assert fit({}, Verdict.LOST, serving=True) == set()
+    assert serving({}, Verdict.LOST, serving=True) == set()
 
 
 def test_a_joiner_that_joins_clears_the_count() -> None:
-    work = context(status(ABC[0], joiner(), join_failures=JoinFailures(count=5, last_at=at(0))))
+    ctx = context(status(ABC[0], joiner(), join_failures=JoinFailures(count=5, last_at=at(0))))
     leader = quorum("a", "j")["a"]
-    update_joined(work, work.status.nodes[1], leader)
-    assert work.status.nodes[1].joined_at is not None
-    assert work.status.join_failures is None
+    update_joined(ctx, ctx.status.nodes[1], leader)
+    assert ctx.status.nodes[1].joined_at is not None
+    assert ctx.status.join_failures is None
 
 
 def test_caught_up_is_what_the_primary_has_heard_from_it() -> None:
@@ -123,20 +123,20 @@ def led(**fields: Any) -> dict[str, NodeAnswers]:
 
 
 def kept(said: dict[str, NodeAnswers], of: NodeRecord | None = None, *, after: float = 0) -> NodeRecord:
-    work = context(status(*ABC, of or joiner()), answers=said, after=after)
-    for one in work.status.nodes[3:]:
-        update_unknown_joiner(work, view(work), one)
-    return work.status.nodes[3]
+    ctx = context(status(*ABC, of or joiner()), answers=said, after=after)
+    for one in ctx.status.nodes[3:]:
+        update_unknown_joiner(ctx, view(ctx), one)
+    return ctx.status.nodes[3]
 
 
-def test_one_that_says_it_has_joined_and_whom_the_primary_does_not_know_is_stranded() -> None:
+def test_one_that_says_it_has_joined_and_whom_the_primary_does_not_know_is_rolled_back() -> None:
     found = kept(led(), after=7)
     assert found.rolled_back_since == at(7)
     assert found.note is not None
     assert "a, which leads the service" in found.note
 
 
-def test_since_when_is_kept_from_look_to_look() -> None:
+def test_since_when_is_kept_from_pass_to_pass() -> None:
     assert kept(led(), joiner(rolled_back_since=at(7)), after=20).rolled_back_since == at(7)
 
 
@@ -144,7 +144,7 @@ def test_it_has_not_joined_whatever_was_seen_before() -> None:
     assert kept(led(), joiner(joined_at=at(1))).joined_at is None
 
 
-def test_one_that_received_the_keys_and_nothing_else_is_stranded_too() -> None:
+def test_one_that_received_the_keys_and_nothing_else_is_rolled_back_too() -> None:
     empty = answers("j", configs=None, state="PartOfPublicNetwork")
     assert kept({**led(), "j": empty}).rolled_back_since is not None
 
@@ -193,9 +193,9 @@ def test_nothing_else_is_and_it_is_forgotten_that_it_looked_so(said: dict[str, N
 
 @pytest.mark.parametrize(("seconds", "for_good"), [(0, False), (30, False), (30.1, True)])
 def test_it_is_so_for_good_after_more_than_any_election_takes(seconds: float, for_good: bool) -> None:
-    work = context(status(*ABC, joiner()), after=100 + seconds)
-    assert not is_rolled_back(work, joiner())
-    assert is_rolled_back(work, joiner(rolled_back_since=at(100))) is for_good
+    ctx = context(status(*ABC, joiner()), after=100 + seconds)
+    assert not is_rolled_back(ctx, joiner())
+    assert is_rolled_back(ctx, joiner(rolled_back_since=at(100))) is for_good
 
 
 # Who has not asked
@@ -208,27 +208,27 @@ def rows(*names: str, **fields: Any) -> dict[str, NodeAnswers]:
     return {**quorum("a", rows=known, **fields), "j": pending("j")}
 
 
-def look(of: NetworkStatus, said: dict[str, NodeAnswers], after: float, **seen: Any) -> Context:
-    work = context(of, after=after, answers=said, **seen)
-    update_unknown_joiner(work, view(work), next(r for r in work.status.nodes if r.name == "j"))
-    return work
+def after_pass(of: NetworkStatus, said: dict[str, NodeAnswers], after: float, **observed: Any) -> Context:
+    ctx = context(of, after=after, answers=said, **observed)
+    update_unknown_joiner(ctx, view(ctx), next(r for r in ctx.status.nodes if r.name == "j"))
+    return ctx
 
 
-def of_it(work: Context) -> NodeRecord:
-    return work.status.nodes[1]
+def of_it(ctx: Context) -> NodeRecord:
+    return ctx.status.nodes[1]
 
 
 def test_a_joiner_that_nobody_has_heard_of_is_told_after_half_a_minute() -> None:
     of = status(record("a"), joiner())
-    assert of_it(look(of, rows(), ASKS - 1)).unregistered_since is None, "nothing is written while it starts"
-    first = look(of, rows(), ASKS)
+    assert of_it(after_pass(of, rows(), ASKS - 1)).unregistered_since is None, "nothing is written while it starts"
+    first = after_pass(of, rows(), ASKS)
     assert not is_unregistered(first, of_it(first))
-    later = look(first.status, rows(), ASKS + TOLD)
+    later = after_pass(first.status, rows(), ASKS + TOLD)
     assert is_unregistered(later, of_it(later))
     assert of_it(later).note == (
         f"j runs, and a has heard nothing of it: it is to ask at {HOST}:8080; it may not reach that address"
     )
-    assert of_it(look(later.status, rows("j"), ASKS + TOLD + 1)).unregistered_since is None
+    assert of_it(after_pass(later.status, rows("j"), ASKS + TOLD + 1)).unregistered_since is None
 
 
 @pytest.mark.parametrize(
@@ -245,7 +245,7 @@ def test_a_joiner_that_nobody_has_heard_of_is_told_after_half_a_minute() -> None
     ids=["silent", "no primary", "it has a row", "the primary tells no rows", "joined", "to end", "not started"],
 )
 def test_what_else_is_no_such_joiner(said: dict[str, NodeAnswers], fields: dict[str, Any]) -> None:
-    assert of_it(look(status(record("a"), joiner(**fields)), said, 100)).unregistered_since is None
+    assert of_it(after_pass(status(record("a"), joiner(**fields)), said, 100)).unregistered_since is None
 
 
 @pytest.mark.parametrize(
@@ -260,8 +260,8 @@ def test_what_else_is_no_such_joiner(said: dict[str, NodeAnswers], fields: dict[
 )
 def test_the_words_go_by_what_the_resolver_says(resolution: Resolution | None, words: str) -> None:
     names = NamesView({HOST: resolution} if resolution is not None else {})
-    work = context(status(record("a"), joiner(unregistered_since=at(0))), names=names)
-    assert words in describe_unregistered(work, of_it(work))
+    ctx = context(status(record("a"), joiner(unregistered_since=at(0))), names=names)
+    assert words in describe_unregistered(ctx, of_it(ctx))
 
 
 def test_only_names_of_such_joiners_are_to_be_resolved() -> None:

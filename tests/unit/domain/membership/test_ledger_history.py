@@ -54,8 +54,8 @@ def started_from(seqno: int, said: NodeAnswers) -> NodeAnswers:
 
 def planned(last_signed: int, startup: int = 0, lineage: tuple[int, ...] = (0,), **fields: Any) -> LedgerHistory | None:
     of = fields.pop("of", status(LEADER))
-    work = context(of, answers=led(last_signed, startup), **{"spec": SMALL, **fields})
-    return history_for_joiner(work, volume("v-b", lineage), LEADER, work.spec)
+    ctx = context(of, answers=led(last_signed, startup), **{"spec": SMALL, **fields})
+    return history_for_joiner(ctx, volume("v-b", lineage), LEADER, ctx.spec)
 
 
 def test_a_short_ledger_is_copied() -> None:
@@ -111,8 +111,8 @@ def test_candidates_start_from_snapshots_only_where_every_joiner_can_be_sent_one
 
 
 def test_a_volume_without_a_ledger_of_this_service_gives_nothing() -> None:
-    work = context(status(LEADER), answers=led(200), spec=SMALL)
-    found = history_for_joiner(work, volume("v-b", (3,), service=NEW), LEADER, work.spec)
+    ctx = context(status(LEADER), answers=led(200), spec=SMALL)
+    found = history_for_joiner(ctx, volume("v-b", (3,), service=NEW), LEADER, ctx.spec)
     assert found == LedgerHistory(least_snapshot=100, joins=OLD)
 
 
@@ -142,8 +142,8 @@ def sender(**fields: Any) -> PodView:
 
 def changes(*others: PodView, joiner: Any = JOINER, leader: Any = LEADER, **fields: Any) -> list[Effect]:
     pods = {one.name: one for one in (pod("a"), STAGES, *others)}
-    work = context(status(leader, joiner), **{"pods": pods, "read": AWAITS, **fields})
-    return list(sender_changes(work))
+    ctx = context(status(leader, joiner), **{"pods": pods, "read": AWAITS, **fields})
+    return list(sender_changes(ctx))
 
 
 def test_a_joiner_that_lacks_something_is_sent_it_from_whom_it_joins_through() -> None:
@@ -215,8 +215,8 @@ def test_one_joiner_after_the_other_copies_a_long_ledger(
 ) -> None:
     coming = record("j", **{"join_target": "a", **joiner})
     heard = {**led(last_signed), **({"j": answers("j", state=said)} if said is not None else {})}
-    work = context(status(LEADER, coming), answers=heard, spec=SMALL, after=after)
-    assert is_copying_long_ledger(work, LEADER) is expected
+    ctx = context(status(LEADER, coming), answers=heard, spec=SMALL, after=after)
+    assert is_copying_long_ledger(ctx, LEADER) is expected
 
 
 @pytest.mark.parametrize(
@@ -239,8 +239,8 @@ def test_joiners_that_will_find_a_snapshot_start_side_by_side(known: dict[str, A
 @pytest.mark.parametrize(("size", "expected"), [(LARGE_LEDGER - 1, False), (LARGE_LEDGER, True)])
 def test_a_ledger_of_few_large_entries_is_long_too(size: int, expected: bool) -> None:
     measured = volume("v-a", room=StagedRoom(at=START, generation=0, ledger_bytes=size))
-    work = context(status(LEADER, record("j", join_target="a"), volumes=[measured]), answers=led(9), spec=SMALL)
-    assert is_copying_long_ledger(work, LEADER) is expected
+    ctx = context(status(LEADER, record("j", join_target="a"), volumes=[measured]), answers=led(9), spec=SMALL)
+    assert is_copying_long_ledger(ctx, LEADER) is expected
 
 
 def test_one_that_has_started_from_a_snapshot_copies_nothing() -> None:

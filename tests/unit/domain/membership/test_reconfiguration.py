@@ -92,8 +92,8 @@ def after(now: Membership, change: NodeChange) -> set[str]:
 
 
 @given(memberships())
-def test_the_quorum_is_safe_on_the_way(seen: tuple[Membership, list[str], list[str], int]) -> None:
-    now, joiners, surplus, wanted = seen
+def test_the_quorum_is_safe_on_the_way(case: tuple[Membership, list[str], list[str], int]) -> None:
+    now, joiners, surplus, wanted = case
     found = next_change(now, joiners, surplus, wanted)
     then = after(now, found)
     if then == now.trusted:
@@ -111,8 +111,8 @@ def test_the_quorum_is_safe_on_the_way(seen: tuple[Membership, list[str], list[s
 
 
 @given(memberships())
-def test_where_all_is_well_it_comes_to_what_is_wanted(seen: tuple[Membership, list[str], list[str], int]) -> None:
-    now, joiners, _, wanted = seen
+def test_where_all_is_well_it_comes_to_what_is_wanted(case: tuple[Membership, list[str], list[str], int]) -> None:
+    now, joiners, _, wanted = case
     now = Membership(now.trusted, now.ended, now.trusted - now.ended, now.primary)
     for _ in range(20):
         waiting = [node for node in joiners if node not in now.trusted]

@@ -28,57 +28,57 @@ ABC = [record("a", command=Command.START), record("b"), record("c")]
 
 
 def wanted(
-    of: list[NodeRecord], said: dict[str, NodeAnswers], *, nodes: int = 3, known: Any = None, **seen: Any
+    of: list[NodeRecord], said: dict[str, NodeAnswers], *, nodes: int = 3, known: Any = None, **observed: Any
 ) -> tuple[Context, MembershipChanges]:
-    work = context(status(*of, configuration=known), answers=said, spec=spec(nodes=nodes), **seen)
-    return work, ensure_nodes(work, view(work))
+    ctx = context(status(*of, configuration=known), answers=said, spec=spec(nodes=nodes), **observed)
+    return ctx, ensure_nodes(ctx, view(ctx))
 
 
-def planned(work: Context) -> list[str]:
-    return [r.name for r in work.status.nodes if r.name.startswith("bank-")]
+def planned(ctx: Context) -> list[str]:
+    return [r.name for r in ctx.status.nodes if r.name.startswith("bank-")]
 
 
-def stops(work: Context) -> dict[str, str]:
-    return {r.name: r.stop for r in work.status.nodes if r.stop is not None}
+def stops(ctx: Context) -> dict[str, str]:
+    return {r.name: r.stop for r in ctx.status.nodes if r.stop is not None}
 
 
 def test_missing_nodes_join_all_at_once() -> None:
-    work, _ = wanted(ABC[:1], quorum("a"))
-    assert len(planned(work)) == 2
-    work, _ = wanted(ABC[:1], quorum("a"), nodes=9)
-    assert len(planned(work)) == 8
+    ctx, _ = wanted(ABC[:1], quorum("a"))
+    assert len(planned(ctx)) == 2
+    ctx, _ = wanted(ABC[:1], quorum("a"), nodes=9)
+    assert len(planned(ctx)) == 8
 
 
 def test_without_a_primary_nothing_is_planned() -> None:
-    work, asked = wanted(ABC[:1], {"a": answers("a", configs=[config("a")])})
-    assert not planned(work)
+    ctx, asked = wanted(ABC[:1], {"a": answers("a", configs=[config("a")])})
+    assert not planned(ctx)
     assert asked == MembershipChanges()
 
 
 def test_joiners_under_way_are_counted() -> None:
-    work, _ = wanted([ABC[0], record("j", join_target="a")], quorum("a"))
-    assert len(planned(work)) == 1
+    ctx, _ = wanted([ABC[0], record("j", join_target="a")], quorum("a"))
+    assert len(planned(ctx)) == 1
 
 
 def test_a_dead_member_gets_a_replacement_that_members_must_trust_as_they_remove_it() -> None:
     dead = [*ABC[:2], record("c", ended=end())]
-    work, _ = wanted(dead, quorum("a", "b", members="abc"), known=configuration("a", "b", "c"))
-    assert len(planned(work)) == 1
+    ctx, _ = wanted(dead, quorum("a", "b", members="abc"), known=configuration("a", "b", "c"))
+    assert len(planned(ctx)) == 1
     rows = {"a": "Trusted", "b": "Trusted", "c": "Trusted", "j": "Pending"}
     said = quorum("a", "b", members="abc", rows=rows)
     said["j"] = pending("j")
-    work, asked = wanted([*dead, record("j", join_target="a")], said, known=configuration("a", "b", "c"))
-    assert not planned(work)
+    ctx, asked = wanted([*dead, record("j", join_target="a")], said, known=configuration("a", "b", "c"))
+    assert not planned(ctx)
     assert [r.name for r in asked.trust] == ["j"]
     assert asked.remove == (node_id("c"),)
-    assert "c" not in stops(work), "its end is the members' to deal with"
+    assert "c" not in stops(ctx), "its end is the members' to deal with"
 
 
 def test_fewer_nodes_are_the_members_to_remove_the_newest_first_and_never_the_primary() -> None:
     of = [ABC[0], record("b"), record("c", planned_at=ABC[0].planned_at.replace(year=2027))]
-    work, asked = wanted(of, quorum("a", "b", "c"), nodes=2)
+    ctx, asked = wanted(of, quorum("a", "b", "c"), nodes=2)
     assert asked.remove == (node_id("c"),)
-    assert not stops(work)
+    assert not stops(ctx)
     _, asked = wanted(of, quorum("c", "a", "b"), nodes=1)
     assert node_id("c") not in asked.remove
     assert len(asked.remove) == 2
@@ -99,67 +99,67 @@ def test_one_of_which_no_pod_is_known_goes_before_any_that_does() -> None:
 
 
 def test_joiners_that_are_not_needed_any_more_are_stopped() -> None:
-    work, _ = wanted([*ABC, record("j", join_target="a")], quorum("a", "b", "c"))
-    assert stops(work) == {"j": "NotNeeded"}
+    ctx, _ = wanted([*ABC, record("j", join_target="a")], quorum("a", "b", "c"))
+    assert stops(ctx) == {"j": "NotNeeded"}
 
 
 def test_a_joiner_that_is_trusted_before_it_has_said_who_it_is_is_no_spare_one() -> None:
     of = [*ABC[:2], record("c", node_id=None, join_target="a")]
-    work, _ = wanted(of, quorum("a", "b", members="abc"))
-    assert not stops(work)
-    assert not planned(work)
+    ctx, _ = wanted(of, quorum("a", "b", members="abc"))
+    assert not stops(ctx)
+    assert not planned(ctx)
     of = [*of, record("j", join_target="a")]
-    work, _ = wanted(of, quorum("a", "b", members="abc"))
-    assert stops(work) == {"j": "NotNeeded"}, "whoever is trusted as c, three there are without it"
+    ctx, _ = wanted(of, quorum("a", "b", members="abc"))
+    assert stops(ctx) == {"j": "NotNeeded"}, "whoever is trusted as c, three there are without it"
 
 
 def test_a_retired_node_is_stopped_when_ccf_lists_it_and_its_row_goes_after_its_end() -> None:
     said = quorum("a", "b", members="ab", removable=["c"])
-    work, _ = wanted(ABC, said, nodes=2)
-    assert stops(work) == {"c": "Retired"}
-    assert not [e for e in work.effects if isinstance(e, DeleteRetiredNode)]
-    work, _ = wanted([*ABC[:2], record("c", stop="Retired", ended=end())], said, nodes=2)
-    assert [e for e in work.effects if isinstance(e, DeleteRetiredNode)] == [DeleteRetiredNode("a", node_id("c"))]
+    ctx, _ = wanted(ABC, said, nodes=2)
+    assert stops(ctx) == {"c": "Retired"}
+    assert not [e for e in ctx.effects if isinstance(e, DeleteRetiredNode)]
+    ctx, _ = wanted([*ABC[:2], record("c", stop="Retired", ended=end())], said, nodes=2)
+    assert [e for e in ctx.effects if isinstance(e, DeleteRetiredNode)] == [DeleteRetiredNode("a", node_id("c"))]
 
 
 def test_the_row_of_a_node_that_is_forgotten_goes_too() -> None:
-    work, _ = wanted(ABC[:2], quorum("a", "b", removable=["x"]), nodes=2)
-    assert [e for e in work.effects if isinstance(e, DeleteRetiredNode)] == [DeleteRetiredNode("a", node_id("x"))]
+    ctx, _ = wanted(ABC[:2], quorum("a", "b", removable=["x"]), nodes=2)
+    assert [e for e in ctx.effects if isinstance(e, DeleteRetiredNode)] == [DeleteRetiredNode("a", node_id("x"))]
 
 
 def test_a_retired_node_that_is_not_listed_yet_goes_on() -> None:
     # CCF facts §7.2: until then it counts in the old configuration's quorum. It is no joiner that is not needed.
     joined = record("c", joined_at=ABC[0].planned_at, join_target="a")
-    work, _ = wanted([*ABC[:2], joined], quorum("a", "b", members="ab"), nodes=2)
-    assert not stops(work)
+    ctx, _ = wanted([*ABC[:2], joined], quorum("a", "b", members="ab"), nodes=2)
+    assert not stops(ctx)
     rows = {"a": "Trusted", "b": "Trusted", "c": "Retired"}
-    work, _ = wanted([*ABC[:2], record("c", join_target="a")], quorum("a", "b", members="ab", rows=rows), nodes=2)
-    assert not stops(work)
-    work, _ = wanted([*ABC[:2], joined], quorum("a", "b", members="ab"), nodes=3)
-    assert planned(work), "nor does it stand for the one that is to replace it"
+    ctx, _ = wanted([*ABC[:2], record("c", join_target="a")], quorum("a", "b", members="ab", rows=rows), nodes=2)
+    assert not stops(ctx)
+    ctx, _ = wanted([*ABC[:2], joined], quorum("a", "b", members="ab"), nodes=3)
+    assert planned(ctx), "nor does it stand for the one that is to replace it"
 
 
-def test_a_stranded_joiner_makes_room_for_another_after_a_while() -> None:
+def test_a_rolled_back_joiner_makes_room_for_another_after_a_while() -> None:
     of = [*ABC[:2], record("j", join_target="a", rolled_back_since=at(0))]
-    work, _ = wanted(of, quorum("a", "b"), after=20)
-    assert not stops(work)
-    assert not planned(work)
-    work, _ = wanted(of, quorum("a", "b"), after=40)
-    assert stops(work) == {"j": "RolledBack"}
-    assert not planned(work), "not at once: something may be wrong that the next would run into, too"
-    work.status.nodes[2].ended = end()
-    again, _ = wanted(work.status.nodes, quorum("a", "b"), after=60)
+    ctx, _ = wanted(of, quorum("a", "b"), after=20)
+    assert not stops(ctx)
+    assert not planned(ctx)
+    ctx, _ = wanted(of, quorum("a", "b"), after=40)
+    assert stops(ctx) == {"j": "RolledBack"}
+    assert not planned(ctx), "not at once: something may be wrong that the next would run into, too"
+    ctx.status.nodes[2].ended = end()
+    again, _ = wanted(ctx.status.nodes, quorum("a", "b"), after=60)
     assert len(planned(again)) == 1
 
 
 def test_the_pod_of_a_node_that_has_ended_and_is_no_part_of_it_any_more_is_let_go() -> None:
-    work, _ = wanted([*ABC[:2], record("c", ended=end(), joined_at=end().at)], quorum("a", "b"), nodes=2)
-    assert stops(work) == {"c": "Gone"}
+    ctx, _ = wanted([*ABC[:2], record("c", ended=end(), joined_at=end().at)], quorum("a", "b"), nodes=2)
+    assert stops(ctx) == {"c": "Gone"}
 
 
 def test_a_joiner_that_keeps_failing_does_not_keep_pods_coming() -> None:
-    work, _ = wanted([ABC[0], record("j", join_target="a", ended=end())], quorum("a"), nodes=2)
-    assert stops(work) == {"j": "NotJoined"}
-    assert not planned(work)
+    ctx, _ = wanted([ABC[0], record("j", join_target="a", ended=end())], quorum("a"), nodes=2)
+    assert stops(ctx) == {"j": "NotJoined"}
+    assert not planned(ctx)
     again, _ = wanted([ABC[0]], quorum("a"), nodes=2)
     assert planned(again)

@@ -101,20 +101,20 @@ def test_a_volume_that_was_too_full_is_tried_again_later() -> None:
 
 def test_a_joiner_goes_where_there_is_room() -> None:
     volumes = [volume("v-a", check=scrubbed(5)), volume("v-b", check=scrubbed(GIGABYTE))]
-    work = context(status(volumes=volumes), claims={name: claim(name) for name in ("v-a", "v-b")})
-    assert [it.name for it in free_volumes(work)] == ["v-b"]
+    ctx = context(status(volumes=volumes), claims={name: claim(name) for name in ("v-a", "v-b")})
+    assert [it.name for it in free_volumes(ctx)] == ["v-b"]
 
 
 def test_the_room_that_a_node_has_found_is_on_record_from_when_it_was_first_seen() -> None:
     said = termination_message(Report(Outcome.STAGED, 1, room=RoomReport(free_bytes=5, ledger_bytes=9)))
     of = status(record("a", generation=1), volumes=[volume("v-a", room=staged(GIGABYTE))])
-    seen = {
+    observed = {
         "pods": {"a": pod("a", stage=ended_container(0, message=said))},
         "claims": {"v-a": claim("v-a", capacity="1Gi")},
     }
     for after in (3, 60):
-        update_records(work := context(of, after=after, **seen))
-        of = work.status
+        update_records(ctx := context(of, after=after, **observed))
+        of = ctx.status
     assert of.volumes[0].room == StagedRoom(at=at(3), generation=1, ledger_bytes=9, free_bytes=5, capacity="1Gi")
 
 
@@ -125,9 +125,9 @@ def test_the_room_that_a_node_has_found_is_on_record_from_when_it_was_first_seen
 )
 def test_a_joiner_is_told_the_size_of_the_ledger(other: dict[str, Any], expected: int) -> None:
     volumes = [volume("v-a", room=staged(GIGABYTE, 500)), volume("v-b", check=scrubbed(GIGABYTE, 900), service=NEW)]
-    work = context(status(record("a"), record("b", **other), volumes=volumes))
-    plan_joiners(work, WantedJoiners(1, work.status.nodes[0], "PEM", work.node_spec))
-    assert [it.least_ledger_bytes for it in work.status.nodes[2:]] == [expected]
+    ctx = context(status(record("a"), record("b", **other), volumes=volumes))
+    plan_joiners(ctx, WantedJoiners(1, ctx.status.nodes[0], "PEM", ctx.node_spec))
+    assert [it.least_ledger_bytes for it in ctx.status.nodes[2:]] == [expected]
 
 
 @pytest.mark.parametrize(
@@ -140,8 +140,8 @@ def test_a_joiner_is_told_the_size_of_the_ledger(other: dict[str, Any], expected
     ids=["for a candidate", "for the last joiner", "for the next joiner"],
 )
 def test_programs_are_told_how_many_bytes_are_missing(known: dict[str, Any]) -> None:
-    work = context(status(record("a"), **known), claims={name: claim(name) for name in ("v-a", "v-b")})
-    step = advise_on_obstacles(find_obstacles(work), "bank")
+    ctx = context(status(record("a"), **known), claims={name: claim(name) for name in ("v-a", "v-b")})
+    step = advise_on_obstacles(find_obstacles(ctx), "bank")
     assert step is not None
     assert step.required is not None
     assert (step.required.targets, step.required.missing_bytes) == (["PersistentVolumeClaim v-b"], 7)
@@ -162,6 +162,6 @@ def test_volumes_that_had_no_room_come_last_and_in_turn() -> None:
     refused = {"never_ran": NeverRan.STAGE_FAILED, "exit_code": ExitCode.NO_ROOM}
     nodes = [record(name, ended=end(after=it).model_copy(update=refused)) for name, it in {"a": 9, "b": 5}.items()]
     names = ("v-a", "v-b", "v-c")
-    work = context(status(*nodes, volumes=[volume(it) for it in names]), claims={it: claim(it) for it in names})
-    work.status.configuration = None
-    assert [it.name for it in free_volumes(work)] == ["v-c", "v-b", "v-a"]
+    ctx = context(status(*nodes, volumes=[volume(it) for it in names]), claims={it: claim(it) for it in names})
+    ctx.status.configuration = None
+    assert [it.name for it in free_volumes(ctx)] == ["v-c", "v-b", "v-a"]

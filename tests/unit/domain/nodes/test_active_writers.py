@@ -57,9 +57,9 @@ def network(former: EndEvidence = EndEvidence.OUT_OF_SERVICE, **fields: Any) -> 
     return known
 
 
-def look(of: NetworkStatus, **seen: Any) -> Plan:
+def reconcile(of: NetworkStatus, **observed: Any) -> Plan:
     pods = {"a": pod("a", machine="m1"), "c": pod("c", machine="m2")}
-    return decide(observation(of, after=9, **{"machines": WORD, "pods": pods, **seen}))
+    return decide(observation(of, after=9, **{"machines": WORD, "pods": pods, **observed}))
 
 
 def node(plan: Plan, name: str) -> NodeRecord:
@@ -69,13 +69,13 @@ def node(plan: Plan, name: str) -> NodeRecord:
 
 
 def test_who_writes_has_not_ended_and_no_candidate_reads_beside_it() -> None:
-    first = look(network())
+    first = reconcile(network())
     assert node(first, "a").ended is None
     assert "ledger_9" in (node(first, "a").alive_evidence or "")
     assert first.status.attempt is not None
     [left] = first.status.attempt.candidates
     assert (left.node, left.result, left.tries) == (None, CandidateResult.UNREACHABLE, 0)
-    again = look(first.status)
+    again = reconcile(first.status)
     assert node(again, "a").ended is None, "the same word is not taken once more"
     assert again.status.attempt is not None
     assert again.status.attempt.candidates[0].node is None
@@ -83,13 +83,13 @@ def test_who_writes_has_not_ended_and_no_candidate_reads_beside_it() -> None:
 
 
 def test_word_that_is_given_anew_counts_and_so_does_a_report() -> None:
-    taken_back = look(look(network()).status, machines={"m1": machine(), "m2": machine("m2")})
+    taken_back = reconcile(reconcile(network()).status, machines={"m1": machine(), "m2": machine("m2")})
     assert node(taken_back, "a").alive_evidence is None
-    given_anew = node(look(taken_back.status), "a").ended
+    given_anew = node(reconcile(taken_back.status), "a").ended
     assert given_anew is not None
     assert given_anew.evidence is EndEvidence.OUT_OF_SERVICE
     pods = {"a": pod("a", ccf=ended_container(), machine="m1"), "c": pod("c", machine="m2")}
-    reported = look(look(network()).status, pods=pods)
+    reported = reconcile(reconcile(network()).status, pods=pods)
     assert node(reported, "a").ended is not None
     assert reported.status.attempt is not None
     assert reported.status.attempt.candidates[0].node is not None, "its volume is fenced after all"
@@ -97,7 +97,7 @@ def test_word_that_is_given_anew_counts_and_so_does_a_report() -> None:
 
 def test_where_the_end_was_reported_it_stands_and_the_volume_is_tried_again() -> None:
     pods = {"a": pod("a", machine="m1", ccf=ended_container()), "c": pod("c", machine="m2")}
-    plan = look(network(EndEvidence.CONTAINER_TERMINATED), pods=pods)
+    plan = reconcile(network(EndEvidence.CONTAINER_TERMINATED), pods=pods)
     assert node(plan, "a").ended is not None
     assert plan.status.attempt is not None
     [left] = plan.status.attempt.candidates
@@ -106,5 +106,5 @@ def test_where_the_end_was_reported_it_stands_and_the_volume_is_tried_again() ->
 
 
 def test_a_report_that_does_not_read_means_whoever_used_the_volume() -> None:
-    plan = look(network(message="no JSON"))
+    plan = reconcile(network(message="no JSON"))
     assert [r.name for r in plan.status.nodes if r.alive_evidence] == ["a"]

@@ -34,31 +34,33 @@ def probe(ccf: ContainerView = UNASKED, name: str = NAME, **fields: Any) -> PodV
     return pod(name, ccf=ccf, **{**known, **fields})
 
 
-def looked(of: NetworkStatus, seen: PodView | None = None, output: ProbeOutput | None = None, **fields: Any) -> Context:
+def after_pass(
+    of: NetworkStatus, pod_view: PodView | None = None, output: ProbeOutput | None = None, **fields: Any
+) -> Context:
     """What a pass has made of the record of images."""
-    pods = {seen.name: seen} if seen is not None else {}
-    probes = {seen.uid: output} if seen is not None and output is not None else {}
-    work = context(of, **{"spec": ASKS, "pods": pods, "probes": probes, **fields})
-    update_image_records(work, outdated=None)
-    return work
+    pods = {pod_view.name: pod_view} if pod_view is not None else {}
+    probes = {pod_view.uid: output} if pod_view is not None and output is not None else {}
+    ctx = context(of, **{"spec": ASKS, "pods": pods, "probes": probes, **fields})
+    update_image_records(ctx, outdated=None)
+    return ctx
 
 
 def test_an_image_that_nobody_has_run_is_asked_once() -> None:
-    work = looked(unborn())
-    assert work.status.images == [asked()]
-    assert is_awaited(work)
-    assert list(probe_changes(work)) == [ProbeImage(NAME)]
-    assert list(probe_changes(looked(work.status, probe()))) == []
+    ctx = after_pass(unborn())
+    assert ctx.status.images == [asked()]
+    assert is_awaited(ctx)
+    assert list(probe_changes(ctx)) == [ProbeImage(NAME)]
+    assert list(probe_changes(after_pass(ctx.status, probe()))) == []
 
 
 def test_what_it_answers_is_known_from_then_on_and_the_pod_goes() -> None:
     ended = probe(ended_container(0, "Completed"), phase="Succeeded", image_digest="sha256:ab")
-    assert is_awaited(looked(unborn(asked()), ended)), "its log is not read yet"
-    work = looked(unborn(asked()), ended, ProbeOutput("CCF host: ccf-7.0.0-dev7\n"), after=2)
-    assert work.status.images == [asked(digest="sha256:ab", version="7.0.0-dev7", at=at(2))]
-    assert not is_awaited(work)
-    assert list(probe_changes(work)) == [DeletePod(NAME, ended.uid)]
-    assert list(probe_changes(looked(work.status))) == []
+    assert is_awaited(after_pass(unborn(asked()), ended)), "its log is not read yet"
+    ctx = after_pass(unborn(asked()), ended, ProbeOutput("CCF host: ccf-7.0.0-dev7\n"), after=2)
+    assert ctx.status.images == [asked(digest="sha256:ab", version="7.0.0-dev7", at=at(2))]
+    assert not is_awaited(ctx)
+    assert list(probe_changes(ctx)) == [DeletePod(NAME, ended.uid)]
+    assert list(probe_changes(after_pass(ctx.status))) == []
 
 
 @pytest.mark.parametrize(
@@ -97,29 +99,29 @@ def test_what_it_answers_is_known_from_then_on_and_the_pod_goes() -> None:
 def test_every_wait_ends_with_a_reason(
     on_pod: PodView | None, output: ProbeOutput | None, after: float, problem: ImageProblem | None, detail: str
 ) -> None:
-    work = looked(unborn(asked()), on_pod, output, after=after)
-    [found] = work.status.images
+    ctx = after_pass(unborn(asked()), on_pod, output, after=after)
+    [found] = ctx.status.images
     assert (found.problem, found.version) == (problem, None)
     assert detail in found.detail
-    assert is_awaited(work) == (problem is None)
+    assert is_awaited(ctx) == (problem is None)
 
 
 def test_an_image_that_is_late_is_still_heard() -> None:
     late = asked(problem=ImageProblem.NOT_STARTED, detail="ImagePullBackOff")
-    work = looked(unborn(late), probe(ended_container(0)), ProbeOutput("ccf-7.0.22"), after=900)
-    assert [(one.version, one.problem) for one in work.status.images] == [("7.0.22", None)]
+    ctx = after_pass(unborn(late), probe(ended_container(0)), ProbeOutput("ccf-7.0.22"), after=900)
+    assert [(one.version, one.problem) for one in ctx.status.images] == [("7.0.22", None)]
 
 
 def test_one_that_says_nothing_is_not_asked_again() -> None:
-    work = looked(unborn(asked(problem=ImageProblem.SAYS_NOTHING)))
-    assert list(probe_changes(work)) == []
+    ctx = after_pass(unborn(asked(problem=ImageProblem.SAYS_NOTHING)))
+    assert list(probe_changes(ctx)) == []
 
 
 @pytest.mark.parametrize(
     "over", [probe(ended_container(137)), probe(phase="Failed", reason="Evicted"), probe(name="bank-version-of-before")]
 )
 def test_a_pod_that_cannot_tell_makes_way(over: PodView) -> None:
-    assert DeletePod(over.name, over.uid) in list(probe_changes(looked(unborn(asked()), over, after=10)))
+    assert DeletePod(over.name, over.uid) in list(probe_changes(after_pass(unborn(asked()), over, after=10)))
 
 
 @pytest.mark.parametrize(
@@ -132,23 +134,23 @@ def test_a_pod_that_cannot_tell_makes_way(over: PodView) -> None:
     ids=["told its version", "has run", "of an operator that noted no image"],
 )
 def test_what_a_network_has_run_is_never_asked_nor_waited_for(node: NodeRecord) -> None:
-    work = looked(status(node))
-    assert not is_awaited(work)
-    assert list(probe_changes(work)) == []
-    told = [one.version for one in work.status.images]
+    ctx = after_pass(status(node))
+    assert not is_awaited(ctx)
+    assert list(probe_changes(ctx)) == []
+    told = [one.version for one in ctx.status.images]
     assert told == (["7.0.3"] if node.ccf_version is not None else [])
 
 
 def test_nothing_is_asked_while_the_spec_refers_to_what_is_not_there() -> None:
-    work = looked(unborn(), inputs=inputs("no ConfigMap constitution"))
-    assert work.status.images == []
-    assert list(probe_changes(work)) == []
+    ctx = after_pass(unborn(), inputs=inputs("no ConfigMap constitution"))
+    assert ctx.status.images == []
+    assert list(probe_changes(ctx)) == []
 
 
 def test_the_spec_overrides_and_spares_the_question() -> None:
-    work = looked(unborn(), spec=spec(ccfVersion="7.0.1"))
-    assert not is_awaited(work)
-    assert list(probe_changes(work)) == []
+    ctx = after_pass(unborn(), spec=spec(ccfVersion="7.0.1"))
+    assert not is_awaited(ctx)
+    assert list(probe_changes(ctx)) == []
 
 
 def test_what_a_rollout_came_from_stays_known_when_no_node_is_made_of_it_any_more() -> None:
@@ -156,8 +158,8 @@ def test_what_a_rollout_came_from_stays_known_when_no_node_is_made_of_it_any_mor
     rollout = {"from": of["ccf:6"], "to": of["ccf:7"], "total": 1, "phase": "ReplacingNode", "started_at": START}
     older = ImageRecord(image="ccf:6", at=START, version="6.0.28")
     known = status(record("a", image="ccf:7"), images=[older, asked(version="7.0.0")], rollout=rollout)
-    assert older in looked(known).status.images
-    assert older not in looked(known.model_copy(update={"rollout": None})).status.images
+    assert older in after_pass(known).status.images
+    assert older not in after_pass(known.model_copy(update={"rollout": None})).status.images
 
 
 def test_the_newest_node_tells_what_a_tag_stands_for() -> None:
@@ -166,25 +168,23 @@ def test_the_newest_node_tells_what_a_tag_stands_for() -> None:
         record("b", image="ccf:7", ccf_version="7.0.2", planned_at=at(9)),
     ]
     known = asked(version="7.0.1", at=at(5))
-    assert [one.version for one in looked(status(*nodes, images=[known]), after=10).status.images] == ["7.0.2"]
+    assert [one.version for one in after_pass(status(*nodes, images=[known]), after=10).status.images] == ["7.0.2"]
     asked_since = asked(version="7.0.3", at=at(10))
-    assert looked(status(*nodes, images=[asked_since]), after=11).status.images == [asked_since]
+    assert after_pass(status(*nodes, images=[asked_since]), after=11).status.images == [asked_since]
 
 
 def test_images_that_nobody_uses_are_forgotten() -> None:
     others = [asked(image="ccf:6", version="6.0.28"), asked(image="old", version="6.0.1")]
-    work = looked(status(record("a", image="ccf:6", ccf_version="6.0.28"), images=others))
-    assert [one.image for one in work.status.images] == ["ccf:6", "ccf:7"]
+    ctx = after_pass(status(record("a", image="ccf:6", ccf_version="6.0.28"), images=others))
+    assert [one.image for one in ctx.status.images] == ["ccf:6", "ccf:7"]
 
 
 def test_a_pinned_image_is_known_under_each_of_its_names() -> None:
     known = asked(image="mirror/ccf:7", digest="sha256:ab", version="7.0.4")
     node = record("a", image="mirror/ccf:7", ccf_version="7.0.4")
-    assert not is_awaited(looked(status(node, images=[known]), spec=spec(image="ccf@sha256:ab", ccfVersion=None)))
+    assert not is_awaited(after_pass(status(node, images=[known]), spec=spec(image="ccf@sha256:ab", ccfVersion=None)))
 
 
 def test_a_version_that_came_after_the_operator_is_said_to_be() -> None:
-    work = looked(unborn(asked()), probe(ended_container(0)), ProbeOutput("ccf-7.9.0"))
-    assert [(e.reason, "treated as 7.0.22" in e.message) for e in work.status.pending_events] == [
-        ("NewerVersion", True)
-    ]
+    ctx = after_pass(unborn(asked()), probe(ended_container(0)), ProbeOutput("ccf-7.9.0"))
+    assert [(e.reason, "treated as 7.0.22" in e.message) for e in ctx.status.pending_events] == [("NewerVersion", True)]

@@ -107,14 +107,14 @@ def test_who_may_join(
 
 def test_an_image_that_the_network_has_run_is_not_refused_for_hiding_its_version() -> None:
     ran = status(record("a", image="new"), service=service(versions=written("7.0.1", "7.0.3")))
-    work = context(ran, **asking(None))
-    assert (candidate_refusal(work), joiner_refusal(work)) == (None, None)
+    ctx = context(ran, **asking(None))
+    assert (candidate_refusal(ctx), joiner_refusal(ctx)) == (None, None)
 
 
 def test_a_version_in_the_spec_that_nobody_has_kept_right_stops_no_recovery() -> None:
     ran = status(record("a", image="new", ccf_version="ccf-7.0.3"), service=service(versions=written("7.0.1", "7.0.3")))
-    work = context(ran, **asking("7.0.1"))
-    assert (candidate_refusal(work), joiner_refusal(work)) == (None, None)
+    ctx = context(ran, **asking("7.0.1"))
+    assert (candidate_refusal(ctx), joiner_refusal(ctx)) == (None, None)
 
 
 def test_no_joiner_is_planned_of_an_older_image_but_one_of_before_and_people_are_told_what_to_use() -> None:
@@ -145,5 +145,5 @@ def test_a_recovery_waits_with_the_refused_image_and_goes_on_when_it_is_correcte
 
 
 def test_nodes_are_configured_for_the_version_that_their_image_has_told_whatever_the_spec_says() -> None:
-    work = context(status(made_of("a", ccf_version="ccf-7.0.22")), spec=spec(ccfVersion="6.0.28"))
-    assert new_node(work, volume("v"), Command.RECOVER, work.node_spec).image_version == "7.0.22"
+    ctx = context(status(made_of("a", ccf_version="ccf-7.0.22")), spec=spec(ccfVersion="6.0.28"))
+    assert new_node(ctx, volume("v"), Command.RECOVER, ctx.node_spec).image_version == "7.0.22"

@@ -44,11 +44,11 @@ def test_the_operators_interface_is_its_own_once_no_older_node_can_run(other: No
 
 
 def test_every_pass_asks_for_the_policy() -> None:
-    seen = observation(status(record("a"), configuration=configuration("a")), answers=quorum("a"))
-    assert ApplyNetworkPolicy(peers_use_operator_interface=True) in decide(seen).effects
+    observed = observation(status(record("a"), configuration=configuration("a")), answers=quorum("a"))
+    assert ApplyNetworkPolicy(peers_use_operator_interface=True) in decide(observed).effects
 
 
 def test_a_node_keeps_its_interface_for_joiners_through_a_rollback_of_the_operator() -> None:
     made = {"a": replace(pod("a"), join_port=8444), "b": pod("b")}
-    seen = observation(status(record("a"), record("b"), configuration=configuration("a", "b")), pods=made)
-    assert [node.join_port for node in decide(seen).status.nodes] == [8444, None]
+    observed = observation(status(record("a"), record("b"), configuration=configuration("a", "b")), pods=made)
+    assert [node.join_port for node in decide(observed).status.nodes] == [8444, None]

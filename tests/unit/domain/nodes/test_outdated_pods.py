@@ -16,12 +16,12 @@ CORRECTED = spec(image="ccf:8")
 NOW, BEFORE = pod_spec_digest(spec()), pod_spec_digest(CORRECTED)
 
 
-def outdated(view: Any = NOT_YET, seen: dict[str, Any] | None = None, **fields: Any) -> bool:
+def outdated(view: Any = NOT_YET, observed: dict[str, Any] | None = None, **fields: Any) -> bool:
     """Whether a node would be made anew; `view` None: its pod is not there."""
     of = record("n", **{"node_id": None, "spec_digest": BEFORE, **fields})
     pods = {"n": pod("n", **view)} if view is not None else {}
-    work = context(status(of), **{"pods": pods, **(seen or {})})
-    return has_outdated_spec(work, work.status.nodes[0])
+    ctx = context(status(of), **{"pods": pods, **(observed or {})})
+    return has_outdated_spec(ctx, ctx.status.nodes[0])
 
 
 def test_a_node_that_has_not_started_is_made_anew_from_a_corrected_spec_and_from_no_other() -> None:
@@ -60,10 +60,10 @@ def test_one_that_may_have_started_is_left_alone(view: Any, fields: dict[str, An
 
 def test_of_one_planned_by_an_operator_that_noted_nothing_the_image_tells() -> None:
     assert not outdated(spec_digest=None)
-    assert outdated(spec_digest=None, seen={"spec": CORRECTED})
-    assert not outdated(spec_digest=None, view={**NOT_YET, "images": {}}, seen={"spec": CORRECTED})
+    assert outdated(spec_digest=None, observed={"spec": CORRECTED})
+    assert not outdated(spec_digest=None, view={**NOT_YET, "images": {}}, observed={"spec": CORRECTED})
     before = {"spec_digest": None, "pod_uid": None}
-    assert outdated(None, seen={"config_maps": frozenset({"n"})}, **before), "of what that is made nobody knows"
+    assert outdated(None, observed={"config_maps": frozenset({"n"})}, **before), "of what that is made nobody knows"
     assert not outdated(None, **before)
 
 
@@ -90,8 +90,8 @@ def test_another_storage_is_a_correction_only_while_the_claim_is_not_bound() -> 
     def replaced(bound: Any, storage: str | None) -> bool:
         of = record("n", node_id=None, spec_digest=NOW)
         known = status(of, volumes=[volume("v-n", storage=storage)])
-        work = context(known, pods={"n": pod("n", **NOT_YET)}, claims={"v-n": bound})
-        return has_outdated_spec(work, work.status.nodes[0])
+        ctx = context(known, pods={"n": pod("n", **NOT_YET)}, claims={"v-n": bound})
+        return has_outdated_spec(ctx, ctx.status.nodes[0])
 
     unbound = claim("v-n", phase="Pending", volume_name=None)
     assert replaced(unbound, "another")

@@ -72,12 +72,12 @@ RECOVERY = Recovery(start_deadline="10m", candidate_deadline="5m")
 
 def noted(
     of: NodeRecord,
-    seen: PodView | None,
+    pod_view: PodView | None,
     after: float,
     read: ReadProgress | None = None,
     recovery: Recovery = RECOVERY,
 ) -> NodeRecord:
-    update_progress(of, seen, read, recovery, at(after))
+    update_progress(of, pod_view, read, recovery, at(after))
     return of
 
 
@@ -98,7 +98,7 @@ def test_a_pod_that_has_vanished_shows_nothing_new() -> None:
 STAGING = view(stage=ContainerView(running=True), ip="10.0.0.1")
 
 
-def test_progress_of_stage_is_noted_when_it_has_come_further_and_not_at_every_look() -> None:
+def test_progress_of_stage_is_noted_when_it_has_come_further_and_not_at_every_pass() -> None:
     of = noted(record("n"), STAGING, 0)
     assert of.staged is None
     assert noted(of, STAGING, 1, ReadProgress(10, 100)).staged is not None
@@ -166,7 +166,7 @@ def test_stage_that_cannot_be_asked_gets_much_longer() -> None:
 
 
 @pytest.mark.parametrize(
-    ("of", "seen", "started"),
+    ("of", "pod_view", "started"),
     [
         (record("n", node_id=None, pod_uid=None), None, False),
         (record("n", node_id=None), None, True),
@@ -183,6 +183,6 @@ def test_stage_that_cannot_be_asked_gets_much_longer() -> None:
     ],
 )  # fmt: skip
 def test_a_node_may_have_started_unless_all_that_would_show_it_is_there_and_does_not(
-    of: NodeRecord, seen: PodView | None, started: bool
+    of: NodeRecord, pod_view: PodView | None, started: bool
 ) -> None:
-    assert may_have_started(of, seen) is started
+    assert may_have_started(of, pod_view) is started

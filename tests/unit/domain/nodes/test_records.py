@@ -57,19 +57,19 @@ A = record("a", command=Command.START)
 CHOSEN = chosen_node("r-a")
 
 
-def look(of: NetworkStatus, after: float = 0, **seen: Any) -> Context:
-    work = context(of, after=after, **seen)
-    update_records(work)
-    return work
+def after_pass(of: NetworkStatus, after: float = 0, **observed: Any) -> Context:
+    ctx = context(of, after=after, **observed)
+    update_records(ctx)
+    return ctx
 
 
-def only(work: Context) -> NodeRecord:
-    [found] = work.status.nodes
+def only(ctx: Context) -> NodeRecord:
+    [found] = ctx.status.nodes
     return found
 
 
-def asked(work: Context, *kinds: type[Effect]) -> list[Effect]:
-    return [effect for effect in pod_changes(work) if isinstance(effect, kinds)]
+def asked(ctx: Context, *kinds: type[Effect]) -> list[Effect]:
+    return [effect for effect in pod_changes(ctx) if isinstance(effect, kinds)]
 
 
 # What is noted of a node
@@ -78,50 +78,50 @@ def asked(work: Context, *kinds: type[Effect]) -> list[Effect]:
 def test_the_boot_id_is_that_of_the_machine_while_the_process_ran() -> None:
     new = record("a", machine=None)
     waiting = {"a": pod("a", ccf=ContainerView(), stage=ContainerView(running=True))}
-    noted = only(look(status(new), pods=waiting)).machine
+    noted = only(after_pass(status(new), pods=waiting)).machine
     assert noted is not None
     assert (noted.name, noted.uid, noted.boot_id) == ("m1", "uid-m1", None)
-    noted = only(look(status(record("a", machine=noted)))).machine
+    noted = only(after_pass(status(record("a", machine=noted)))).machine
     assert noted is not None
     assert noted.boot_id == "boot-m1"
     rebooted = {"m1": machine(boot_id="another")}
-    noted = only(look(status(record("a", machine=noted)), machines=rebooted)).machine
+    noted = only(after_pass(status(record("a", machine=noted)), machines=rebooted)).machine
     assert noted is not None
     assert noted.boot_id == "boot-m1"
 
 
 def test_that_it_was_seen_to_run_is_noted_once() -> None:
     waiting = {"a": pod("a", ccf=ContainerView(waiting_reason="PodInitializing"))}
-    assert only(look(status(A), pods=waiting)).started_at is None
-    first = look(status(A), after=3)
+    assert only(after_pass(status(A), pods=waiting)).started_at is None
+    first = after_pass(status(A), after=3)
     assert only(first).started_at == at(3)
-    assert only(look(first.status, after=9)).started_at == at(3)
+    assert only(after_pass(first.status, after=9)).started_at == at(3)
 
 
 def test_an_end_first_seen_after_a_reboot_tells_nothing_of_the_disk() -> None:
     # The operator was away: the machine's boot id now says nothing about the time when the process ran.
-    found = only(look(status(record("a", machine=None)), pods={"a": pod("a", ccf=ended_container())}))
+    found = only(after_pass(status(record("a", machine=None)), pods={"a": pod("a", ccf=ended_container())}))
     assert found.ended is not None
     assert not found.ended.disk_kept
 
 
 def test_the_node_id_is_that_of_the_first_contact() -> None:
     said = {"a": NodeAnswers(reached=True, node_id=node_id("x"))}
-    assert only(look(status(record("a", node_id=None)), answers=said)).node_id == node_id("x")
-    assert only(look(status(A), answers=said)).node_id == node_id("a")
+    assert only(after_pass(status(record("a", node_id=None)), answers=said)).node_id == node_id("x")
+    assert only(after_pass(status(A), answers=said)).node_id == node_id("a")
 
 
 def test_its_version_is_the_one_it_says_and_stays_when_it_is_silent() -> None:
     said = NodeAnswers(reached=True, node_id=node_id("a"), version="ccf-7.0.0")
-    heard = look(status(A), answers={"a": said})
+    heard = after_pass(status(A), answers={"a": said})
     assert only(heard).ccf_version == "ccf-7.0.0"
-    assert only(look(heard.status)).ccf_version == "ccf-7.0.0"
+    assert only(after_pass(heard.status)).ccf_version == "ccf-7.0.0"
 
 
 def test_the_id_of_a_node_that_was_never_reached_comes_from_the_services_rows() -> None:
     of = status(A, record("b", node_id=None))
     said = {"a": answers("a", configs=[config("a", "b")], rows={"a": "Trusted", "b": "Trusted"})}
-    assert [r.node_id for r in look(of, answers=said).status.nodes] == [node_id("a"), node_id("b")]
+    assert [r.node_id for r in after_pass(of, answers=said).status.nodes] == [node_id("a"), node_id("b")]
 
 
 def test_so_does_that_of_a_joiner_of_a_service_that_is_being_recovered() -> None:
@@ -131,17 +131,17 @@ def test_so_does_that_of_a_joiner_of_a_service_that_is_being_recovered() -> None
     of = status(winner, gone, attempt=attempt(recovered("a", "2.20"), winner=CHOSEN))
     rows = {"r-a": "Trusted", "j": "Trusted"}
     said = {"r-a": answers("r-a", configs=[config("r-a"), config("r-a", "j")], key=NEW, rows=rows)}
-    assert [r.node_id for r in look(of, answers=said).status.nodes] == [node_id("r-a"), node_id("j")]
+    assert [r.node_id for r in after_pass(of, answers=said).status.nodes] == [node_id("r-a"), node_id("j")]
 
 
 def test_a_note_goes_when_its_reason_does() -> None:
-    work = look(status(A), pods={})
-    assert "before its end was seen" in (only(work).note or "")
-    assert only(look(work.status, pods={"a": pod("a")})).note is None
+    ctx = after_pass(status(A), pods={})
+    assert "before its end was seen" in (only(ctx).note or "")
+    assert only(after_pass(ctx.status, pods={"a": pod("a")})).note is None
 
 
 def test_an_impostor_is_noted_and_changes_nothing_else() -> None:
-    found = only(look(status(A), answers={"a": NodeAnswers(impostor=True, problem="it is node 1234")}))
+    found = only(after_pass(status(A), answers={"a": NodeAnswers(impostor=True, problem="it is node 1234")}))
     assert "1234" in (found.note or "")
     assert found.node_id == node_id("a")
 
@@ -150,45 +150,45 @@ def test_an_impostor_is_noted_and_changes_nothing_else() -> None:
 
 
 def test_an_end_is_recorded_once_and_takes_it_from_traffic() -> None:
-    work = look(status(record("a", serving=True)), pods={"a": pod("a", ccf=ended_container(137))}, after=3)
-    found = only(work)
+    ctx = after_pass(status(record("a", serving=True)), pods={"a": pod("a", ccf=ended_container(137))}, after=3)
+    found = only(ctx)
     assert (found.serving, found.ended and found.ended.exit_code) == (False, 137)
-    assert [effect.reason for effect in work.effects if isinstance(effect, PublishEvent)] == ["NodeEnded"]
-    again = look(work.status, pods={"a": pod("a", ccf=ended_container(137))}, after=9)
-    assert again.status == work.status
+    assert [effect.reason for effect in ctx.effects if isinstance(effect, PublishEvent)] == ["NodeEnded"]
+    again = after_pass(ctx.status, pods={"a": pod("a", ccf=ended_container(137))}, after=9)
+    assert again.status == ctx.status
     assert not again.effects
 
 
 def test_a_persons_word_about_a_machine_does_not_end_a_node_that_answers() -> None:
     tainted = {"m1": machine(out_of_service=True)}
     said = quorum("a")
-    assert only(look(status(A), machines=tainted, answers=said)).ended is None
-    assert only(look(status(A), machines=tainted)).ended is not None
+    assert only(after_pass(status(A), machines=tainted, answers=said)).ended is None
+    assert only(after_pass(status(A), machines=tainted)).ended is not None
 
 
 def test_a_node_that_was_ended_by_word_and_answers_has_not_ended() -> None:
     gone = record("a", ended=end(EndEvidence.OUT_OF_SERVICE))
-    work = look(status(gone), pods={"a": pod("a")}, answers=quorum("a"))
-    assert only(work).ended is None
-    assert [r.reason for r in work.effects if isinstance(r, PublishEvent)] == ["NodeReturned"]
+    ctx = after_pass(status(gone), pods={"a": pod("a")}, answers=quorum("a"))
+    assert only(ctx).ended is None
+    assert [r.reason for r in ctx.effects if isinstance(r, PublishEvent)] == ["NodeReturned"]
 
 
 def test_a_report_of_the_kubelet_stands_whatever_answers() -> None:
     gone = record("a", ended=end())
-    assert only(look(status(gone), pods={"a": pod("a")}, answers=quorum("a"))).ended is not None
+    assert only(after_pass(status(gone), pods={"a": pod("a")}, answers=quorum("a"))).ended is not None
 
 
 def test_a_node_given_up_before_its_pod_was_made_has_ended_unless_the_pod_turns_up() -> None:
-    work = look(status(record("a", stop="NotNeeded", pod_uid=None)), pods={})
-    assert only(work).ended is not None
-    assert only(look(work.status, pods={"a": pod("a")})).ended is None
+    ctx = after_pass(status(record("a", stop="NotNeeded", pod_uid=None)), pods={})
+    assert only(ctx).ended is not None
+    assert only(after_pass(ctx.status, pods={"a": pod("a")})).ended is None
 
 
 def test_another_pod_of_its_name_is_not_the_node() -> None:
     impostor = pod("a", uid="another", ccf=ended_container())
-    assert only(look(status(A), pods={"a": impostor})).ended is None
+    assert only(after_pass(status(A), pods={"a": impostor})).ended is None
     gone = record("a", ended=end(), stop="Fenced")
-    assert only(look(status(gone), pods={"a": impostor})).released
+    assert only(after_pass(status(gone), pods={"a": impostor})).released
 
 
 def rejected(**fields: Any) -> PodView:
@@ -201,17 +201,17 @@ NOTHING = ContainerView()
 def test_what_was_taken_for_never_started_and_has_run_has_not_ended() -> None:
     taken = record("a", node_id=None, ended=end(EndEvidence.NEVER_STARTED))
     learned = taken.model_copy(update={"node_id": node_id("a")})
-    assert only(look(status(taken), pods={"a": rejected()})).ended is not None
-    assert only(look(status(learned), pods={"a": rejected()})).ended is None
+    assert only(after_pass(status(taken), pods={"a": rejected()})).ended is not None
+    assert only(after_pass(status(learned), pods={"a": rejected()})).ended is None
 
 
 def test_what_may_have_run_unseen_is_ended_by_more_when_that_comes() -> None:
-    first = look(status(record("a", node_id=None)), pods={"a": rejected()})
+    first = after_pass(status(record("a", node_id=None)), pods={"a": rejected()})
     assert [e.reason for e in first.effects if isinstance(e, PublishEvent)] == ["NodeEnded"]
-    again = look(first.status, pods={"a": rejected()}, after=9)
+    again = after_pass(first.status, pods={"a": rejected()}, after=9)
     assert again.status.nodes == first.status.nodes
-    report = only(look(first.status, pods={"a": rejected(ccf=ended_container(0))})).ended
-    word = only(look(first.status, pods={"a": rejected()}, machines={"m1": machine(out_of_service=True)})).ended
+    report = only(after_pass(first.status, pods={"a": rejected(ccf=ended_container(0))})).ended
+    word = only(after_pass(first.status, pods={"a": rejected()}, machines={"m1": machine(out_of_service=True)})).ended
     assert report is not None
     assert word is not None
     assert (report.evidence, word.evidence) == (EndEvidence.CONTAINER_TERMINATED, EndEvidence.OUT_OF_SERVICE)
@@ -220,13 +220,13 @@ def test_what_may_have_run_unseen_is_ended_by_more_when_that_comes() -> None:
 
 def test_a_rejected_pods_address_may_be_anothers_by_now() -> None:
     said = {"a": NodeAnswers(impostor=True, problem="it is node 1234")}
-    assert "1234" not in (only(look(status(A), pods={"a": rejected()}, answers=said)).note or "")
+    assert "1234" not in (only(after_pass(status(A), pods={"a": rejected()}, answers=said)).note or "")
 
 
 def test_where_a_node_ran_is_remembered() -> None:
-    first = look(status(A))
+    first = after_pass(status(A))
     assert only(first).pod_ip == "10.0.0.1"
-    assert only(look(first.status, pods={"a": rejected(ip=None)})).pod_ip == "10.0.0.1"
+    assert only(after_pass(first.status, pods={"a": rejected(ip=None)})).pod_ip == "10.0.0.1"
 
 
 # Pods
@@ -234,17 +234,17 @@ def test_where_a_node_ran_is_remembered() -> None:
 
 def test_a_planned_node_gets_its_volume_and_its_pod() -> None:
     of = status(record("a", pod_uid=None, node_id=None), volumes=[volume("v-a", [], uid=None)])
-    work = context(of, pods={}, claims={})
-    assert list(pod_changes(work)) == [CreateClaim("v-a"), CreateNode("a")]
+    ctx = context(of, pods={}, claims={})
+    assert list(pod_changes(ctx)) == [CreateClaim("v-a"), CreateNode("a")]
 
 
 @pytest.mark.parametrize("heard", [True, False])
 def test_a_node_that_has_answered_since_its_machine_was_registered_anew_may_be_silent(heard: bool) -> None:
     pods, machines = {"a": pod("a")}, {"m1": machine(uid="another", boot_id="another")}
     said = {"a": answers("a")} if heard else {}
-    first = look(status(record("a", machine=on())), answers=said, pods=pods, machines=machines)
+    first = after_pass(status(record("a", machine=on())), answers=said, pods=pods, machines=machines)
     assert (only(first).ended is None) is heard
-    assert (only(look(first.status, pods=pods, machines=machines)).ended is None) is heard
+    assert (only(after_pass(first.status, pods=pods, machines=machines)).ended is None) is heard
 
 
 @pytest.mark.parametrize(
@@ -261,27 +261,29 @@ def test_a_node_that_has_answered_since_its_machine_was_registered_anew_may_be_s
 def test_a_machine_that_its_kubelet_has_registered_again_is_the_same(
     there: MachineView, of: PodView | None, ended: bool
 ) -> None:
-    work = look(status(record("a", machine=on())), pods={"a": of} if of is not None else {}, machines={"m1": there})
-    assert (only(work).ended is not None) is ended
+    ctx = after_pass(
+        status(record("a", machine=on())), pods={"a": of} if of is not None else {}, machines={"m1": there}
+    )
+    assert (only(ctx).ended is not None) is ended
 
 
 def test_a_pod_never_changes_its_machine() -> None:
-    work = look(status(record("a", machine=on("elsewhere"))), pods={"a": pod("a")}, machines={"m1": machine()})
-    assert only(work).machine == on()
-    assert only(work).ended is None
+    ctx = after_pass(status(record("a", machine=on("elsewhere"))), pods={"a": pod("a")}, machines={"m1": machine()})
+    assert only(ctx).machine == on()
+    assert only(ctx).ended is None
 
 
 @pytest.mark.parametrize("ended", [end(), None])
 def test_a_candidate_is_not_made_beside_a_node_that_has_returned(ended: Ended | None) -> None:
     planned = record("r-a", volume="v-a", generation=1, command=Command.RECOVER, attempt=1, pod_uid=None)
-    work = context(status(record("a", ended=ended), planned), pods={"a": pod("a")})
-    assert asked(work, CreateNode) == ([CreateNode("r-a")] if ended else [])
+    ctx = context(status(record("a", ended=ended), planned), pods={"a": pod("a")})
+    assert asked(ctx, CreateNode) == ([CreateNode("r-a")] if ended else [])
 
 
 def test_a_claim_that_was_there_is_never_made_anew() -> None:
     # An empty volume under the name of one that held a ledger would look like a ledger that has vanished.
-    work = context(status(record("a", pod_uid=None, node_id=None)), pods={}, claims={})
-    assert list(pod_changes(work)) == [CreateNode("a")]
+    ctx = context(status(record("a", pod_uid=None, node_id=None)), pods={}, claims={})
+    assert list(pod_changes(ctx)) == [CreateNode("a")]
 
 
 @pytest.mark.parametrize(
@@ -297,39 +299,39 @@ def test_a_joiner_is_given_up_where_the_spec_it_was_planned_from_is_no_more(
 ) -> None:
     """Whoever leads, or nobody."""
     spec_digest = {"spec_digest": pod_spec_digest(spec()), "entrypoint": spec().command, **planned}
-    work = context(status(record("j", pod_uid=None, node_id=None, **spec_digest)), spec=spec(**now), pods={})
-    assert joiners_without_spec(work) == ([only(work)] if given_up else [])
-    assert asked(work, CreateNode) == ([] if given_up else [CreateNode("j")])
+    ctx = context(status(record("j", pod_uid=None, node_id=None, **spec_digest)), spec=spec(**now), pods={})
+    assert joiners_without_spec(ctx) == ([only(ctx)] if given_up else [])
+    assert asked(ctx, CreateNode) == ([] if given_up else [CreateNode("j")])
 
 
 def test_a_pod_that_was_there_is_never_made_anew() -> None:
-    work = context(status(A), pods={})
-    assert not list(pod_changes(work))
+    ctx = context(status(A), pods={})
+    assert not list(pod_changes(ctx))
 
 
 def test_a_stopped_node_is_deleted_by_uid_and_released_only_when_its_end_is_on_record() -> None:
     of = status(record("a", stop="Loser"))
-    work = look(of, pods={"a": pod("a")})
-    assert list(pod_changes(work)) == [DeletePod("a", "uid-a")]
-    work = look(of, pods={"a": pod("a", deleting=True)})
-    assert not list(pod_changes(work))
-    work = look(of, pods={"a": pod("a", deleting=True, ccf=ended_container(0))})
-    assert asked(work, ReleasePod, DeletePod) == [ReleasePod("a", "uid-a")]
+    ctx = after_pass(of, pods={"a": pod("a")})
+    assert list(pod_changes(ctx)) == [DeletePod("a", "uid-a")]
+    ctx = after_pass(of, pods={"a": pod("a", deleting=True)})
+    assert not list(pod_changes(ctx))
+    ctx = after_pass(of, pods={"a": pod("a", deleting=True, ccf=ended_container(0))})
+    assert asked(ctx, ReleasePod, DeletePod) == [ReleasePod("a", "uid-a")]
 
 
 def test_a_pod_deleted_by_hand_is_released_after_its_end_is_on_record() -> None:
-    work = look(status(A), pods={"a": pod("a", deleting=True)})
-    assert not list(pod_changes(work)), "its process may still run"
-    work = look(status(A), pods={"a": pod("a", deleting=True, ccf=ended_container(0))})
-    assert asked(work, ReleasePod) == [ReleasePod("a", "uid-a")]
-    work = look(work.status, pods={}, config_maps=frozenset({"a"}))
-    assert only(work).released
-    assert asked(work, DeleteConfigMap) == [DeleteConfigMap("a")]
+    ctx = after_pass(status(A), pods={"a": pod("a", deleting=True)})
+    assert not list(pod_changes(ctx)), "its process may still run"
+    ctx = after_pass(status(A), pods={"a": pod("a", deleting=True, ccf=ended_container(0))})
+    assert asked(ctx, ReleasePod) == [ReleasePod("a", "uid-a")]
+    ctx = after_pass(ctx.status, pods={}, config_maps=frozenset({"a"}))
+    assert only(ctx).released
+    assert asked(ctx, DeleteConfigMap) == [DeleteConfigMap("a")]
 
 
 def test_a_dead_members_pod_stays_as_evidence() -> None:
-    work = look(status(A), pods={"a": pod("a", ccf=ended_container())})
-    assert not asked(work, ReleasePod, DeletePod)
+    ctx = after_pass(status(A), pods={"a": pod("a", ccf=ended_container())})
+    assert not asked(ctx, ReleasePod, DeletePod)
 
 
 def stray(name: str = "bank-0f1e2-7", **fields: Any) -> dict[str, Any]:
@@ -337,24 +339,24 @@ def stray(name: str = "bank-0f1e2-7", **fields: Any) -> dict[str, Any]:
 
 
 def test_a_pod_that_turns_up_after_its_node_was_forgotten_is_ended_and_released() -> None:
-    work = context(status(A), **stray())
-    assert list(pod_changes(work)) == [DeletePod("bank-0f1e2-7", "uid-bank-0f1e2-7")]
-    work = context(status(A), **stray(deleting=True))
-    assert not list(pod_changes(work))
-    work = context(status(A), **stray(deleting=True, ccf=ended_container()))
-    assert list(pod_changes(work)) == [ReleasePod("bank-0f1e2-7", "uid-bank-0f1e2-7")]
+    ctx = context(status(A), **stray())
+    assert list(pod_changes(ctx)) == [DeletePod("bank-0f1e2-7", "uid-bank-0f1e2-7")]
+    ctx = context(status(A), **stray(deleting=True))
+    assert not list(pod_changes(ctx))
+    ctx = context(status(A), **stray(deleting=True, ccf=ended_container()))
+    assert list(pod_changes(ctx)) == [ReleasePod("bank-0f1e2-7", "uid-bank-0f1e2-7")]
 
 
 def test_a_pod_whose_number_was_never_given_out_is_not_ours_to_end() -> None:
-    for seen in (stray("bank-0f1e2-100"), stray("bank-other"), stray(owner_uid="another network")):
-        work = context(status(A), **seen)
-        assert not list(pod_changes(work))
+    for pod_view in (stray("bank-0f1e2-100"), stray("bank-other"), stray(owner_uid="another network")):
+        ctx = context(status(A), **pod_view)
+        assert not list(pod_changes(ctx))
 
 
 def test_a_status_that_knows_of_nothing_does_not_say_that_a_node_is_forgotten() -> None:
     knows_nothing = NetworkStatus(counters=status().counters)
-    work = context(knows_nothing, config_maps=frozenset({"bank-0f1e2-7"}), **stray(ccf=ended_container()))
-    assert not list(pod_changes(work))
+    ctx = context(knows_nothing, config_maps=frozenset({"bank-0f1e2-7"}), **stray(ccf=ended_container()))
+    assert not list(pod_changes(ctx))
 
 
 @pytest.mark.parametrize(
@@ -368,8 +370,8 @@ def test_a_status_that_knows_of_nothing_does_not_say_that_a_node_is_forgotten() 
     ],
 )
 def test_a_pod_that_has_lost_its_finalizer_gets_it_again(fields: dict[str, Any], held: bool) -> None:
-    work = context(status(A), pods={"a": pod("a", **fields)})
-    assert (HoldPod("a", "uid-a") in list(pod_changes(work))) is held
+    ctx = context(status(A), pods={"a": pod("a", **fields)})
+    assert (HoldPod("a", "uid-a") in list(pod_changes(ctx))) is held
 
 
 @pytest.mark.parametrize(
@@ -388,18 +390,18 @@ def test_a_configuration_that_is_deleted_before_it_is_mounted_is_made_again(
     new = record("a", node_id=None, machine=None)
     waits = {"stage": ContainerView(), "ccf": ContainerView(), "phase": "Pending", **fields}
     for there, made in ((frozenset[str](), again), (frozenset({"a"}), False)):
-        work = context(status(new), pods={"a": pod("a", **waits)}, config_maps=there)
-        assert (CreateNode("a") in list(pod_changes(work))) is made
+        ctx = context(status(new), pods={"a": pod("a", **waits)}, config_maps=there)
+        assert (CreateNode("a") in list(pod_changes(ctx))) is made
 
 
 # Labels
 
 
-def changed_labels(work: Context) -> dict[str, dict[str, str | None]]:
-    return {e.pod: dict(e.labels) for e in label_changes(work)}
+def changed_labels(ctx: Context) -> dict[str, dict[str, str | None]]:
+    return {e.pod: dict(e.labels) for e in label_changes(ctx)}
 
 
-def test_the_trusted_and_the_fit_are_labelled_and_a_label_that_is_right_is_left_alone() -> None:
+def test_the_trusted_and_the_serving_are_labelled_and_a_label_that_is_right_is_left_alone() -> None:
     of = status(record("a", serving=True), record("b"), configuration=configuration("a"))
     right = {labels.TRAFFIC: "true", labels.TRUSTED: "true", labels.ROLE: "node"}
     made = {name: {k: v for k, v in labels_of(record(name)).items() if k != labels.ROLE} for name in ("a", "b")}
@@ -442,10 +444,10 @@ def test_in_a_recovery_the_trusted_are_those_of_the_recovering_network() -> None
 # Forgetting
 
 
-def kept(of: NetworkStatus, *, led: bool = True, **seen: Any) -> set[str]:
+def kept(of: NetworkStatus, *, led: bool = True, **observed: Any) -> set[str]:
     said = quorum("a") if led else {}
-    work = context(of, answers=said, **seen)
-    return {r.name for r in needed_records(work, led=view(work).primary is not None)}
+    ctx = context(of, answers=said, **observed)
+    return {r.name for r in needed_records(ctx, led=view(ctx).primary is not None)}
 
 
 def gone(name: str, **fields: Any) -> NodeRecord:

@@ -51,7 +51,7 @@ def test_a_machine_that_is_out_of_service_or_gone_is_a_persons_word() -> None:
     assert evidence(None) is EndEvidence.MACHINE_DELETED
 
 
-def test_a_machine_that_no_look_has_shown_is_gone_too() -> None:
+def test_a_machine_that_no_pass_has_shown_is_gone_too() -> None:
     view = pod("n", machine="m9")
     found = prove_pod_termination(None, view, {"m1": machine()}, START)
     assert found is not None

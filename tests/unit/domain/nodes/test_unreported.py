@@ -71,12 +71,12 @@ def test_a_pod_that_leaves_nothing_open_is_none(of: NodeRecord, view: PodView | 
 
 
 def test_a_person_is_told_what_was_seen_and_what_helps() -> None:
-    work = context(status(record("a")), pods={"a": rejected("a")})
-    note = describe_unreported(work, work.status.nodes[0]) or ""
+    ctx = context(status(record("a")), pods={"a": rejected("a")})
+    note = describe_unreported(ctx, ctx.status.nodes[0]) or ""
     assert "NodeAffinity" in note
     assert "Pod was rejected" in note
     assert "boot" not in note
-    todo = advise_on_unreported(work, unreported_nodes(work, work.status.nodes))
+    todo = advise_on_unreported(ctx, unreported_nodes(ctx, ctx.status.nodes))
     assert "m1" in todo
     assert "kubectl -n default delete pod a " in todo
     assert "out-of-service" in todo
@@ -84,14 +84,14 @@ def test_a_person_is_told_what_was_seen_and_what_helps() -> None:
 
 def test_another_boot_of_its_machine_is_told_and_proves_nothing() -> None:
     rebooted = {"m1": machine(boot_id="another")}
-    work = context(status(record("a")), pods={"a": rejected("a")}, machines=rebooted)
-    assert "another boot id" in (describe_unreported(work, work.status.nodes[0]) or "")
+    ctx = context(status(record("a")), pods={"a": rejected("a")}, machines=rebooted)
+    assert "another boot id" in (describe_unreported(ctx, ctx.status.nodes[0]) or "")
 
 
 def test_one_that_answers_runs() -> None:
-    work = context(status(record("a")), pods={"a": rejected("a")}, answers={"a": answers("a")})
-    assert "still runs" in (describe_unreported(work, work.status.nodes[0]) or "")
-    assert not unreported_nodes(work, work.status.nodes)
+    ctx = context(status(record("a")), pods={"a": rejected("a")}, answers={"a": answers("a")})
+    assert "still runs" in (describe_unreported(ctx, ctx.status.nodes[0]) or "")
+    assert not unreported_nodes(ctx, ctx.status.nodes)
 
 
 # In a whole decision
@@ -116,8 +116,8 @@ def test_a_majority_that_was_rejected_is_suspected_and_nothing_is_begun_nor_ende
     assert not [e for e in plan.effects if isinstance(e, DeletePod | ReleasePod)]
     assert not any(r.ended for r in plan.status.nodes)
     assert plan.status.quorum.verdict is (Verdict.SUSPECTED if seconds else Verdict.UNKNOWN)
-    seen = {evidence.node: evidence.seen for evidence in plan.status.quorum.evidence}
-    assert "NodeAffinity" in seen["a"]
+    evidence_of = {evidence.node: evidence.seen for evidence in plan.status.quorum.evidence}
+    assert "NodeAffinity" in evidence_of["a"]
     if seconds:
         assert "kubectl -n default delete pod a b " in plan.status.next_step
 
@@ -175,9 +175,9 @@ def test_one_that_serves_nobody_for_its_pod_is_over_is_named_with_how_it_is_repl
     members: str, primary_last: bool
 ) -> None:
     known = status(*ABC[: len(members)], configuration=configuration(*members), phase=Phase.RUNNING)
-    seen = {n: rejected(n) if n in "ab" else pod(n) for n in members}
+    observed_pods = {n: rejected(n) if n in "ab" else pod(n) for n in members}
     one = spec(nodes=len(members))
-    plan = decide(observation(known, pods=seen, answers=quorum(*members), spec=one))
+    plan = decide(observation(known, pods=observed_pods, answers=quorum(*members), spec=one))
     assert plan.status.phase is Phase.RUNNING
     assert "NodeAffinity" in plan.status.message
     named = "b" if primary_last else "a"

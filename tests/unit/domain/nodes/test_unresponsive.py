@@ -29,34 +29,34 @@ MUTE = NodeAnswers(
 )
 
 
-def look(of: NetworkStatus, said: NodeAnswers | None, after: float, **seen: Any) -> Context:
-    work = context(of, after=after, answers={} if said is None else {"a": said}, **seen)
-    update_records(work)
-    return work
+def after_pass(of: NetworkStatus, said: NodeAnswers | None, after: float, **observed: Any) -> Context:
+    ctx = context(of, after=after, answers={} if said is None else {"a": said}, **observed)
+    update_records(ctx)
+    return ctx
 
 
-def one(work: Context) -> NodeRecord:
-    return work.status.nodes[0]
+def one(ctx: Context) -> NodeRecord:
+    return ctx.status.nodes[0]
 
 
 def test_one_that_was_heard_before_is_told_of_half_a_minute_after_its_first_silence() -> None:
-    first = look(status(record("a")), TIMED_OUT, 100)
+    first = after_pass(status(record("a")), TIMED_OUT, 100)
     assert one(first).silence is not None
     assert one(first).note is None
-    later = look(first.status, TIMED_OUT, 100 + AGE)
+    later = after_pass(first.status, TIMED_OUT, 100 + AGE)
     assert is_unresponsive(later, one(later))
     assert one(later).note == "a runs and does not answer at 10.0.0.1:8443 (connection timed out)"
     assert unresponsive_nodes(later, later.status.nodes) == [one(later)]
-    heard = look(later.status, answers("a"), 101 + AGE)
+    heard = after_pass(later.status, answers("a"), 101 + AGE)
     assert (one(heard).silence, one(heard).note) == (None, None)
-    again = look(heard.status, TIMED_OUT, 102 + AGE)
+    again = after_pass(heard.status, TIMED_OUT, 102 + AGE)
     assert not is_unresponsive(again, one(again)), "each silence counts by itself"
 
 
 def test_of_one_that_was_never_heard_nothing_is_written_while_it_starts() -> None:
     of = status(record("a", node_id=None))
-    assert one(look(of, TIMED_OUT, AGE - 1)).silence is None
-    found = look(of, TIMED_OUT, AGE)
+    assert one(after_pass(of, TIMED_OUT, AGE - 1)).silence is None
+    found = after_pass(of, TIMED_OUT, AGE)
     silence = one(found).silence
     assert silence is not None
     assert silence.since == at(0), "since its container runs"
@@ -65,11 +65,11 @@ def test_of_one_that_was_never_heard_nothing_is_written_while_it_starts() -> Non
 
 def test_an_operator_that_has_just_started_says_nothing_before_it_knows_why() -> None:
     of = status(record("a", node_id=None))
-    found = look(of, NOT_YET, 10 * AGE)
+    found = after_pass(of, NOT_YET, 10 * AGE)
     assert not is_unresponsive(found, one(found))
-    found = look(found.status, TIMED_OUT, 10 * AGE + 2)
+    found = after_pass(found.status, TIMED_OUT, 10 * AGE + 2)
     assert is_unresponsive(found, one(found))
-    kept = look(found.status, NOT_YET, 10 * AGE + 3)
+    kept = after_pass(found.status, NOT_YET, 10 * AGE + 3)
     assert one(kept).silence == one(found).silence, "the last cause stands while it is asked again"
 
 
@@ -88,11 +88,11 @@ def test_an_operator_that_has_just_started_says_nothing_before_it_knows_why() ->
     ids=["no way", "not yet", "mute", "not asked", "joiner", "member", "impostor", "it answers errors"],
 )
 def test_who_is_silent(said: NodeAnswers | None, silent: bool) -> None:
-    assert (one(look(status(record("a")), said, 100)).silence is not None) == silent
+    assert (one(after_pass(status(record("a")), said, 100)).silence is not None) == silent
 
 
 @pytest.mark.parametrize(
-    "seen",
+    "pod_view",
     [
         pod("a", ccf=ContainerView()),
         pod("a", ccf=ended_container()),
@@ -101,9 +101,9 @@ def test_who_is_silent(said: NodeAnswers | None, silent: bool) -> None:
     ],
     ids=["not started", "ended", "no address", "another pod of its name"],
 )
-def test_only_one_that_runs_is_silent(seen: PodView) -> None:
-    silent = look(status(record("a")), TIMED_OUT, 100)
-    assert one(look(silent.status, TIMED_OUT, 200, pods={"a": seen})).silence is None
+def test_only_one_that_runs_is_silent(pod_view: PodView) -> None:
+    silent = after_pass(status(record("a")), TIMED_OUT, 100)
+    assert one(after_pass(silent.status, TIMED_OUT, 200, pods={"a": pod_view})).silence is None
 
 
 @pytest.mark.parametrize(
@@ -111,14 +111,14 @@ def test_only_one_that_runs_is_silent(seen: PodView) -> None:
     [({"m1": machine()}, True), ({"m1": machine(ready=False)}, False), (None, None)],
 )
 def test_whether_its_machine_is_ready_is_noted(machines: Any, ready: bool | None) -> None:
-    silence = one(look(status(record("a")), TIMED_OUT, 100, machines=machines)).silence
+    silence = one(after_pass(status(record("a")), TIMED_OUT, 100, machines=machines)).silence
     assert silence is not None
     assert silence.machine_ready is ready
 
 
 def test_a_cause_of_another_address_is_not_kept() -> None:
-    first = look(status(record("a")), TIMED_OUT, 100)
-    moved = look(first.status, NOT_YET, 140, pods={"a": pod("a", ip="fd00::7")})
+    first = after_pass(status(record("a")), TIMED_OUT, 100)
+    moved = after_pass(first.status, NOT_YET, 140, pods={"a": pod("a", ip="fd00::7")})
     silence = one(moved).silence
     assert silence is not None
     assert (silence.address, silence.cause) == ("[fd00::7]:8443", None)
@@ -128,10 +128,10 @@ def test_of_many_the_first_are_named_and_the_others_counted() -> None:
     of = status(*(record(n) for n in "abcde"))
     refused = NodeAnswers(silence=ConnectionFailure(SilenceCause.REFUSED, "connection refused"))
     for after in (100, 100 + AGE):
-        work = context(of, after=after, answers={**dict.fromkeys("acde", TIMED_OUT), "b": refused})
-        update_records(work)
-        of = work.status
-    assert describe_all_unresponsive(unresponsive_nodes(work, of.nodes)) == (
+        ctx = context(of, after=after, answers={**dict.fromkeys("acde", TIMED_OUT), "b": refused})
+        update_records(ctx)
+        of = ctx.status
+    assert describe_all_unresponsive(unresponsive_nodes(ctx, of.nodes)) == (
         "a runs and does not answer at 10.0.0.1:8443 (connection timed out); "
         "b runs and does not answer at 10.0.0.1:8443 (connection refused); "
         "c runs and does not answer at 10.0.0.1:8443 (connection timed out); 2 more do not answer"

@@ -71,8 +71,10 @@ def asked() -> World:
 
 
 def cut_off() -> Observation:
-    seen = suspected()
-    return replace(seen, operator=OperatorView(pods=6, networks=2, unreached_since=seen.now - timedelta(minutes=2)))
+    observed = suspected()
+    return replace(
+        observed, operator=OperatorView(pods=6, networks=2, unreached_since=observed.now - timedelta(minutes=2))
+    )
 
 
 def no_primary() -> Observation:
@@ -244,18 +246,18 @@ def test_every_state_in_which_a_person_must_act_is_looked_at_here() -> None:
 @pytest.mark.parametrize("place", PLACES)
 def test_the_command_is_named_and_works(place: Callable[[], Observation]) -> None:
     reason, actions = PLACES[place]
-    seen = place()
-    told = decide(seen).status
+    observed = place()
+    told = decide(observed).status
     assert told.reason == reason, (told.phase, told.reason, told.message)
     assert "kubectl" in told.next_step or reason in WORDS_ONLY
     decisions = list(decisions_in(told.next_step))
     assert {decided.action for decided in decisions} == actions
     for decided in decisions:
-        made = DecisionView("word", "uid-word", seen.now, decided)
-        answers = [e for e in decide(replace(seen, decisions=(made,))).effects if isinstance(e, AnswerDecision)]
+        made = DecisionView("word", "uid-word", observed.now, decided)
+        answers = [e for e in decide(replace(observed, decisions=(made,))).effects if isinstance(e, AnswerDecision)]
         assert [answer.state.value for answer in answers] == ["Applied"], (decided.action, answers)
     for pods in re.findall(r"delete pod ((?:[a-z0-9-]+ ?)+)", told.next_step):
-        assert set(pods.split()) <= set(seen.pods)
+        assert set(pods.split()) <= set(observed.pods)
     for patch in re.findall(r"--type merge (-p '.*?')", told.next_step):
         changed = json.loads(shlex.split(patch)[1])["spec"]
-        CCFNetworkSpec.model_validate({**seen.spec.model_dump(by_alias=True), **changed})
+        CCFNetworkSpec.model_validate({**observed.spec.model_dump(by_alias=True), **changed})

@@ -23,12 +23,12 @@ from unit.domain.given import (
 )
 
 
-def conditions(of: NetworkStatus, *, after: float = 0, **seen: Any) -> dict[str, Condition]:
-    return {c.type: c for c in updated_conditions(context(of, after=after, **seen))}
+def conditions(of: NetworkStatus, *, after: float = 0, **observed: Any) -> dict[str, Condition]:
+    return {c.type: c for c in updated_conditions(context(of, after=after, **observed))}
 
 
-def running(*, fit: int = 3, **fields: Any) -> NetworkStatus:
-    nodes = [record(name, fit=n < fit) for n, name in enumerate("abc")]
+def running(*, serving: int = 3, **fields: Any) -> NetworkStatus:
+    nodes = [record(name, serving=n < serving) for n, name in enumerate("abc")]
     known: dict[str, Any] = {
         "phase": Phase.RUNNING,
         "reason": "Running",
@@ -39,8 +39,8 @@ def running(*, fit: int = 3, **fields: Any) -> NetworkStatus:
     return status(*nodes, **{**known, **fields})
 
 
-def state(of: NetworkStatus, kind: str, **seen: Any) -> str:
-    return conditions(of, **seen)[kind].status
+def state(of: NetworkStatus, kind: str, **observed: Any) -> str:
+    return conditions(of, **observed)[kind].status
 
 
 def test_all_are_there_with_the_generation_they_are_about() -> None:
@@ -108,8 +108,8 @@ def test_a_node_with_a_damaged_ledger_is_ended_only_where_the_others_have_it_who
 
 def test_ready_is_when_all_nodes_serve() -> None:
     assert state(running(), "Ready") == "True"
-    assert state(running(fit=2), "Ready") == "False"
-    assert conditions(running(fit=2))["Ready"].reason == "NodesMissing"
+    assert state(running(serving=2), "Ready") == "False"
+    assert conditions(running(serving=2))["Ready"].reason == "NodesMissing"
     assert state(running(phase=Phase.DEGRADED, reason="NodesEnded"), "Ready") == "False"
 
 

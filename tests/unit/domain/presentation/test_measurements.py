@@ -60,9 +60,9 @@ def test_every_metric_is_on_the_list() -> None:
     running = set(shown(world))
     world.kill(*world.living())
     world.settle()
-    seen = {name.partition("{")[0] for name in running | set(shown(world))}
+    measured = {name.partition("{")[0] for name in running | set(shown(world))}
     expected = {name for name in METRICS if not name.startswith("ccf_volume_")}  # no volume has been read there
-    assert seen == expected - {"ccf_network_certificate_expiry_timestamp_seconds"}, "its certificates are not real"
+    assert measured == expected - {"ccf_network_certificate_expiry_timestamp_seconds"}, "its certificates are not real"
 
 
 def test_a_node_that_commits_less_than_others_lags_behind() -> None:
@@ -70,12 +70,12 @@ def test_a_node_that_commits_less_than_others_lags_behind() -> None:
     world.write(3)
     world.settle()
     assert shown(world)["ccf_network_commit_lag"] == 0
-    seen = world.observe()
+    observed = world.observe()
     slow = world.serving()[-1]
-    commit = seen.answers[slow].commit
+    commit = observed.answers[slow].commit
     assert commit is not None
-    late = replace(seen.answers[slow], commit=TxID(commit.view, commit.seqno - 2))
-    samples = measure(ReadOnlyContext(replace(seen, answers={**seen.answers, slow: late}), world.status))
+    late = replace(observed.answers[slow], commit=TxID(commit.view, commit.seqno - 2))
+    samples = measure(ReadOnlyContext(replace(observed, answers={**observed.answers, slow: late}), world.status))
     assert {one.metric: one.value for one in samples}["ccf_network_commit_lag"] == 2
 
 

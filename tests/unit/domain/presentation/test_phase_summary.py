@@ -49,12 +49,12 @@ FIRST = record("a", command=Command.START, volume="v-a")
 UNOPENED = ServiceStatus(public_key=OLD, certificate="PEM")
 
 
-def told(of: NetworkStatus, *, governance: MembershipChanges | None = None, **seen: Any) -> PhaseSummary:
-    work = context(of, **seen)
+def told(of: NetworkStatus, *, governance: MembershipChanges | None = None, **observed: Any) -> PhaseSummary:
+    ctx = context(of, **observed)
     running = of.attempt
     key = running.winner.public_key if running is not None and running.winner is not None else None
-    recovering = view_service(work, key, work.status.nodes) if key is not None else None
-    return summarize(work, view(work), recovering, governance or MembershipChanges())
+    recovering = view_service(ctx, key, ctx.status.nodes) if key is not None else None
+    return summarize(ctx, view(ctx), recovering, governance or MembershipChanges())
 
 
 def verdict(which: Verdict, **fields: Any) -> QuorumStatus:
@@ -66,11 +66,11 @@ def verdict(which: Verdict, **fields: Any) -> QuorumStatus:
 
 def test_names_taken_by_others_block() -> None:
     taken = ("PodDisruptionBudget bank-trusted", "Service bank")
-    story = told(status(FIRST, service=service(opened_at=None, public_key=None)), name_taken=taken)
-    assert (story.phase, story.reason) == (Phase.BLOCKED, "NameTaken")
-    assert "Service bank" in story.next_step
+    summary = told(status(FIRST, service=service(opened_at=None, public_key=None)), name_taken=taken)
+    assert (summary.phase, summary.reason) == (Phase.BLOCKED, "NameTaken")
+    assert "Service bank" in summary.next_step
     mark = f"{labels.NETWORK_UID}={UID}"
-    assert f"kubectl annotate poddisruptionbudget/bank-trusted service/bank {mark}" in story.next_step
+    assert f"kubectl annotate poddisruptionbudget/bank-trusted service/bank {mark}" in summary.next_step
 
 
 def test_names_taken_by_others_do_not_hide_how_a_service_is() -> None:
@@ -79,34 +79,34 @@ def test_names_taken_by_others_do_not_hide_how_a_service_is() -> None:
 
 def test_volumes_of_an_earlier_life_block_with_the_command_that_unblocks() -> None:
     unknown = OrphanedVolume(name="v-x", uid="u", shows="holds who knows what")
-    story = told(NetworkStatus(orphaned_volumes=OrphanedVolumes(token="found-1", volumes=[unknown])))
-    assert (story.phase, story.reason) == (Phase.BLOCKED, "VolumesFound")
-    assert "v-x: holds who knows what" in story.message
-    assert '"token": "found-1", "action": "Ignore"' in story.next_step
-    assert "Adopt" not in story.next_step
+    summary = told(NetworkStatus(orphaned_volumes=OrphanedVolumes(token="found-1", volumes=[unknown])))
+    assert (summary.phase, summary.reason) == (Phase.BLOCKED, "VolumesFound")
+    assert "v-x: holds who knows what" in summary.message
+    assert '"token": "found-1", "action": "Ignore"' in summary.next_step
+    assert "Adopt" not in summary.next_step
     ledger = unknown.model_copy(update={"service": OLD})
     assert "Adopt" in told(NetworkStatus(orphaned_volumes=OrphanedVolumes(token="found-1", volumes=[ledger]))).next_step
 
 
 def test_while_volumes_are_read_it_says_how_many_and_no_decision() -> None:
     volumes = [OrphanedVolume(name=f"v-{n}", uid=f"u{n}", service=OLD, being_read=n == 2) for n in range(3)]
-    story = told(NetworkStatus(orphaned_volumes=OrphanedVolumes(volumes=volumes)))
-    assert (story.phase, story.reason) == (Phase.BLOCKED, "VolumesFound")
-    assert story.next_step.startswith("wait")
-    assert "2 of 3 volumes" in story.next_step
-    assert "CCFRecoveryDecision" not in story.next_step
+    summary = told(NetworkStatus(orphaned_volumes=OrphanedVolumes(volumes=volumes)))
+    assert (summary.phase, summary.reason) == (Phase.BLOCKED, "VolumesFound")
+    assert summary.next_step.startswith("wait")
+    assert "2 of 3 volumes" in summary.next_step
+    assert "CCFRecoveryDecision" not in summary.next_step
 
 
 def test_while_a_volume_cannot_be_read_what_keeps_it_from_that_is_the_next_step() -> None:
     volumes = [OrphanedVolume(name=f"v-{n}", uid=f"u{n}", service=OLD, being_read=n == 2) for n in range(3)]
-    seen = context(NetworkStatus(orphaned_volumes=OrphanedVolumes(volumes=volumes)))
+    ctx = context(NetworkStatus(orphaned_volumes=OrphanedVolumes(volumes=volumes)))
     no_room = Obstacle(
         source=ObstacleSource.API_SERVER, object="PersistentVolumeClaim v-1", reason="QuotaExceeded", since=at(0)
     )
-    seen.status.obstacles = [no_room]
-    assert summarize(seen, view(seen), None, MembershipChanges()).next_step.startswith("wait")
-    seen.status.obstacles = [no_room.model_copy(update={"object": "PersistentVolumeClaim v-2"})]
-    assert summarize(seen, view(seen), None, MembershipChanges()).next_step == ""
+    ctx.status.obstacles = [no_room]
+    assert summarize(ctx, view(ctx), None, MembershipChanges()).next_step.startswith("wait")
+    ctx.status.obstacles = [no_room.model_copy(update={"object": "PersistentVolumeClaim v-2"})]
+    assert summarize(ctx, view(ctx), None, MembershipChanges()).next_step == ""
 
 
 @pytest.mark.parametrize(
@@ -120,55 +120,55 @@ def test_while_a_volume_cannot_be_read_what_keeps_it_from_that_is_the_next_step(
 )
 def test_missing_inputs_are_told_as_long_as_they_matter(nodes: Any) -> None:
     of = status(*nodes, service=ServiceStatus())
-    story = told(of, inputs=inputs("ConfigMap constitution does not exist"), claims={})
-    assert (story.phase, story.reason) == (Phase.CREATING, "InputsMissing")
-    assert "constitution" in story.message
+    summary = told(of, inputs=inputs("ConfigMap constitution does not exist"), claims={})
+    assert (summary.phase, summary.reason) == (Phase.CREATING, "InputsMissing")
+    assert "constitution" in summary.message
 
 
 def test_a_first_node_that_failed_says_how_and_names_two_commands() -> None:
     gone = FIRST.model_copy(update={"ended": end().model_copy(update={"message": "bad threshold", "exit_code": 105})})
-    story = told(status(gone, service=ServiceStatus()))
-    assert (story.phase, story.reason) == (Phase.BLOCKED, "StartFailed")
-    assert "105" in story.message
-    assert "bad threshold" in story.message
-    assert "correct the spec" in story.next_step
-    assert "delete ccf" in story.next_step
-    assert "pvc" not in story.next_step
+    summary = told(status(gone, service=ServiceStatus()))
+    assert (summary.phase, summary.reason) == (Phase.BLOCKED, "StartFailed")
+    assert "105" in summary.message
+    assert "bad threshold" in summary.message
+    assert "correct the spec" in summary.next_step
+    assert "delete ccf" in summary.next_step
+    assert "pvc" not in summary.next_step
 
 
 def test_a_first_node_that_never_started_is_told_as_tried_again() -> None:
     rejected = end(EndEvidence.NEVER_STARTED).model_copy(update={"reason": "NodeAffinity"})
-    story = told(status(FIRST.model_copy(update={"ended": rejected}), service=ServiceStatus()))
-    assert (story.phase, story.reason) == (Phase.CREATING, "StartFailed")
-    assert health_of(story.phase, story.reason) is Health.WORKS
-    assert (story.phase, story.reason) in {(phase, one.reason) for one in MEANINGS for phase in one.phases}
+    summary = told(status(FIRST.model_copy(update={"ended": rejected}), service=ServiceStatus()))
+    assert (summary.phase, summary.reason) == (Phase.CREATING, "StartFailed")
+    assert health_of(summary.phase, summary.reason) is Health.WORKS
+    assert (summary.phase, summary.reason) in {(phase, one.reason) for one in MEANINGS for phase in one.phases}
 
 
 def test_a_first_node_that_may_have_run_unseen_is_not_said_to_be_tried_again() -> None:
     evicted = end(EndEvidence.NEVER_STARTED).model_copy(
         update={"reason": "Evicted", "message": "low on memory", "exit_code": None, "unseen": True}
     )
-    story = told(status(FIRST.model_copy(update={"ended": evicted}), service=ServiceStatus()))
-    assert (story.phase, story.reason) == (Phase.BLOCKED, "StartFailed")
-    assert "(Evicted): low on memory" in story.message
-    assert "delete ccf" in story.next_step
+    summary = told(status(FIRST.model_copy(update={"ended": evicted}), service=ServiceStatus()))
+    assert (summary.phase, summary.reason) == (Phase.BLOCKED, "StartFailed")
+    assert "(Evicted): low on memory" in summary.message
+    assert "delete ccf" in summary.next_step
 
 
 def test_a_first_node_that_was_ended_may_have_served_and_has_one_command() -> None:
     gone = FIRST.model_copy(update={"ended": end()})
-    story = told(status(gone, service=ServiceStatus()))
-    assert (story.phase, story.reason) == (Phase.BLOCKED, "StartFailed")
-    assert "correct the spec" not in story.next_step
-    assert "delete ccf" in story.next_step
+    summary = told(status(gone, service=ServiceStatus()))
+    assert (summary.phase, summary.reason) == (Phase.BLOCKED, "StartFailed")
+    assert "correct the spec" not in summary.next_step
+    assert "delete ccf" in summary.next_step
 
 
 def test_where_several_services_may_be_meant_there_is_a_command_for_each() -> None:
     volumes = [OrphanedVolume(name=f"v-{n}", uid=f"u{n}", service=key) for n, key in enumerate((OLD, NEW))]
-    story = told(
+    summary = told(
         NetworkStatus(orphaned_volumes=OrphanedVolumes(token="found-1", volumes=volumes, to_choose_from=["v-0", "v-1"]))
     )
     for one in ("v-0", "v-1"):
-        assert f'"action": "Adopt", "volume": "{one}"' in story.next_step
+        assert f'"action": "Adopt", "volume": "{one}"' in summary.next_step
 
 
 def test_what_a_first_node_waits_for() -> None:
@@ -184,34 +184,34 @@ def test_a_first_node_or_a_joiner_that_runs_and_does_not_answer_is_not_told_as_s
     first = FIRST.model_copy(update={"silence": silence, "node_id": None})
     of = status(first, service=ServiceStatus())
     assert told(of, after=29).message == "a is starting"
-    story = told(of, after=30)
-    assert (story.phase, story.reason, story.message) == (Phase.CREATING, "Starting", f"a {told_as}")
+    summary = told(of, after=30)
+    assert (summary.phase, summary.reason, summary.message) == (Phase.CREATING, "Starting", f"a {told_as}")
     joiner = record("j", node_id=None, silence=silence)
-    story = told(status(FIRST.model_copy(update={"joined_at": at(0)}), joiner, service=UNOPENED), after=30)
-    assert story.message == f"1 of 3 nodes have joined; j {told_as}"
+    summary = told(status(FIRST.model_copy(update={"joined_at": at(0)}), joiner, service=UNOPENED), after=30)
+    assert summary.message == f"1 of 3 nodes have joined; j {told_as}"
 
 
 def test_joiners_that_fail_are_told_of() -> None:
     failures = JoinFailures(count=3, last_at=at(0), message="j: it ended (exit code 134)")
     of = status(FIRST.model_copy(update={"joined_at": at(0)}), service=UNOPENED, join_failures=failures)
-    story = told(of)
-    assert (story.phase, story.reason) == (Phase.CREATING, "Joining")
-    assert "1 of 3" in story.message
-    assert "3 in a row" in story.message
-    assert "134" in story.message
+    summary = told(of)
+    assert (summary.phase, summary.reason) == (Phase.CREATING, "Joining")
+    assert "1 of 3" in summary.message
+    assert "3 in a row" in summary.message
+    assert "134" in summary.message
 
 
-@pytest.mark.parametrize("seen", [Verdict.LOST, Verdict.SUSPECTED])
-def test_nobody_is_told_to_delete_volumes_of_a_service_that_may_have_been_opened_unseen(seen: Verdict) -> None:
-    story = told(status(FIRST, service=UNOPENED, quorum=verdict(seen)))
-    assert "kubectl -n default delete ccf bank" in story.next_step
-    assert "pvc" not in story.next_step
-    assert "nothing is lost" not in story.next_step
+@pytest.mark.parametrize("judged", [Verdict.LOST, Verdict.SUSPECTED])
+def test_nobody_is_told_to_delete_volumes_of_a_service_that_may_have_been_opened_unseen(judged: Verdict) -> None:
+    summary = told(status(FIRST, service=UNOPENED, quorum=verdict(judged)))
+    assert "kubectl -n default delete ccf bank" in summary.next_step
+    assert "pvc" not in summary.next_step
+    assert "nothing is lost" not in summary.next_step
 
 
 def test_lost_before_the_opening_is_blocked() -> None:
-    story = told(status(FIRST, service=UNOPENED, quorum=verdict(Verdict.LOST)))
-    assert (story.phase, story.reason) == (Phase.BLOCKED, "LostBeforeOpen")
+    summary = told(status(FIRST, service=UNOPENED, quorum=verdict(Verdict.LOST)))
+    assert (summary.phase, summary.reason) == (Phase.BLOCKED, "LostBeforeOpen")
 
 
 KNOWN = GovernanceStatus(
@@ -226,11 +226,11 @@ KNOWN = GovernanceStatus(
 
 def test_who_has_voted_and_who_does_what_next_is_told_before_the_opening() -> None:
     nodes = [record(n, joined_at=at(0)) for n in "abc"]
-    story = told(status(*nodes, service=UNOPENED, governance=KNOWN))
-    assert "proposal abababab of alice to open it is open: voted nobody, not yet alice, bob" in story.message
-    assert "carol: kubectl ccf ack bank -n default" in story.next_step
-    assert "kubectl ccf vote bank abababab yes -n default" in story.next_step
-    assert "ConfigMap bank-service-identity" in story.next_step, "without the plugin, too"
+    summary = told(status(*nodes, service=UNOPENED, governance=KNOWN))
+    assert "proposal abababab of alice to open it is open: voted nobody, not yet alice, bob" in summary.message
+    assert "carol: kubectl ccf ack bank -n default" in summary.next_step
+    assert "kubectl ccf vote bank abababab yes -n default" in summary.next_step
+    assert "ConfigMap bank-service-identity" in summary.next_step, "without the plugin, too"
 
 
 def test_silence_before_the_opening_is_not_told_as_waiting_for_members() -> None:
@@ -262,10 +262,10 @@ def test_what_was_said_last_stays_for_a_while_without_a_quorum_unless_it_never_w
 def test_a_suspicion_says_how_to_make_it_a_proof() -> None:
     dark = {"m1": machine(ready=False)}
     of = status(record("a"), quorum=verdict(Verdict.SUSPECTED), configuration=configuration("a"))
-    story = told(of, machines=dark)
-    assert (story.phase, story.reason) == (Phase.DEGRADED, "QuorumSuspected")
-    assert story.next_step.startswith("find out whether the silent nodes' machines still run")
-    assert "out-of-service" in story.next_step
+    summary = told(of, machines=dark)
+    assert (summary.phase, summary.reason) == (Phase.DEGRADED, "QuorumSuspected")
+    assert summary.next_step.startswith("find out whether the silent nodes' machines still run")
+    assert "out-of-service" in summary.next_step
 
 
 def test_a_node_that_waits_for_the_dead_is_not_told_as_a_machine_that_is_down() -> None:
@@ -294,9 +294,9 @@ def test_ended_silent_and_whole() -> None:
 
 def test_actions_that_belong_together_are_asked_for_in_one_proposal() -> None:
     asked = MembershipChanges(trust=(record("n"),), ended=(node_id("c"),))
-    story = told(status(record("a"), record("c"), quorum=verdict(Verdict.HEALTHY)), governance=asked)
-    assert story.next_step.startswith("members: propose and vote in one proposal: transition_node_to_trusted ")
-    assert f"remove_node {node_id('c')} (c)" in story.next_step
+    summary = told(status(record("a"), record("c"), quorum=verdict(Verdict.HEALTHY)), governance=asked)
+    assert summary.next_step.startswith("members: propose and vote in one proposal: transition_node_to_trusted ")
+    assert f"remove_node {node_id('c')} (c)" in summary.next_step
 
 
 def with_operator_member(**fields: Any) -> str:
@@ -333,15 +333,15 @@ def chosen(phase: AttemptPhase, **fields: Any) -> Attempt:
     return recovering(phase, winner=winner, network=configuration("r-a"), **fields)
 
 
-CROWNED = record("r-a", volume="v-a", command=Command.RECOVER, attempt=1)
+WINNER = record("r-a", volume="v-a", command=Command.RECOVER, attempt=1)
 
 
 def test_what_an_attempt_waits_for() -> None:
     of = recovering(AttemptPhase.RECOVERING, reason="TryingAgain", message="v-a will be tried again")
-    story = told(status(attempt=of))
-    assert (story.phase, story.reason) == (Phase.RECOVERING, "TryingAgain")
-    assert "1 of 1" in story.message
-    assert "v-a will be tried again" in story.message
+    summary = told(status(attempt=of))
+    assert (summary.phase, summary.reason) == (Phase.RECOVERING, "TryingAgain")
+    assert "1 of 1" in summary.message
+    assert "v-a will be tried again" in summary.message
 
 
 def test_the_commands_of_an_attempt_that_waits_for_a_person() -> None:
@@ -355,21 +355,21 @@ def test_after_the_choice_it_is_said_who_is_waited_for() -> None:
     of = chosen(AttemptPhase.JOINING)
     said = quorum("r-a", key=NEW, status="Recovering")
     j = record("j", attempt=1, planned_at=at(0))
-    assert "j join it" in told(status(CROWNED, j, attempt=of), answers=said).message
+    assert "j join it" in told(status(WINNER, j, attempt=of), answers=said).message
     left = record("r-b", volume="v-b", command=Command.RECOVER, attempt=1, stop="Loser")
-    story = told(status(CROWNED, left, attempt=of), answers=said)
-    assert story.reason == "LosersRemain"
-    assert "r-b" in story.message
-    assert "out-of-service" in story.next_step
+    summary = told(status(WINNER, left, attempt=of), answers=said)
+    assert summary.reason == "LosersRemain"
+    assert "r-b" in summary.message
+    assert "out-of-service" in summary.next_step
 
 
 def test_a_recovering_network_without_a_primary_has_a_command() -> None:
-    of = status(CROWNED, attempt=chosen(AttemptPhase.AWAITING_MEMBERS, leaderless_since=at(0)))
+    of = status(WINNER, attempt=chosen(AttemptPhase.AWAITING_MEMBERS, leaderless_since=at(0)))
     electing = told(of, after=29)
     assert (electing.phase, electing.reason, electing.next_step) == (Phase.AWAITING_MEMBERS, "Electing", "")
-    story = told(of, after=30)
-    assert (story.phase, story.reason) == (Phase.RECOVERING, "NoPrimary")
-    assert "kubectl -n default delete pod r-a" in story.next_step
+    summary = told(of, after=30)
+    assert (summary.phase, summary.reason) == (Phase.RECOVERING, "NoPrimary")
+    assert "kubectl -n default delete pod r-a" in summary.next_step
     gone = told(of, after=30, pods={}).next_step
     assert "delete pod" not in gone
     assert "out-of-service" in gone
@@ -386,14 +386,14 @@ def test_a_recovering_network_without_a_primary_has_a_command() -> None:
     ],
 )
 def test_what_members_must_do_next(said: str, state: str, reason: str) -> None:
-    of = status(CROWNED, attempt=chosen(AttemptPhase.AWAITING_MEMBERS))
-    story = told(of, answers=quorum("r-a", key=NEW, status=said, state=state))
-    assert (story.phase, story.reason) == (Phase.AWAITING_MEMBERS, reason)
-    assert bool(story.next_step) == (reason in ("AcceptService", "RecoveryShares"))
+    of = status(WINNER, attempt=chosen(AttemptPhase.AWAITING_MEMBERS))
+    summary = told(of, answers=quorum("r-a", key=NEW, status=said, state=state))
+    assert (summary.phase, summary.reason) == (Phase.AWAITING_MEMBERS, reason)
+    assert bool(summary.next_step) == (reason in ("AcceptService", "RecoveryShares"))
 
 
 def test_who_has_voted_and_who_does_what_next_is_told_after_a_recovery() -> None:
-    of = status(CROWNED, attempt=chosen(AttemptPhase.AWAITING_MEMBERS), governance=KNOWN)
+    of = status(WINNER, attempt=chosen(AttemptPhase.AWAITING_MEMBERS), governance=KNOWN)
     accept = told(of, answers=quorum("r-a", key=NEW, status="Recovering", state="PartOfPublicNetwork"))
     assert "voted nobody, not yet alice, bob" in accept.message
     assert "kubectl ccf vote bank abababab yes -n default" in accept.next_step
@@ -407,12 +407,12 @@ def test_decryption_is_told_with_its_progress() -> None:
     [said] = quorum("r-a", key=NEW, status="WaitingForRecoveryShares", state="ReadingPrivateLedger").values()
     assert said.state is not None
     far = replace(said, state=replace(said.state, last_recovered_seqno=800, recovery_target_seqno=3948))
-    of = status(CROWNED, attempt=chosen(AttemptPhase.AWAITING_MEMBERS))
+    of = status(WINNER, attempt=chosen(AttemptPhase.AWAITING_MEMBERS))
     assert "800 of 3948" in told(of, answers={"r-a": far}).message
 
 
 def test_nodes_that_are_missing_from_a_recovered_service_are_named() -> None:
-    of = status(CROWNED, record("late", attempt=1), attempt=chosen(AttemptPhase.AWAITING_MEMBERS))
+    of = status(WINNER, record("late", attempt=1), attempt=chosen(AttemptPhase.AWAITING_MEMBERS))
     shares = quorum("r-a", key=NEW, status="WaitingForRecoveryShares", state="PartOfPublicNetwork")
     said = told(of, answers=shares).message
     assert "of 3 nodes have joined" in said
@@ -424,6 +424,6 @@ def test_nodes_that_may_have_run_while_nobody_looked_are_named_where_ends_are_aw
     unseen.unseen = True
     known = record("b", ended=unseen), record("c", ended=end(EndEvidence.NEVER_STARTED))
     begun = Start(token="start-1", attempt=1, decision="drill", at=at(0), ending_since=at(0))
-    story = told(status(record("a", ended=end()), *known, start=begun), after=10**4)
-    assert story.message.endswith("; b may still run")
-    assert "out-of-service" in story.next_step
+    summary = told(status(record("a", ended=end()), *known, start=begun), after=10**4)
+    assert summary.message.endswith("; b may still run")
+    assert "out-of-service" in summary.next_step

@@ -60,10 +60,10 @@ def test_a_node_that_has_ended_is_not_listened_to() -> None:
 
 
 def test_a_pass_views_a_service_anew_only_where_other_nodes_are_meant() -> None:
-    work = context(status(*ABC), answers=quorum("a", "b", "c"))
-    assert view(work) is view(work)
-    work.status.nodes[1].ended = end()
-    assert view(work).answers.keys() == {"a", "c"}
+    ctx = context(status(*ABC), answers=quorum("a", "b", "c"))
+    assert view(ctx) is view(ctx)
+    ctx.status.nodes[1].ended = end()
+    assert view(ctx).answers.keys() == {"a", "c"}
 
 
 def test_open_takes_a_quorum_whose_application_answers() -> None:
@@ -74,23 +74,23 @@ def test_open_takes_a_quorum_whose_application_answers() -> None:
 
 
 def test_a_service_that_only_says_it_is_open_is_not() -> None:
-    work = context(
+    ctx = context(
         status(*ABC, service=service(opened_at=None)), answers=quorum("a", "b", "c", status="Open", ready_app=False)
     )
-    assert updated_service(work, view(work)).opened_at is None
+    assert updated_service(ctx, view(ctx)).opened_at is None
 
 
 def test_the_opening_is_noted_once() -> None:
-    work = context(status(*ABC, service=service(opened_at=None)), answers=quorum("a", "b", "c"), after=7)
-    assert updated_service(work, view(work)).opened_at == at(7)
+    ctx = context(status(*ABC, service=service(opened_at=None)), answers=quorum("a", "b", "c"), after=7)
+    assert updated_service(ctx, view(ctx)).opened_at == at(7)
 
 
 def test_the_committed_configuration_is_the_first_active_one() -> None:
     said = quorum("a", "b", "c")
     moving = (config("a", "b", "c"), config("a", "b", "c", "d", seqno=20))
     said = {name: answers(name, configs=moving, primary="a") for name in said}
-    work = context(status(*ABC), answers=said)
-    kept = updated_configuration(None, work, view(work))
+    ctx = context(status(*ABC), answers=said)
+    kept = updated_configuration(None, ctx, view(ctx))
     assert kept is not None
     assert kept.nodes == configuration("a", "b", "c").nodes
     assert kept.pending == [configuration("a", "b", "c", "d").nodes]
@@ -102,8 +102,8 @@ def test_without_a_primary_what_any_node_has_heard_of_is_added_and_nothing_forgo
         "a": answers("a", configs=[config("a", "b", "c"), config("a", "e", seqno=30)]),
         "b": answers("b", configs=[config("a", "b", "c"), config("b", "f", seqno=30)]),
     }
-    work = context(status(*ABC), answers=said)
-    kept = updated_configuration(known, work, view(work))
+    ctx = context(status(*ABC), answers=said)
+    kept = updated_configuration(known, ctx, view(ctx))
     assert kept is not None
     assert kept.nodes == known.nodes
     assert {frozenset(p) for p in kept.pending} == {frozenset(map(node_id, names)) for names in ("abcd", "ae", "bf")}, (
@@ -113,67 +113,69 @@ def test_without_a_primary_what_any_node_has_heard_of_is_added_and_nothing_forgo
 
 def test_a_primary_that_lags_behind_what_is_known_changes_nothing() -> None:
     known = configuration("a", "b", "c", seqno=50)
-    work = context(status(*ABC), answers=quorum("a", "b", "c"))
-    assert updated_configuration(known, work, view(work)) == known
+    ctx = context(status(*ABC), answers=quorum("a", "b", "c"))
+    assert updated_configuration(known, ctx, view(ctx)) == known
 
 
 def test_the_same_configuration_seen_again_is_the_same() -> None:
-    work = context(status(*ABC), answers=quorum("a", "b", "c"), after=60)
-    assert updated_configuration(configuration("a", "b", "c"), work, view(work)) == configuration("a", "b", "c")
+    ctx = context(status(*ABC), answers=quorum("a", "b", "c"), after=60)
+    assert updated_configuration(configuration("a", "b", "c"), ctx, view(ctx)) == configuration("a", "b", "c")
 
 
 def mark_after(known: HighWaterMark | None, *, after: float = 60, primary: bool = True, **fields: Any) -> str | None:
     said = quorum("a", "b", "c", **fields) if primary else {"a": answers("a", configs=[config(*"abc")], **fields)}
-    work = context(status(*ABC, high_water_mark=known), answers=said, after=after)
-    mark = updated_high_water_mark(work, view(work))
+    ctx = context(status(*ABC, high_water_mark=known), answers=said, after=after)
+    mark = updated_high_water_mark(ctx, view(ctx))
     return str(mark.tx_id) if mark is not None else None
 
 
-def seen(tx_id: str, key: str = OLD) -> HighWaterMark:
+def high_water_mark(tx_id: str, key: str = OLD) -> HighWaterMark:
     return HighWaterMark(tx_id=tx_id, service=key, seen_at=at(0))
 
 
 def test_the_mark_rises_view_first_and_never_falls() -> None:
     assert mark_after(None, commit="2.20") == "2.20"
-    assert mark_after(seen("2.99"), commit="4.60") == "4.60"
-    assert mark_after(seen("4.60"), commit="2.99") == "4.60"
+    assert mark_after(high_water_mark("2.99"), commit="4.60") == "4.60"
+    assert mark_after(high_water_mark("4.60"), commit="2.99") == "4.60"
 
 
 def test_the_mark_starts_anew_with_another_service() -> None:
-    assert mark_after(seen("9.999", key=NEW), commit="2.20") == "2.20"
+    assert mark_after(high_water_mark("9.999", key=NEW), commit="2.20") == "2.20"
 
 
-def test_the_mark_of_a_busy_service_is_not_written_at_every_look() -> None:
-    assert mark_after(seen("2.20"), commit="2.21", after=1) == "2.20"
-    assert mark_after(seen("2.20"), commit="2.21", after=6) == "2.21"
+def test_the_mark_of_a_busy_service_is_not_written_at_every_pass() -> None:
+    assert mark_after(high_water_mark("2.20"), commit="2.21", after=1) == "2.20"
+    assert mark_after(high_water_mark("2.20"), commit="2.21", after=6) == "2.21"
 
 
 def test_in_trouble_the_mark_is_written_at_once() -> None:
-    assert mark_after(seen("2.20"), commit="2.21", after=1, primary=False) == "2.21"
+    assert mark_after(high_water_mark("2.20"), commit="2.21", after=1, primary=False) == "2.21"
 
 
 def test_what_was_heard_before_all_witnesses_ended_counts() -> None:
-    heard = seen("2.30")
-    work = context(status(*ABC, high_water_mark=seen("2.20")), committed=heard, after=60)
-    mark = updated_high_water_mark(work, view(work))
+    heard = high_water_mark("2.30")
+    ctx = context(status(*ABC, high_water_mark=high_water_mark("2.20")), committed=heard, after=60)
+    mark = updated_high_water_mark(ctx, view(ctx))
     assert mark is not None
     assert str(mark.tx_id) == "2.30"
-    other = context(status(*ABC, high_water_mark=seen("2.20")), committed=seen("2.30", key=NEW), after=60)
-    assert updated_high_water_mark(other, view(other)) == seen("2.20")
+    other = context(
+        status(*ABC, high_water_mark=high_water_mark("2.20")), committed=high_water_mark("2.30", key=NEW), after=60
+    )
+    assert updated_high_water_mark(other, view(other)) == high_water_mark("2.20")
 
 
 def test_there_is_no_mark_before_the_service_was_seen_open() -> None:
-    work = context(status(*ABC, service=service(opened_at=None)), answers=quorum("a", "b", "c"))
-    assert updated_high_water_mark(work, view(work)) is None
+    ctx = context(status(*ABC, service=service(opened_at=None)), answers=quorum("a", "b", "c"))
+    assert updated_high_water_mark(ctx, view(ctx)) is None
 
 
 def lineage_after(
     joiner_fields: dict[str, object], lineage: list[int], service_of_volume: str | None = OLD
 ) -> list[int]:
     joiner = record("c", generation=3, **joiner_fields)
-    work = context(status(*ABC[:2], joiner, configuration=configuration("a", "b", "c")))
-    work.status.volumes = [volume("v-c", lineage, service=service_of_volume)]
-    return updated_volumes(work)[0].lineage
+    ctx = context(status(*ABC[:2], joiner, configuration=configuration("a", "b", "c")))
+    ctx.status.volumes = [volume("v-c", lineage, service=service_of_volume)]
+    return updated_volumes(ctx)[0].lineage
 
 
 def test_a_joiners_volume_holds_the_ledger_once_it_is_trusted() -> None:
@@ -192,22 +194,22 @@ def test_the_ledger_of_an_earlier_service_is_no_copy_of_this_one() -> None:
 def test_so_does_that_of_one_whose_trust_is_under_way() -> None:
     # It may have acknowledged what was committed by the configuration that nobody has seen committed.
     under_way = configuration("a", "b", pending=[("a", "b", "c")])
-    work = context(status(*ABC[:2], record("c", generation=3), configuration=under_way))
-    work.status.volumes = [volume("v-c", [])]
-    assert updated_volumes(work)[0].lineage == [3]
+    ctx = context(status(*ABC[:2], record("c", generation=3), configuration=under_way))
+    ctx.status.volumes = [volume("v-c", [])]
+    assert updated_volumes(ctx)[0].lineage == [3]
 
 
 def test_a_node_that_is_not_trusted_changes_no_lineage() -> None:
     stranger = record("d", generation=3)
-    work = context(status(*ABC, stranger, configuration=configuration("a", "b", "c")))
-    work.status.volumes = [volume("v-d", [0])]
-    assert updated_volumes(work)[0].lineage == [0]
+    ctx = context(status(*ABC, stranger, configuration=configuration("a", "b", "c")))
+    ctx.status.volumes = [volume("v-d", [0])]
+    assert updated_volumes(ctx)[0].lineage == [0]
 
 
 def test_before_the_opening_no_volume_counts() -> None:
-    work = context(status(*ABC, configuration=configuration("a", "b", "c"), service=ServiceStatus(public_key=OLD)))
-    work.status.volumes = [volume("v-a", [])]
-    assert updated_volumes(work)[0].lineage == []
+    ctx = context(status(*ABC, configuration=configuration("a", "b", "c"), service=ServiceStatus(public_key=OLD)))
+    ctx.status.volumes = [volume("v-a", [])]
+    assert updated_volumes(ctx)[0].lineage == []
 
 
 def possibly(said: dict[str, NodeAnswers], **fields: Any) -> frozenset[str]:
@@ -221,8 +223,8 @@ def possibly(said: dict[str, NodeAnswers], **fields: Any) -> frozenset[str]:
     ]
     of = status(record("a", ended=end()), *ABC[1:], *joiners, configuration=configuration("a", "b", "c"))
     pods = {r.name: pod(r.name, machine=None if r.name == "h" else "m1") for r in of.nodes if r.ended is None}
-    work = context(of, answers=said, pods=pods)
-    return possibly_trusted(work, view(work), set(map(node_id, "abc")), joiners)
+    ctx = context(of, answers=said, pods=pods)
+    return possibly_trusted(ctx, view(ctx), set(map(node_id, "abc")), joiners)
 
 
 SURVIVORS = {name: answers(name, configs=[config("a", "b", "c")]) for name in "bc"}

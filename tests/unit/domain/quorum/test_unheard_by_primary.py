@@ -45,8 +45,8 @@ def heard(after_ms: int, **others: NodeAnswers) -> dict[str, NodeAnswers]:
     return {**said, "a": replace(leader, consensus=replace(leader.consensus, acks=acks))}
 
 
-def look(of: NetworkStatus, said: dict[str, NodeAnswers], **seen: Any) -> Context:
-    return context(of, answers=said, **seen)
+def context_with(of: NetworkStatus, said: dict[str, NodeAnswers], **observed: Any) -> Context:
+    return context(of, answers=said, **observed)
 
 
 @pytest.mark.parametrize(
@@ -61,8 +61,8 @@ def look(of: NetworkStatus, said: dict[str, NodeAnswers], **seen: Any) -> Contex
     ids=["it is", "not for long", "the operator does not hear it either", "it has ended", "no primary"],
 )
 def test_who_is_apart(of: NetworkStatus, said: dict[str, NodeAnswers], names: list[str]) -> None:
-    work = look(of, said)
-    assert [one.name for one in nodes_unheard_by_primary(work, view(work), work.status.nodes)] == names
+    ctx = context_with(of, said)
+    assert [one.name for one in nodes_unheard_by_primary(ctx, view(ctx), ctx.status.nodes)] == names
 
 
 def test_one_that_is_no_part_of_the_service_any_more_is_not() -> None:
@@ -71,44 +71,44 @@ def test_one_that_is_no_part_of_the_service_any_more_is_not() -> None:
         one = said[name]
         assert one.consensus is not None
         said[name] = replace(one, consensus=replace(one.consensus, configs=(config("a", "b"),)))
-    work = look(status(*NODES), said)
-    assert nodes_unheard_by_primary(work, view(work), work.status.nodes) == []
+    ctx = context_with(status(*NODES), said)
+    assert nodes_unheard_by_primary(ctx, view(ctx), ctx.status.nodes) == []
 
 
 def test_it_is_in_the_evidence_and_the_next_step() -> None:
     of = status(*NODES, configuration=configuration(*"abc"))
-    first = look(of, heard(0))
+    first = context_with(of, heard(0))
     first.status.quorum = judge_quorum(first, view(first), judge_service_loss(first, view(first)))
-    work = look(first.status, heard(45_000), after=60)
-    seen = view(work)
-    work.status.quorum = judge_quorum(work, seen, judge_service_loss(work, seen))
-    assert work.status.quorum.verdict is Verdict.DEGRADED
-    assert {one.node: one.detail for one in work.status.quorum.evidence} == {"a": "", "b": "", "c": WORDS}
-    story = summarize(work, seen, None, MembershipChanges())
-    assert story.reason == "NodesSilent"
-    assert story.next_step.startswith("look at the network between the nodes first, port 8081")
+    ctx = context_with(first.status, heard(45_000), after=60)
+    service_view = view(ctx)
+    ctx.status.quorum = judge_quorum(ctx, service_view, judge_service_loss(ctx, service_view))
+    assert ctx.status.quorum.verdict is Verdict.DEGRADED
+    assert {one.node: one.detail for one in ctx.status.quorum.evidence} == {"a": "", "b": "", "c": WORDS}
+    summary = summarize(ctx, service_view, None, MembershipChanges())
+    assert summary.reason == "NodesSilent"
+    assert summary.next_step.startswith("look at the network between the nodes first, port 8081")
 
 
 def test_one_that_is_heard_and_follows_nobody_may_be_replaced() -> None:
     """So real CCF 7.0.0-dev7 leaves a backup after a partition: it refuses what the primary sends, for ever."""
     of = status(*NODES, configuration=configuration(*"abc"))
-    first = look(of, heard(0))
+    first = context_with(of, heard(0))
     first.status.quorum = judge_quorum(first, view(first), judge_service_loss(first, view(first)))
     for after, told in ((20, ""), (60, "kubectl -n")):
-        work = look(first.status, heard(0), after=after)
-        seen = view(work)
-        work.status.quorum = judge_quorum(work, seen, judge_service_loss(work, seen))
-        story = summarize(work, seen, None, MembershipChanges())
-        assert told in (story.next_step or "")
-        assert bool(story.next_step) == bool(told)
-    assert "delete pod c ; another takes its place" in story.next_step
+        ctx = context_with(first.status, heard(0), after=after)
+        service_view = view(ctx)
+        ctx.status.quorum = judge_quorum(ctx, service_view, judge_service_loss(ctx, service_view))
+        summary = summarize(ctx, service_view, None, MembershipChanges())
+        assert told in (summary.next_step or "")
+        assert bool(summary.next_step) == bool(told)
+    assert "delete pod c ; another takes its place" in summary.next_step
 
 
 def test_a_joiner_that_was_trusted_and_never_heard_is_not_told_as_starting() -> None:
     joiner = NODES[2].model_copy(update={"joined_at": None})
     unopened = service(opened_at=None, status="Opening")
     of = status(*NODES[:2], joiner, service=unopened, quorum=QuorumStatus(verdict=Verdict.HEALTHY))
-    work = look(of, heard(45_000))
-    story: PhaseSummary = summarize(work, view(work), None, MembershipChanges())
-    assert story.message == f"2 of 3 nodes have joined; c {WORDS}"
-    assert "port 8081" in story.next_step
+    ctx = context_with(of, heard(45_000))
+    summary: PhaseSummary = summarize(ctx, view(ctx), None, MembershipChanges())
+    assert summary.message == f"2 of 3 nodes have joined; c {WORDS}"
+    assert "port 8081" in summary.next_step

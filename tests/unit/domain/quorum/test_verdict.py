@@ -16,17 +16,17 @@ ALIVE = (record("a", command=Command.START), record("b"), record("c"))
 TWO_GONE = (record("a", ended=end()), record("b", ended=end(EndEvidence.OUT_OF_SERVICE)), record("c"))
 
 
-def look(of: NetworkStatus, said: dict[str, NodeAnswers], after: float = 0) -> Context:
-    work = context(of, answers=said, after=after)
-    seen = view(work)
-    quorum = judge_quorum(work, seen, judge_service_loss(work, seen))
-    work.apply(*verdict_events(work.status.quorum, quorum))
-    work.status.quorum = quorum
-    return work
+def after_pass(of: NetworkStatus, said: dict[str, NodeAnswers], after: float = 0) -> Context:
+    ctx = context(of, answers=said, after=after)
+    service_view = view(ctx)
+    quorum = judge_quorum(ctx, service_view, judge_service_loss(ctx, service_view))
+    ctx.apply(*verdict_events(ctx.status.quorum, quorum))
+    ctx.status.quorum = quorum
+    return ctx
 
 
 def verdict(of: NetworkStatus, said: dict[str, NodeAnswers], after: float = 0) -> Verdict:
-    return look(of, said, after).status.quorum.verdict
+    return after_pass(of, said, after).status.quorum.verdict
 
 
 def test_healthy_is_a_leader_with_all() -> None:
@@ -39,30 +39,30 @@ def test_an_end_degrades_at_once() -> None:
 
 
 def test_one_missed_answer_of_a_minority_degrades_nothing() -> None:
-    work = look(status(*ALIVE, configuration=ABC), quorum("a", "b", "c"))
-    work = look(work.status, quorum("a", "b", members="abc"), after=5)
-    assert work.status.quorum.verdict is Verdict.HEALTHY
-    work = look(work.status, quorum("a", "b", members="abc"), after=40)
-    assert work.status.quorum.verdict is Verdict.DEGRADED
-    work = look(work.status, quorum("a", "b", "c"), after=45)
-    assert work.status.quorum.verdict is Verdict.HEALTHY
+    ctx = after_pass(status(*ALIVE, configuration=ABC), quorum("a", "b", "c"))
+    ctx = after_pass(ctx.status, quorum("a", "b", members="abc"), after=5)
+    assert ctx.status.quorum.verdict is Verdict.HEALTHY
+    ctx = after_pass(ctx.status, quorum("a", "b", members="abc"), after=40)
+    assert ctx.status.quorum.verdict is Verdict.DEGRADED
+    ctx = after_pass(ctx.status, quorum("a", "b", "c"), after=45)
+    assert ctx.status.quorum.verdict is Verdict.HEALTHY
 
 
 def test_silence_is_announced_after_the_window_and_proves_nothing() -> None:
-    work = look(status(*ALIVE, configuration=ABC, quorum=QuorumStatus(verdict=Verdict.HEALTHY)), {})
-    assert work.status.quorum.verdict is Verdict.HEALTHY
-    assert work.status.quorum.unseen_since == at(0)
-    work = look(work.status, {}, after=29)
-    assert work.status.quorum.verdict is Verdict.HEALTHY
-    work = look(work.status, {}, after=31)
-    assert work.status.quorum.verdict is Verdict.SUSPECTED
-    assert look(work.status, {}, after=10**6).status.quorum.verdict is Verdict.SUSPECTED
+    ctx = after_pass(status(*ALIVE, configuration=ABC, quorum=QuorumStatus(verdict=Verdict.HEALTHY)), {})
+    assert ctx.status.quorum.verdict is Verdict.HEALTHY
+    assert ctx.status.quorum.unseen_since == at(0)
+    ctx = after_pass(ctx.status, {}, after=29)
+    assert ctx.status.quorum.verdict is Verdict.HEALTHY
+    ctx = after_pass(ctx.status, {}, after=31)
+    assert ctx.status.quorum.verdict is Verdict.SUSPECTED
+    assert after_pass(ctx.status, {}, after=10**6).status.quorum.verdict is Verdict.SUSPECTED
 
 
 def test_a_majority_of_proven_ends_is_a_loss_at_once() -> None:
-    work = look(status(*TWO_GONE, configuration=ABC), {})
-    assert work.status.quorum.verdict is Verdict.LOST
-    assert [e.seen for e in work.status.quorum.evidence] == [
+    ctx = after_pass(status(*TWO_GONE, configuration=ABC), {})
+    assert ctx.status.quorum.verdict is Verdict.LOST
+    assert [e.seen for e in ctx.status.quorum.evidence] == [
         "ended: ContainerTerminated, exit code 137",
         "ended: MachineOutOfService, exit code 137",
         "no answer",
@@ -93,8 +93,8 @@ def test_a_survivor_can_never_prove() -> None:
 
 
 def test_what_was_seen_before_keeps_its_time_and_a_settled_verdict_says_nothing_twice() -> None:
-    first = look(status(*TWO_GONE, configuration=ABC), {})
-    second = look(first.status, {}, after=100)
+    first = after_pass(status(*TWO_GONE, configuration=ABC), {})
+    second = after_pass(first.status, {}, after=100)
     assert second.status.quorum == first.status.quorum
     assert any(isinstance(e, PublishEvent) for e in first.effects)
     assert not second.effects
@@ -104,7 +104,7 @@ def test_a_joiner_that_has_answered_but_is_not_in_yet_is_no_silent_node() -> Non
     of = status(*ALIVE, configuration=ABC)
     said = quorum("a", "b", members="abc")
     said["c"] = NodeAnswers(reached=True, node_id=node_id("c"))
-    evidence = look(of, said).status.quorum.evidence
+    evidence = after_pass(of, said).status.quorum.evidence
     assert {e.node: e.seen for e in evidence}["c"] == "answers, takes no part yet"
 
 
@@ -122,7 +122,7 @@ MUTED = tuple(
 
 def test_nodes_that_run_and_do_not_answer_are_told_with_the_cause() -> None:
     of = status(*MUTED, configuration=ABC, quorum=QuorumStatus(verdict=Verdict.HEALTHY, unseen_since=at(0)))
-    told = look(of, {}, after=31).status.quorum
+    told = after_pass(of, {}, after=31).status.quorum
     assert told.verdict is Verdict.SUSPECTED
     for name in "abc":
         assert f"{name} runs and does not answer at 10.0.0.1:8443 (connection refused)" in told.message
@@ -131,10 +131,10 @@ def test_nodes_that_run_and_do_not_answer_are_told_with_the_cause() -> None:
 
 def test_a_cause_that_is_found_out_later_does_not_make_a_silence_a_new_one() -> None:
     said = quorum("a", "b", members="abc")
-    first = look(status(*ALIVE, configuration=ABC), said)
+    first = after_pass(status(*ALIVE, configuration=ABC), said)
     assert {one.at for one in first.status.quorum.evidence} == {at(0)}
     known = first.status.model_copy(update={"nodes": [*ALIVE[:2], MUTED[2]]})
-    told = look(known, said, after=31).status.quorum
+    told = after_pass(known, said, after=31).status.quorum
     assert told.verdict is Verdict.DEGRADED
     assert "without c; c runs and does not answer" in told.message
     assert {one.at for one in told.evidence} == {at(0)}

@@ -41,12 +41,12 @@ def both(*, mark: str = "2.20", accepted: bool = True, **fields: Any) -> Network
         network=configuration("r-a").model_copy(update={"service": NEW}),
         **fields,
     )
-    seen = HighWaterMark(tx_id=mark, service=OLD, seen_at=at(0))
-    return status(*old, new, configuration=configuration("a", "b", "c"), attempt=known, high_water_mark=seen)
+    mark_recorded = HighWaterMark(tx_id=mark, service=OLD, seen_at=at(0))
+    return status(*old, new, configuration=configuration("a", "b", "c"), attempt=known, high_water_mark=mark_recorded)
 
 
 def seen_both(of: NetworkStatus, *, old: bool = True, new: Any = None, after: float = 10) -> Observation:
-    """A look at which a leads the service that is being recovered, and r-a the recovered one."""
+    """An observation in which a leads the service that is being recovered, and r-a the recovered one."""
     heard = quorum("a", "b", members="abc", commit="2.24") if old else {}
     heard |= quorum("r-a", **(ACCEPTED if new is None else new))
     return observation(of, answers=heard, after=after)
@@ -65,7 +65,7 @@ def both_lost(mark: str) -> World:
         world.step()
     key = world.status.service.public_key
     assert key is not None
-    world.history.must.note_committed(key, TxID.parse(mark))
+    world.history.must.record_committed(key, TxID.parse(mark))
     world.status.high_water_mark = HighWaterMark(tx_id=mark, service=key, seen_at=world.now)
     world.settle()
     return world

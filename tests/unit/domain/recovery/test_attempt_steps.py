@@ -83,9 +83,9 @@ def test_a_candidate_that_fails_with_a_snapshot_is_followed_by_one_without(
     running = attempt(candidate("a", snapshot=snapshot), timeline=Timeline(proven_at=START))
     known = status(record("a", ended=end()), failed, attempt=running)
     for after in (0, 60):
-        work = context(known, after=after)
-        reconcile_attempt(work, view(work), QuorumLoss(True, "lost"))
-        known = work.status
+        ctx = context(known, after=after)
+        reconcile_attempt(ctx, view(ctx), QuorumLoss(True, "lost"))
+        known = ctx.status
     assert [it.history.least_snapshot for it in known.nodes if it.history is not None] == next_ones
 
 
@@ -116,7 +116,7 @@ def test_a_volume_is_not_done_without_whose_node_may_yet_be_heard() -> None:
     running = record("s", volume="v-s")
     of = unfenced("s")
     for said, result in ((AWAITED, None), (replace(AWAITED, awaited=False), CandidateResult.UNREACHABLE)):
-        work = context(status(running, attempt=of.model_copy(deep=True)), after=10, answers={"s": said})
-        assert work.status.attempt is not None
-        work.apply(*skip_if_silent(work, work.status.attempt.candidates[0]))
-        assert work.status.attempt.candidates[0].result is result
+        ctx = context(status(running, attempt=of.model_copy(deep=True)), after=10, answers={"s": said})
+        assert ctx.status.attempt is not None
+        ctx.apply(*skip_if_silent(ctx, ctx.status.attempt.candidates[0]))
+        assert ctx.status.attempt.candidates[0].result is result

@@ -23,7 +23,7 @@ def led(*names: str, status: str = WAITING, state: str = "PartOfNetwork", **fiel
     return quorum(*names, status=status, state=state, **{**known, **fields})  # type: ignore[arg-type]
 
 
-def seen(answers: dict[str, NodeAnswers]) -> ServiceView:
+def service_view(answers: dict[str, NodeAnswers]) -> ServiceView:
     return view(context(status(*map(record, answers)), answers=answers), NEW)
 
 
@@ -47,22 +47,22 @@ def other(answers: dict[str, NodeAnswers], name: str, state: str, **fields: Any)
     ],
 )
 def test_by_the_state_of_the_primary(status: str, state: str, awaited: AwaitedStep) -> None:
-    assert awaited_step(seen(led("a", "b", status=status, state=state))) is awaited
+    assert awaited_step(service_view(led("a", "b", status=status, state=state))) is awaited
 
 
 def test_a_backup_in_another_state_does_not_change_what_the_primary_takes() -> None:
     behind = other(led("a", "b", "c", state="PartOfPublicNetwork"), "b", "ReadingPrivateLedger")
-    assert awaited_step(seen(behind)) is AwaitedStep.RECOVERY_SHARES
+    assert awaited_step(service_view(behind)) is AwaitedStep.RECOVERY_SHARES
 
 
 def test_it_is_no_dead_end_while_a_backup_is_still_reading() -> None:
     # It may be the primary when it is done, and opens the service then.
-    assert awaited_step(seen(other(led("a", "b", "c"), "c", "ReadingPrivateLedger"))) is AwaitedStep.DECRYPTING
+    assert awaited_step(service_view(other(led("a", "b", "c"), "c", "ReadingPrivateLedger"))) is AwaitedStep.DECRYPTING
 
 
 def test_nor_before_the_primary_has_committed_in_its_own_view() -> None:
     # An opening that the dead primary had committed may still come to light.
-    assert awaited_step(seen(led("a", "b", commit="4.40"))) is AwaitedStep.OPENING
+    assert awaited_step(service_view(led("a", "b", commit="4.40"))) is AwaitedStep.OPENING
 
 
 @pytest.mark.parametrize(
@@ -77,23 +77,23 @@ def test_nor_before_the_primary_has_committed_in_its_own_view() -> None:
 )
 def test_nor_where_the_next_primary_opens_the_service_itself(version: str | None, awaited: AwaitedStep) -> None:
     answers = {name: replace(said, version=version) for name, said in led("a", "b").items()}
-    assert awaited_step(seen(answers)) is awaited
+    assert awaited_step(service_view(answers)) is awaited
 
 
 def test_without_a_primary_nothing_is_said() -> None:
     alone = {"a": led("a", "b", "c")["a"]}
-    assert awaited_step(seen(alone)) is None
+    assert awaited_step(service_view(alone)) is None
 
 
 def test_progress_is_that_of_the_node_farthest_behind() -> None:
     both = led("a", "b", state="ReadingPrivateLedger")
     both = other(both, "a", "ReadingPrivateLedger", last_recovered_seqno=90, recovery_target_seqno=100)
     both = other(both, "b", "ReadingPrivateLedger", last_recovered_seqno=30, recovery_target_seqno=100)
-    assert decryption_progress(seen(both)) == DecryptionProgress(30, 100)
+    assert decryption_progress(service_view(both)) == DecryptionProgress(30, 100)
 
 
 def test_nobody_reading_means_no_progress() -> None:
-    assert decryption_progress(seen(led("a", "b"))) is None
-    assert decryption_progress(seen(led("a", "b", state="ReadingPrivateLedger"))) is None, (
+    assert decryption_progress(service_view(led("a", "b"))) is None
+    assert decryption_progress(service_view(led("a", "b", state="ReadingPrivateLedger"))) is None, (
         "they do not say how far they are"
     )

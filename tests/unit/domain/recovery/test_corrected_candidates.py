@@ -20,34 +20,34 @@ STUCK = pod("r-a", ccf=ContainerView(), stage=ContainerView())
 def corrected(of: Candidate, view: Any = STUCK, **fields: Any) -> Context:
     node = record("r-a", **{"volume": "v-a", "node_id": None, "spec_digest": BEFORE, "attempt": 1, **fields})
     known = status(node, attempt=attempt(of))
-    work = context(known, pods={"r-a": view} if view is not None else {}, after=100)
-    assert work.status.attempt is not None
-    retry_corrected_candidates(work)
-    return work
+    ctx = context(known, pods={"r-a": view} if view is not None else {}, after=100)
+    assert ctx.status.attempt is not None
+    retry_corrected_candidates(ctx)
+    return ctx
 
 
-def of_it(work: Context) -> Candidate:
-    assert work.status.attempt is not None
-    return work.status.attempt.candidates[0]
+def of_it(ctx: Context) -> Candidate:
+    assert ctx.status.attempt is not None
+    return ctx.status.attempt.candidates[0]
 
 
 def test_a_node_that_never_started_makes_way_for_one_of_the_corrected_spec_and_that_is_no_try() -> None:
     given_up = candidate("a", result=CandidateResult.UNREACHABLE, detail="x", tries=2, unstarted=3, spec_digest=BEFORE)
-    work = corrected(given_up, state=PodState.PULLING)
-    assert work.status.nodes[0].stop == "Replaced"
-    found = of_it(work)
+    ctx = corrected(given_up, state=PodState.PULLING)
+    assert ctx.status.nodes[0].stop == "Replaced"
+    found = of_it(ctx)
     assert (found.node, found.generation) == (None, None)
     assert found.result is CandidateResult.UNREACHABLE, "until the next is planned: the attempt does not go back"
     assert (found.tries, found.unstarted, found.retry_at) == (0, 0, at(100))
 
 
 def test_one_that_runs_or_that_the_spec_would_make_alike_goes_on() -> None:
-    for work in (
+    for ctx in (
         corrected(candidate("a", spec_digest=BEFORE), pod("r-a"), state=PodState.RUNNING),
         corrected(candidate("a", spec_digest=NOW), spec_digest=NOW),
     ):
-        assert work.status.nodes[0].stop is None
-        assert of_it(work).node == "r-a"
+        assert ctx.status.nodes[0].stop is None
+        assert of_it(ctx).node == "r-a"
 
 
 @pytest.mark.parametrize(

@@ -46,7 +46,7 @@ def without_ledger(name: str) -> NodeAnswers:
     return replace(joined(name, configs=[]), network=None, nodes=())
 
 
-def are_orphaned(*said: NodeAnswers | None, second: Mapping[str, Any] = MappingProxyType({}), **seen: Any) -> bool:
+def are_orphaned(*said: NodeAnswers | None, second: Mapping[str, Any] = MappingProxyType({}), **observed: Any) -> bool:
     """Whether two joiners are that say this; `second` is what else is on record of the second."""
     of = status(
         WINNER,
@@ -55,7 +55,7 @@ def are_orphaned(*said: NodeAnswers | None, second: Mapping[str, Any] = MappingP
         attempt=attempt(recovered("a", "2.20"), winner=chosen_node("r-a"), phase=AttemptPhase.JOINING),
     )
     heard = {f"j{number}": one for number, one in enumerate(said, 1) if one is not None}
-    return are_joiners_orphaned(context(of, answers=heard, **seen), of.nodes)
+    return are_joiners_orphaned(context(of, answers=heard, **observed), of.nodes)
 
 
 @pytest.mark.parametrize(

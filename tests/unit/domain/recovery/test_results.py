@@ -279,7 +279,7 @@ def reading(last_signed: int) -> NodeAnswers:
     return answers("r-a", state="ReadingPublicLedger", last_signed=last_signed, configs=None)
 
 
-def test_progress_is_the_last_signed_seqno_that_climbs_and_is_not_written_at_every_look() -> None:
+def test_progress_is_the_last_signed_seqno_that_climbs_and_is_not_written_at_every_pass() -> None:
     of = followed(candidate("a"), staged(""), reading(10), after=0)
     assert (of.progress, of.progress_at) == (10, at(0))
     assert followed(of, staged(""), reading(20), after=1).progress == 10

@@ -66,7 +66,7 @@ def test_an_unknown_step_leaves_the_attempt_where_it_is() -> None:
 
 def test_ends_pass_through_the_table_too() -> None:
     of = attempt(phase=AttemptPhase.FENCING)
-    work = context(status(attempt=of))
+    ctx = context(status(attempt=of))
     with pytest.raises(UnknownTransition):
-        lifecycle.supersede_attempt(work, "for no reason that the table knows")
-    assert work.status.attempt is not None
+        lifecycle.supersede_attempt(ctx, "for no reason that the table knows")
+    assert ctx.status.attempt is not None

@@ -25,8 +25,8 @@ from unit.domain.given import (
 from unit.domain.recovery.both_services import both, both_lost, seen_both
 
 
-def look(of: NetworkStatus, *decisions: DecisionView, **seen: Any) -> Plan:
-    return decide(replace(seen_both(of, **seen), decisions=decisions))
+def reconcile(of: NetworkStatus, *decisions: DecisionView, **observed: Any) -> Plan:
+    return decide(replace(seen_both(of, **observed), decisions=decisions))
 
 
 def decided(action: Action, token: str) -> DecisionView:
@@ -48,7 +48,7 @@ def token(plan: Plan) -> str:
 
 
 def test_where_both_have_come_up_a_person_is_shown_both_and_nothing_is_ended() -> None:
-    plan = look(both())
+    plan = reconcile(both())
     assert (plan.status.phase, plan.status.reason) == (Phase.BLOCKED, "TwoServices")
     assert ending(plan) == []
     assert "2.24" in plan.status.next_step
@@ -58,7 +58,7 @@ def test_where_both_have_come_up_a_person_is_shown_both_and_nothing_is_ended() -
 
 def test_what_was_not_accepted_gives_way_by_itself() -> None:
     offered = {"key": NEW, "status": "Recovering", "state": "PartOfPublicNetwork", "recovery_count": 1}
-    plan = look(both(accepted=False), new=offered)
+    plan = reconcile(both(accepted=False), new=offered)
     assert plan.status.history[0].result is AttemptResult.ABANDONED
 
 
@@ -71,13 +71,13 @@ def test_what_may_have_been_accepted_unseen_does_not() -> None:
 
 def test_a_service_that_is_open_is_not_taken_for_the_only_one_while_the_other_leads() -> None:
     opened = {"key": NEW, "status": "Open", "recovery_count": 1, "created": "4.21"}
-    assert look(both(), new=opened).status.reason == "TwoServices"
-    assert look(both(), new=opened, old=False).status.attempt is not None
+    assert reconcile(both(), new=opened).status.reason == "TwoServices"
+    assert reconcile(both(), new=opened, old=False).status.attempt is not None
 
 
 def test_the_recovered_one_goes_on_when_the_other_has_provably_ended() -> None:
-    asked = look(both())
-    plan = look(asked.status, decided(Action.APPROVE, token(asked)), after=11)
+    asked = reconcile(both())
+    plan = reconcile(asked.status, decided(Action.APPROVE, token(asked)), after=11)
     assert answer(plan) == "Applied"
     assert ending(plan) == ["a", "b"]
     assert plan.status.attempt is not None
@@ -88,14 +88,14 @@ def test_the_recovered_one_goes_on_when_the_other_has_provably_ended() -> None:
         assert node is not None
         node.ended = end()
     opened = {"key": NEW, "status": "Open", "recovery_count": 1, "created": "4.21"}
-    done = look(gone, old=False, new=opened, after=20)
+    done = reconcile(gone, old=False, new=opened, after=20)
     assert done.status.history[0].result is AttemptResult.SUCCEEDED
     assert "2.24" in (done.status.service.approved_loss or "")
 
 
 def test_the_other_goes_on_when_the_recovered_one_is_given_up() -> None:
-    asked = look(both())
-    plan = look(asked.status, decided(Action.ABORT, token(asked)), after=11)
+    asked = reconcile(both())
+    plan = reconcile(asked.status, decided(Action.ABORT, token(asked)), after=11)
     assert answer(plan) == "Applied"
     assert plan.status.history[0].result is AttemptResult.ABANDONED
     assert plan.status.prior_network(Opening.POSSIBLE) is None
@@ -105,23 +105,23 @@ def test_the_other_goes_on_when_the_recovered_one_is_given_up() -> None:
 
 @pytest.mark.parametrize("action", [Action.APPROVE, Action.ABORT])
 def test_a_token_from_before_does_not_choose_between_them(action: Action) -> None:
-    asked = look(both())
+    asked = reconcile(both())
     assert asked.status.attempt is not None
-    plan = look(asked.status, decided(action, attempt_token(UID, asked.status.attempt)), after=11)
+    plan = reconcile(asked.status, decided(action, attempt_token(UID, asked.status.attempt)), after=11)
     assert answer(plan) == "Refused"
     assert ending(plan) == []
 
 
 def test_there_is_no_choice_any_more_once_the_other_is_gone() -> None:
-    asked = look(both())
-    plan = look(asked.status, old=False, after=11)
+    asked = reconcile(both())
+    plan = reconcile(asked.status, old=False, after=11)
     assert plan.status.reason == "TwoServices"
     gone = asked.status.model_copy(deep=True)
     for name in "ab":
         node = gone.node(name)
         assert node is not None
         node.ended = end()
-    plan = look(gone, old=False, after=12)
+    plan = reconcile(gone, old=False, after=12)
     assert plan.status.reason != "TwoServices"
     assert "-" not in token(plan).partition("-")[2]
 
@@ -136,7 +136,7 @@ def test_what_was_given_up_does_not_come_back_by_itself_because_it_takes_its_tim
     )
     assert ending(chosen) == ["a", "b"]
     offered = {"key": NEW, "status": "Recovering", "state": "PartOfPublicNetwork", "recovery_count": 1}
-    plan = look(chosen.status, new=offered, after=12)
+    plan = reconcile(chosen.status, new=offered, after=12)
     assert plan.status.attempt is not None
     assert "r-a" not in ending(plan)
 

@@ -66,29 +66,29 @@ KNOWN = ("a", "b", "c")
 
 def network(first: NodeRecord, after: float = 0, heard: bool = True, **fields: Any) -> Context:
     """A network that serves, the first of whose nodes has this record."""
-    seen = {"pods": {name: pod(name) for name in KNOWN}, "answers": quorum(*KNOWN, commit="2.20") if heard else {}}
+    observed = {"pods": {name: pod(name) for name in KNOWN}, "answers": quorum(*KNOWN, commit="2.20") if heard else {}}
     known = {
         key: fields.pop(key)
         for key in ("high_water_mark", "configuration", "attempt", "start", "decisions")
         if key in fields
     }
     of = status(first, record("b"), record("c"), **{"configuration": configuration(*KNOWN), **known})
-    return Context.of(observation(of, after=after, **{**seen, **fields}))
+    return Context.of(observation(of, after=after, **{**observed, **fields}))
 
 
 @pytest.mark.parametrize("evidence", [EndEvidence.CONTAINER_TERMINATED, EndEvidence.NEVER_STARTED])
 @pytest.mark.parametrize("heard", [True, False])
 def test_a_node_has_not_ended_that_runs(evidence: EndEvidence, heard: bool) -> None:
-    work = network(record("a", ended=end(evidence)), heard=heard)
-    for one in work.status.nodes:
-        work.apply(*revoke_edited_termination(work, one))
-    assert work.status.nodes[0].ended is None
-    assert [event.reason for event in work.status.pending_events] == ["EndTakenBack"]
+    ctx = network(record("a", ended=end(evidence)), heard=heard)
+    for one in ctx.status.nodes:
+        ctx.apply(*revoke_edited_termination(ctx, one))
+    assert ctx.status.nodes[0].ended is None
+    assert [event.reason for event in ctx.status.pending_events] == ["EndTakenBack"]
 
 
 def test_a_node_said_to_have_ended_that_serves_is_neither_released_nor_replaced() -> None:
-    work = network(record("a", ended=end(), stop="Gone", released=True))
-    plan = decide(work.observation)
+    ctx = network(record("a", ended=end(), stop="Gone", released=True))
+    plan = decide(ctx.observation)
     assert not [effect for effect in plan.effects if isinstance(effect, DeletePod | ReleasePod)]
     assert [node.name for node in plan.status.nodes] == list(KNOWN)
     assert plan.status.nodes[0].serving
@@ -108,10 +108,10 @@ def test_a_node_said_to_have_ended_that_serves_is_neither_released_nor_replaced(
 )
 def test_a_word_that_was_taken_back_does_not_stand_against_the_machine(there: Any, of: Any, taken_back: bool) -> None:
     gone = record("a", machine=of, ended=end(EndEvidence.OUT_OF_SERVICE))
-    work = network(gone, heard=False, machines={"m1": there})
-    for one in work.status.nodes:
-        work.apply(*revoke_edited_termination(work, one))
-    assert (work.status.nodes[0].ended is None) is taken_back
+    ctx = network(gone, heard=False, machines={"m1": there})
+    for one in ctx.status.nodes:
+        ctx.apply(*revoke_edited_termination(ctx, one))
+    assert (ctx.status.nodes[0].ended is None) is taken_back
 
 
 @pytest.mark.parametrize(
@@ -124,10 +124,10 @@ def test_a_word_that_was_taken_back_does_not_stand_against_the_machine(there: An
     ids=["its kubelet says so", "another pod runs", "its kubelet does not say"],
 )
 def test_an_end_that_nothing_speaks_against_stays(ended: Any) -> None:
-    work = network(record("a", ended=end()), heard=False, pods={"a": ended})
-    for one in work.status.nodes:
-        work.apply(*revoke_edited_termination(work, one))
-    assert work.status.nodes[0].ended is not None
+    ctx = network(record("a", ended=end()), heard=False, pods={"a": ended})
+    for one in ctx.status.nodes:
+        ctx.apply(*revoke_edited_termination(ctx, one))
+    assert ctx.status.nodes[0].ended is not None
 
 
 @pytest.mark.parametrize("heard", [True, False])
@@ -143,10 +143,10 @@ IN_RECOVERY = configuration("b", "c").model_copy(update={"service": NEW})
 
 def test_nor_is_one_of_the_service_that_is_being_recovered() -> None:
     part = attempt(candidate("b"), winner=chosen_node("r-b"), network=configuration("a", "b"), phase="AwaitingMembers")
-    work = network(record("a", stop="because", attempt=1), heard=False, attempt=part)
-    for one, corrected in corrected_stops(work, view(work)):
-        one.stop = work.take(corrected)
-    assert work.status.nodes[0].stop is None
+    ctx = network(record("a", stop="because", attempt=1), heard=False, attempt=part)
+    for one, corrected in corrected_stops(ctx, view(ctx)):
+        one.stop = ctx.take(corrected)
+    assert ctx.status.nodes[0].stop is None
 
 
 def test_a_node_writes_the_generation_that_its_pod_was_made_for() -> None:
@@ -171,24 +171,24 @@ def test_a_node_writes_the_generation_that_its_pod_was_made_for() -> None:
 def test_a_ledger_ends_in_no_generation_that_was_never_given_away(
     known: list[int], given: int, told: int, correct: list[int]
 ) -> None:
-    facts = VolumeAnnotation(
+    annotation = VolumeAnnotation(
         lineage=[0, 1], next_generation=told, service_certificate=f"PEM {OLD}", service_key=OLD, network_uid=UID
     )
     of = status(record("a"), volumes=[volume("v-a", known, next_generation=given)])
-    claims = {"v-a": claim("v-a", annotations={VOLUME_ANNOTATION: write_annotation(facts)})}
-    work = Context.of(observation(of, claims=claims))
-    assert corrected_lineage(work, work.status.volumes[0]) == correct
+    claims = {"v-a": claim("v-a", annotations={VOLUME_ANNOTATION: write_annotation(annotation)})}
+    ctx = Context.of(observation(of, claims=claims))
+    assert corrected_lineage(ctx, ctx.status.volumes[0]) == correct
 
 
 @pytest.mark.parametrize(("command", "correct"), [(Command.RECOVER, [0, 1]), (Command.JOIN, [1])])
 def test_what_a_recovered_node_wrote_has_the_ancestors_that_its_claim_tells_of(
     command: Command, correct: list[int]
 ) -> None:
-    facts = VolumeAnnotation(lineage=[0, 1], next_generation=2, service_certificate=f"PEM {OLD}", service_key=OLD)
+    annotation = VolumeAnnotation(lineage=[0, 1], next_generation=2, service_certificate=f"PEM {OLD}", service_key=OLD)
     of = status(record("a", generation=1, command=command), volumes=[volume("v-a", [1], next_generation=2)])
-    claims = {"v-a": claim("v-a", annotations={VOLUME_ANNOTATION: write_annotation(facts)})}
-    work = Context.of(observation(of, claims=claims))
-    assert corrected_lineage(work, work.status.volumes[0]) == correct
+    claims = {"v-a": claim("v-a", annotations={VOLUME_ANNOTATION: write_annotation(annotation)})}
+    ctx = Context.of(observation(of, claims=claims))
+    assert corrected_lineage(ctx, ctx.status.volumes[0]) == correct
 
 
 def test_volumes_without_a_service_or_a_node_are_as_good_as_unknown() -> None:
@@ -201,8 +201,8 @@ def test_an_attempt_of_nothing_is_set_aside_and_what_runs_is_left_alone() -> Non
     """Where service, volumes and nodes were taken out, the status is as good as gone."""
     left = NetworkStatus(attempt=attempt(candidate("a")), counters=Counters(next_node=100, next_volume=100))
     name = f"bank-{UID[:5]}-0"
-    seen = observation(left, pods={name: pod(name)}, config_maps=frozenset({name}), claims={"v-a": claim("v-a")})
-    plan = decide(seen)
+    observed = observation(left, pods={name: pod(name)}, config_maps=frozenset({name}), claims={"v-a": claim("v-a")})
+    plan = decide(observed)
     assert plan.status.attempt is None
     assert [past.number for past in plan.status.history] == [1]
     assert plan.status.reason == "VolumesFound"
@@ -231,10 +231,10 @@ STAYS: dict[str, Context] = {
 
 @pytest.mark.parametrize("why", STAYS)
 def test_a_stop_that_may_be_right_stays(why: str) -> None:
-    work = STAYS[why]
-    for one, corrected in corrected_stops(work, view(work)):
-        one.stop = work.take(corrected)
-    assert work.status.nodes[0].stop is not None
+    ctx = STAYS[why]
+    for one, corrected in corrected_stops(ctx, view(ctx)):
+        one.stop = ctx.take(corrected)
+    assert ctx.status.nodes[0].stop is not None
 
 
 def marked(tx_id: str, seen_at: float = -60) -> dict[str, Any]:
@@ -244,12 +244,12 @@ def marked(tx_id: str, seen_at: float = -60) -> dict[str, Any]:
 @pytest.mark.parametrize("tx_id", ["2.21", "3.1", "999.1"])
 @pytest.mark.parametrize("seen_at", [-60, 3600])
 def test_a_mark_that_nobody_has_reached_is_taken_back(tx_id: str, seen_at: float) -> None:
-    work = network(record("a"), **marked(tx_id, seen_at))
-    work.status.high_water_mark = work.take(corrected_high_water_mark(work, view(work)))
-    mark = work.status.high_water_mark
+    ctx = network(record("a"), **marked(tx_id, seen_at))
+    ctx.status.high_water_mark = ctx.take(corrected_high_water_mark(ctx, view(ctx)))
+    mark = ctx.status.high_water_mark
     assert mark is not None
     assert mark.tx_id == TxID(2, 20)
-    assert [event.reason for event in work.status.pending_events] == ["HighWaterMarkCorrected"]
+    assert [event.reason for event in ctx.status.pending_events] == ["HighWaterMarkCorrected"]
 
 
 @pytest.mark.parametrize(
@@ -264,19 +264,19 @@ def test_a_mark_that_nobody_has_reached_is_taken_back(tx_id: str, seen_at: float
     ids=["it is right", "just now", "one is silent", "a new primary", "nobody answers"],
 )
 def test_a_mark_that_may_be_right_stays(fields: dict[str, Any]) -> None:
-    work = network(record("a"), **fields)
-    before = work.status.high_water_mark
+    ctx = network(record("a"), **fields)
+    before = ctx.status.high_water_mark
     assert before is not None
-    work.status.high_water_mark = work.take(corrected_high_water_mark(work, view(work)))
-    assert work.status.high_water_mark == before
-    assert work.status.pending_events == []
+    ctx.status.high_water_mark = ctx.take(corrected_high_water_mark(ctx, view(ctx)))
+    assert ctx.status.high_water_mark == before
+    assert ctx.status.pending_events == []
 
 
 @pytest.mark.parametrize(("seqno", "after", "forgotten"), [(21, 60, True), (20, 60, False), (21, 5, False)])
 def test_a_configuration_beyond_all_that_was_committed_is_forgotten(seqno: int, after: float, forgotten: bool) -> None:
-    work = network(record("a"), after, configuration=configuration(*KNOWN, seqno=seqno))
-    work.status.configuration = work.take(corrected_configuration(work, view(work)))
-    assert (work.status.configuration is None) is forgotten
+    ctx = network(record("a"), after, configuration=configuration(*KNOWN, seqno=seqno))
+    ctx.status.configuration = ctx.take(corrected_configuration(ctx, view(ctx)))
+    assert (ctx.status.configuration is None) is forgotten
 
 
 def test_it_is_written_anew_from_what_the_primary_says() -> None:
@@ -290,15 +290,17 @@ def test_it_is_written_anew_from_what_the_primary_says() -> None:
 def test_a_primary_that_has_not_committed_in_its_view_says_nothing_against_it() -> None:
     configs = (config(*KNOWN),)
     said = {name: answers(name, configs=configs, primary="a", view=3, commit="2.20") for name in KNOWN}
-    work = network(record("a"), 60, configuration=configuration(*KNOWN, seqno=21), answers=said)
-    work.status.configuration = work.take(corrected_configuration(work, view(work)))
-    assert work.status.configuration is not None
+    ctx = network(record("a"), 60, configuration=configuration(*KNOWN, seqno=21), answers=said)
+    ctx.status.configuration = ctx.take(corrected_configuration(ctx, view(ctx)))
+    assert ctx.status.configuration is not None
 
 
 def test_a_mark_that_does_not_parse_does_not_wedge_the_loop() -> None:
-    seen = network(record("a")).observation
-    broken = seen.status.model_copy(update={"high_water_mark": HighWaterMark(tx_id="x", service=OLD, seen_at=START)})
-    plan = decide(replace(seen, status=broken))
+    observed = network(record("a")).observation
+    broken = observed.status.model_copy(
+        update={"high_water_mark": HighWaterMark(tx_id="x", service=OLD, seen_at=START)}
+    )
+    plan = decide(replace(observed, status=broken))
     assert plan.status.outdated is not None or plan.status.high_water_mark != broken.high_water_mark
 
 
@@ -318,8 +320,8 @@ DECIDED = decision_to_start(BEGUN)
     ids=["decided", "by nobody", "by another decision", "by an approval", "refused"],
 )
 def test_no_node_is_ended_for_a_start_that_nobody_has_decided(decisions: list[DecisionRecord], believed: bool) -> None:
-    work = network(record("a"), after=3600, start=BEGUN, decisions=decisions)
-    plan = decide(work.observation)
+    ctx = network(record("a"), after=3600, start=BEGUN, decisions=decisions)
+    plan = decide(ctx.observation)
     assert (plan.status.start is not None) == believed
     assert any(isinstance(effect, DeletePod) for effect in plan.effects) == believed
 
@@ -333,11 +335,11 @@ def test_no_node_is_ended_for_a_start_that_nobody_has_decided(decisions: list[De
     ids=["its attempt is a past one", "its service was recovered"],
 )
 def test_nor_once_more_for_one_that_is_over(over: dict[str, Any]) -> None:
-    seen = network(record("a"), after=3600, start=BEGUN, decisions=[DECIDED]).observation
-    work = Context.of(replace(seen, status=seen.status.model_copy(update=over)))
-    work.status.start = work.take(corrected_start(work))
-    assert work.status.start is None
-    assert [event.reason for event in work.status.pending_events] == ["StartTakenBack"]
+    observed = network(record("a"), after=3600, start=BEGUN, decisions=[DECIDED]).observation
+    ctx = Context.of(replace(observed, status=observed.status.model_copy(update=over)))
+    ctx.status.start = ctx.take(corrected_start(ctx))
+    assert ctx.status.start is None
+    assert [event.reason for event in ctx.status.pending_events] == ["StartTakenBack"]
 
 
 ADOPTED = Adopted(decision="adopt", at=START)
@@ -349,14 +351,14 @@ ADOPTED = Adopted(decision="adopt", at=START)
     ids=["a node of the service is on record", "none is", "a candidate is"],
 )
 def test_an_adoption_is_over_once_the_service_has_nodes(nodes: list[NodeRecord], goes_on: bool) -> None:
-    work = Context.of(observation(status(*nodes, adopted=ADOPTED)))
-    work.status.adopted = work.take(corrected_adoption(work))
-    assert (work.status.adopted is not None) is goes_on
+    ctx = Context.of(observation(status(*nodes, adopted=ADOPTED)))
+    ctx.status.adopted = ctx.take(corrected_adoption(ctx))
+    assert (ctx.status.adopted is not None) is goes_on
 
 
 def told_id(of: str, **fields: Any) -> dict[str, Any]:
     """What the claim of `v-a` says of the node that wrote gen-0."""
-    facts = VolumeAnnotation(
+    annotation = VolumeAnnotation(
         **{
             "network_uid": UID,
             "service_certificate": f"PEM {OLD}",
@@ -365,11 +367,11 @@ def told_id(of: str, **fields: Any) -> dict[str, Any]:
             **fields,
         }
     )
-    return {"claims": {"v-a": claim("v-a", annotations={VOLUME_ANNOTATION: write_annotation(facts)})}}
+    return {"claims": {"v-a": claim("v-a", annotations={VOLUME_ANNOTATION: write_annotation(annotation)})}}
 
 
 @pytest.mark.parametrize(
-    ("known", "seen", "correct"),
+    ("known", "observed", "correct"),
     [
         ("f" * 64, told_id("a"), node_id("a")),
         ("f" * 64, {}, "f" * 64),
@@ -389,8 +391,8 @@ def told_id(of: str, **fields: Any) -> dict[str, Any]:
         "it is right",
     ],
 )
-def test_a_node_has_the_id_that_its_claim_knows_it_by(known: str, seen: dict[str, Any], correct: str) -> None:
-    work = network(record("a", node_id=known), heard=False, **seen)
-    for one, corrected in corrected_node_ids(work):
-        one.node_id = work.take(corrected)
-    assert work.status.nodes[0].node_id == correct
+def test_a_node_has_the_id_that_its_claim_knows_it_by(known: str, observed: dict[str, Any], correct: str) -> None:
+    ctx = network(record("a", node_id=known), heard=False, **observed)
+    for one, corrected in corrected_node_ids(ctx):
+        one.node_id = ctx.take(corrected)
+    assert ctx.status.nodes[0].node_id == correct

@@ -61,8 +61,8 @@ def test_no_service_is_started_before_the_backup_is_there() -> None:
 
 
 def test_the_volume_is_shown_once_it_is_whole() -> None:
-    facts = VolumeAnnotation(service_certificate=certificate(ec.generate_private_key(ec.SECP384R1())), final=True)
-    plan = decided(restorer(ScanReport(facts)))
+    annotation = VolumeAnnotation(service_certificate=certificate(ec.generate_private_key(ec.SECP384R1())), final=True)
+    plan = decided(restorer(ScanReport(annotation)))
     [shown] = effects(plan, ShowVolume)
     assert shown.volume == VOLUME
     assert effects(plan, DeletePod) == []

@@ -151,7 +151,7 @@ def test_pods_that_the_earlier_object_left_behind_are_let_go() -> None:
     assert set(world.pods).isdisjoint(left)
 
 
-def test_disowned_volumes_are_left_alone_for_ever() -> None:
+def test_ignored_volumes_are_left_alone_for_ever() -> None:
     world = deleted_and_applied_again()
     before = dict(world.ledgers)
     old = set(world.claims)
@@ -202,7 +202,7 @@ def test_so_is_one_that_an_old_status_does_not_know_yet() -> None:
     assert replaced_by_a_persons_word(world)
 
 
-def test_with_its_volumes_what_clients_know_of_a_service_is_disowned() -> None:
+def test_with_its_volumes_what_clients_know_of_a_service_is_ignored() -> None:
     world = of_which_only_clients_know(claims=True)
     world.history.lose_status()
     world.settle()
@@ -273,7 +273,7 @@ def test_what_was_found_since_needs_another_decision() -> None:
     assert len(world.services) == 1
 
 
-def test_volumes_that_never_held_an_open_service_can_only_be_disowned() -> None:
+def test_volumes_that_never_held_an_open_service_can_only_be_ignored() -> None:
     world = World()
     world.settle()
     world.delete()
@@ -291,8 +291,8 @@ def test_volumes_that_never_held_an_open_service_can_only_be_disowned() -> None:
 def test_two_services_of_equal_standing_are_told_apart_by_a_volume() -> None:
     world = deleted_and_applied_again()
     first = sorted(world.claims)[0]
-    facts = json.loads(world.annotations[first][VOLUME_ANNOTATION])
-    world.annotations[first][VOLUME_ANNOTATION] = json.dumps({**facts, "serviceKey": "e" * 64})
+    annotation = json.loads(world.annotations[first][VOLUME_ANNOTATION])
+    world.annotations[first][VOLUME_ANNOTATION] = json.dumps({**annotation, "serviceKey": "e" * 64})
     world.settle()
     undecided = world.decide(Action.ADOPT, token(world))
     world.settle()
@@ -333,9 +333,9 @@ def test_a_service_is_only_passed_over_if_it_has_been_recovered(claims: list[Say
     for name in list(world.claims)[len(claims) :]:
         del world.claims[name]
     for name, (network, key, count) in zip(sorted(world.claims), claims, strict=True):
-        facts = json.loads(world.annotations[name][VOLUME_ANNOTATION])
-        facts.update(networkUid=network, serviceKey=key, recoveryCount=count)
-        world.annotations[name][VOLUME_ANNOTATION] = json.dumps(facts)
+        annotation = json.loads(world.annotations[name][VOLUME_ANNOTATION])
+        annotation.update(networkUid=network, serviceKey=key, recoveryCount=count)
+        world.annotations[name][VOLUME_ANNOTATION] = json.dumps(annotation)
     world.settle()
     assert len(found(world).to_choose_from) == choices
 
@@ -373,7 +373,7 @@ def test_volumes_whose_claims_say_nothing_are_read() -> None:
     assert attempt.phase is AttemptPhase.AWAITING_APPROVAL, "who the members were is not known"
 
 
-def test_a_volume_that_shows_nothing_is_read_once_and_can_be_disowned() -> None:
+def test_a_volume_that_shows_nothing_is_read_once_and_can_be_ignored() -> None:
     world = World()
     world.settle()
     world.delete()
@@ -430,8 +430,8 @@ def test_nothing_is_read_while_a_node_may_still_write() -> None:
 def test_a_ledger_from_elsewhere_is_recovered_from_its_certificate_alone_and_always_needs_approval() -> None:
     world = deleted_and_applied_again()
     for name in world.claims:
-        facts = json.loads(world.annotations[name][VOLUME_ANNOTATION])
-        short = {"serviceCertificate": facts["serviceCertificate"], "serviceKey": facts["serviceKey"]}
+        annotation = json.loads(world.annotations[name][VOLUME_ANNOTATION])
+        short = {"serviceCertificate": annotation["serviceCertificate"], "serviceKey": annotation["serviceKey"]}
         world.annotations[name][VOLUME_ANNOTATION] = json.dumps(short)
     world.settle()
     world.decide(Action.ADOPT, token(world))
@@ -500,7 +500,7 @@ def test_a_later_service_that_no_volume_shows_is_told_of_before_an_older_one_is_
     assert world.status.outdated is None
 
 
-def test_a_claim_that_is_none_of_this_networks_is_disowned() -> None:
+def test_a_claim_that_is_none_of_this_networks_is_ignored() -> None:
     """Somebody has made one with our labels; once nothing runs a person may say that it is none of ours."""
     world = World().running()
     world.kill(*world.living())

@@ -33,41 +33,41 @@ def lost(recovered: bool = False) -> Observation:
     return history.observe()
 
 
-def with_pod(seen: Observation, number: int, **fields: Any) -> Observation:
-    name = sorted(seen.pods)[number]
-    return replace(seen, pods={**seen.pods, name: replace(seen.pods[name], **fields)})
+def with_pod(observation: Observation, number: int, **fields: Any) -> Observation:
+    name = sorted(observation.pods)[number]
+    return replace(observation, pods={**observation.pods, name: replace(observation.pods[name], **fields)})
 
 
-def relabelled(seen: Observation, number: int, **labels: str) -> Observation:
-    pod = seen.pods[sorted(seen.pods)[number]]
-    return with_pod(seen, number, labels={**pod.labels, **labels})
+def relabelled(observation: Observation, number: int, **labels: str) -> Observation:
+    pod = observation.pods[sorted(observation.pods)[number]]
+    return with_pod(observation, number, labels={**pod.labels, **labels})
 
 
-def silent(seen: Observation, *numbers: int) -> Observation:
-    gone = {sorted(seen.pods)[number] for number in numbers}
-    return replace(seen, answers={name: said for name, said in seen.answers.items() if name not in gone})
+def silent(observation: Observation, *numbers: int) -> Observation:
+    gone = {sorted(observation.pods)[number] for number in numbers}
+    return replace(observation, answers={name: said for name, said in observation.answers.items() if name not in gone})
 
 
-def of_another_service(seen: Observation, number: int) -> Observation:
-    name = sorted(seen.pods)[number]
-    said = seen.answers[name]
+def of_another_service(observation: Observation, number: int) -> Observation:
+    name = sorted(observation.pods)[number]
+    said = observation.answers[name]
     assert said.network is not None
     another = replace(said, network=replace(said.network, service_key="ab" * 32))
-    return replace(seen, answers={**seen.answers, name: another})
+    return replace(observation, answers={**observation.answers, name: another})
 
 
-def with_annotation(seen: Observation, **fields: Any) -> Observation:
+def with_annotation(observation: Observation, **fields: Any) -> Observation:
     claims = {}
-    for name, claim in seen.claims.items():
-        facts = json.loads(claim.annotations[VOLUME_ANNOTATION])
-        claims[name] = replace(claim, annotations={VOLUME_ANNOTATION: json.dumps({**facts, **fields})})
-    return replace(seen, claims=claims)
+    for name, claim in observation.claims.items():
+        annotation = json.loads(claim.annotations[VOLUME_ANNOTATION])
+        claims[name] = replace(claim, annotations={VOLUME_ANNOTATION: json.dumps({**annotation, **fields})})
+    return replace(observation, claims=claims)
 
 
 @pytest.mark.parametrize("recovered", [False, True])
 def test_it_goes_on_as_if_nothing_had_happened(recovered: bool) -> None:
-    seen = lost(recovered)
-    plan = decide(seen)
+    observation = lost(recovered)
+    plan = decide(observation)
     status = plan.status
     assert (status.phase, status.next_step) == (Phase.RUNNING, "")
     assert [effect for effect in plan.effects if isinstance(effect, WORK)] == []
@@ -81,22 +81,22 @@ def test_it_goes_on_as_if_nothing_had_happened(recovered: bool) -> None:
 
 
 def test_clients_go_on_being_told_of_the_service_before_however_late_it_is_said() -> None:
-    seen = lost(recovered=True)
-    known = decide(seen).status.service.previous_certificate
+    observation = lost(recovered=True)
+    known = decide(observation).status.service.previous_certificate
     assert known is not None
-    untold = {name: replace(said, previous_identity=None) for name, said in seen.answers.items()}
+    untold = {name: replace(said, previous_identity=None) for name, said in observation.answers.items()}
     awaited = {name: replace(said, awaited=True) for name, said in untold.items()}
-    assert decide(replace(seen, answers=awaited)).status.reason == "VolumesFound"
+    assert decide(replace(observation, answers=awaited)).status.reason == "VolumesFound"
 
-    given_up = decide(replace(seen, answers=untold)).status
+    given_up = decide(replace(observation, answers=untold)).status
     assert (given_up.phase, given_up.service.previous_certificate) == (Phase.RUNNING, None)
-    assert decide(replace(seen, status=given_up)).status.service.previous_certificate == known
+    assert decide(replace(observation, status=given_up)).status.service.previous_certificate == known
 
 
 def test_no_name_and_no_generation_is_given_again() -> None:
-    seen = lost()
-    status = decide(seen).status
-    numbers = [int(name.rpartition("-")[2]) for name in (*seen.pods, *seen.claims)]
+    observation = lost()
+    status = decide(observation).status
+    numbers = [int(name.rpartition("-")[2]) for name in (*observation.pods, *observation.claims)]
     assert status.counters.next_node > max(numbers)
     assert status.counters.next_volume > max(numbers)
     assert all(volume.next_generation > max(volume.lineage) + 1 for volume in status.volumes)
@@ -138,17 +138,23 @@ def test_a_service_that_was_not_open_yet_is_taken_up_once_it_is() -> None:
 
 
 IN_DOUBT: dict[str, Callable[[Observation], Observation]] = {
-    "no quorum": lambda seen: silent(seen, 1, 2),
-    "a service that is not open yet": lambda seen: replace(
-        seen, answers={name: replace(said, ready_app=False) for name, said in seen.answers.items()}
+    "no quorum": lambda observation: silent(observation, 1, 2),
+    "a service that is not open yet": lambda observation: replace(
+        observation, answers={name: replace(said, ready_app=False) for name, said in observation.answers.items()}
     ),
-    "two services": lambda seen: of_another_service(seen, 2),
-    "a candidate that does not answer": lambda seen: silent(relabelled(seen, 2, **{ROLE: "candidate"}), 2),
-    "a winner of whom nothing is known": lambda seen: silent(relabelled(seen, 2, **{ROLE: "winner"}), 2),
-    "a pod that does not say what it writes": lambda seen: with_pod(seen, 2, labels={}),
-    "a claim that knows of a later service": lambda seen: with_annotation(seen, recoveryCount=1, serviceKey="ab" * 32),
-    "a claim of another service of the same time": lambda seen: with_annotation(seen, serviceKey="ab" * 32),
-    "another's objects": lambda seen: replace(seen, name_taken=("service/bank",)),
+    "two services": lambda observation: of_another_service(observation, 2),
+    "a candidate that does not answer": lambda observation: silent(
+        relabelled(observation, 2, **{ROLE: "candidate"}), 2
+    ),
+    "a winner of whom nothing is known": lambda observation: silent(relabelled(observation, 2, **{ROLE: "winner"}), 2),
+    "a pod that does not say what it writes": lambda observation: with_pod(observation, 2, labels={}),
+    "a claim that knows of a later service": lambda observation: with_annotation(
+        observation, recoveryCount=1, serviceKey="ab" * 32
+    ),
+    "a claim of another service of the same time": lambda observation: with_annotation(
+        observation, serviceKey="ab" * 32
+    ),
+    "another's objects": lambda observation: replace(observation, name_taken=("service/bank",)),
 }
 
 
@@ -169,15 +175,17 @@ def test_people_are_told_that_it_may_come_back_by_itself() -> None:
 
 
 def test_a_winner_whose_ancestors_are_not_known_is_not_taken_up() -> None:
-    seen = lost(recovered=True)
-    silenced = {name: replace(claim, annotations={}) for name, claim in seen.claims.items()}
-    assert decide(replace(seen, claims=silenced)).status.reason == "VolumesFound"
+    observation = lost(recovered=True)
+    silenced = {name: replace(claim, annotations={}) for name, claim in observation.claims.items()}
+    assert decide(replace(observation, claims=silenced)).status.reason == "VolumesFound"
 
 
 def test_claims_that_others_have_left_were_decided_about() -> None:
-    seen = lost()
-    another = replace(next(iter(seen.claims.values())), name="bank-ledger-99999-0", uid="another", labels={})
-    status = decide(replace(seen, claims={**seen.claims, another.name: replace(another, annotations={})})).status
+    observation = lost()
+    another = replace(next(iter(observation.claims.values())), name="bank-ledger-99999-0", uid="another", labels={})
+    status = decide(
+        replace(observation, claims={**observation.claims, another.name: replace(another, annotations={})})
+    ).status
     assert status.phase is Phase.RUNNING
     assert status.ignored == ["another"]
 
@@ -191,10 +199,10 @@ def test_only_a_status_that_knows_nothing_is_written_anew() -> None:
 
 
 def test_pods_of_others_and_pods_that_read_volumes_are_no_nodes() -> None:
-    seen = lost()
-    pods = list(seen.pods.values())
+    observation = lost()
+    pods = list(observation.pods.values())
     pods[0] = replace(pods[0], owner_uid="another")
     pods[1] = replace(pods[1], labels={**pods[1].labels, ROLE: Role.SCANNER.value})
     pods[2] = replace(pods[2], generation=7, join_port=8444)
-    [record] = records_from_pods(pods, seen.uid)
+    [record] = records_from_pods(pods, observation.uid)
     assert (record.name, record.generation, record.join_port) == (pods[2].name, 7, 8444)

@@ -85,11 +85,11 @@ def silent(**fields: Any) -> Observation:
 
 def adopting(**fields: Any) -> Observation:
     """A person has adopted the volumes, and none of the nodes that wrote them is on record."""
-    seen = silent(adopted=Adopted(decision="adopt", at=START, network_uids=[UID]), **fields)
-    return replace(seen, status=seen.status.model_copy(update={"nodes": []}), pods={})
+    observed = silent(adopted=Adopted(decision="adopt", at=START, network_uids=[UID]), **fields)
+    return replace(observed, status=observed.status.model_copy(update={"nodes": []}), pods={})
 
 
-def facts(**fields: Any) -> VolumeAnnotation:
+def annotation_with(**fields: Any) -> VolumeAnnotation:
     known: dict[str, Any] = {
         "network_uid": UID,
         "lineage": [0],
@@ -100,18 +100,20 @@ def facts(**fields: Any) -> VolumeAnnotation:
     return VolumeAnnotation(**{**known, **fields})
 
 
-def told(seen: Observation, volume: str = "v-a", **fields: Any) -> Observation:
+def told(observed: Observation, volume: str = "v-a", **fields: Any) -> Observation:
     """What a claim says."""
-    annotated = replace(seen.claims[volume], annotations={labels.VOLUME_ANNOTATION: write_annotation(facts(**fields))})
-    return replace(seen, claims={**seen.claims, volume: annotated})
+    annotated = replace(
+        observed.claims[volume], annotations={labels.VOLUME_ANNOTATION: write_annotation(annotation_with(**fields))}
+    )
+    return replace(observed, claims={**observed.claims, volume: annotated})
 
 
-def with_pod(seen: Observation, name: str, **fields: Any) -> Observation:
-    return replace(seen, pods={**seen.pods, name: pod(name, **fields)})
+def with_pod(observed: Observation, name: str, **fields: Any) -> Observation:
+    return replace(observed, pods={**observed.pods, name: pod(name, **fields)})
 
 
-def with_claim(seen: Observation, name: str, **fields: Any) -> Observation:
-    return replace(seen, claims={**seen.claims, name: claim(name, **fields)})
+def with_claim(observed: Observation, name: str, **fields: Any) -> Observation:
+    return replace(observed, claims={**observed.claims, name: claim(name, **fields)})
 
 
 def refused(*claims: dict[str, Any]) -> ContainerView:
@@ -119,8 +121,8 @@ def refused(*claims: dict[str, Any]) -> ContainerView:
     return ContainerView(terminated=Terminated(6, message=message))
 
 
-def staged(seen: Observation, stage: ContainerView) -> Observation:
-    return with_pod(seen, "a", stage=stage, ccf=ContainerView(), phase="Failed")
+def staged(observed: Observation, stage: ContainerView) -> Observation:
+    return with_pod(observed, "a", stage=stage, ccf=ContainerView(), phase="Failed")
 
 
 def in_an_attempt(*candidates: str, **fields: Any) -> NetworkStatus:
@@ -221,8 +223,8 @@ NEWER: dict[str, Observation] = {
 
 @pytest.mark.parametrize("what", NEWER)
 def test_nothing_is_decided_from_a_status_that_is_older(what: str) -> None:
-    seen = NEWER[what]
-    plan = decide(seen)
+    observed = NEWER[what]
+    plan = decide(observed)
     assert (plan.status.phase, plan.status.reason) == (Phase.BLOCKED, "StatusOutdated")
     assert plan.status.outdated is not None
     assert plan.status.outdated.evidence
@@ -231,8 +233,8 @@ def test_nothing_is_decided_from_a_status_that_is_older(what: str) -> None:
     assert [effect for effect in plan.effects if isinstance(effect, TOUCHES)] == []
     assert any(isinstance(effect, fx.ApplyNetworkPolicy) for effect in plan.effects), "what runs is still asked"
     assert "StatusOutdated" in {event.reason for event in plan.status.pending_events}
-    assert plan.status.nodes == seen.status.nodes, "a person may put the newest one back"
-    again = decide(replace(seen, status=plan.status))
+    assert plan.status.nodes == observed.status.nodes, "a person may put the newest one back"
+    again = decide(replace(observed, status=plan.status))
     assert again.status.outdated == plan.status.outdated, "its own counters speak for it"
     assert again.status.counters == plan.status.counters
 
@@ -258,8 +260,8 @@ def test_an_attempt_knows_whom_it_has_chosen_and_what_it_reads(candidates: list[
 
 
 def test_claims_that_a_person_has_adopted_are_not_held_against_the_status_for_their_counts() -> None:
-    seen = told(adopting(service=service(recovery_count=3)))
-    assert decide(seen).status.outdated is None
+    observed = told(adopting(service=service(recovery_count=3)))
+    assert decide(observed).status.outdated is None
 
 
 def test_a_claim_that_names_another_service_than_the_one_that_serves_is_corrected() -> None:
@@ -377,14 +379,16 @@ def test_nothing_that_runs_is_ended_for_want_of_a_record() -> None:
 
 
 def test_what_a_claim_or_a_node_shows_to_be_given_away_is_never_given_again() -> None:
-    seen = told(replace(silent(), config_maps=frozenset({BEYOND})), next_generation=7, next_node=300, next_volume=250)
-    found = decide(seen).status
+    observed = told(
+        replace(silent(), config_maps=frozenset({BEYOND})), next_generation=7, next_node=300, next_volume=250
+    )
+    found = decide(observed).status
     assert found.counters.next_node >= 300
     assert found.counters.next_volume >= 250
     volume = found.volume("v-a")
     assert volume is not None
     assert volume.next_generation > 6
-    lower = replace(seen, status=found, claims=running().claims, config_maps=frozenset())
+    lower = replace(observed, status=found, claims=running().claims, config_maps=frozenset())
     assert decide(lower).status.counters == found.counters, "never lowered"
 
 
@@ -407,9 +411,9 @@ def test_counters_below_what_the_records_show_are_raised(edited: str) -> None:
     "action", [Action.START, Action.APPROVE, Action.RESUME, Action.ABORT, Action.PIN, Action.EXCLUDE]
 )
 def test_what_is_decided_from_an_old_status_is_refused(action: Action) -> None:
-    seen = told(silent(), service_key=NEW, recovery_count=1)
+    observed = told(silent(), service_key=NEW, recovery_count=1)
     spec = CCFRecoveryDecisionSpec(network="bank", token="start-0", action=action, volume=None)
-    plan = decide(replace(seen, decisions=(DecisionView("word", "uid-word", at(0), spec),)))
+    plan = decide(replace(observed, decisions=(DecisionView("word", "uid-word", at(0), spec),)))
     [answer] = [effect for effect in plan.effects if isinstance(effect, fx.AnswerDecision)]
     assert answer.state.value == "Refused"
     assert "out of date" in answer.message
@@ -418,13 +422,13 @@ def test_what_is_decided_from_an_old_status_is_refused(action: Action) -> None:
 
 def test_a_pod_that_answers_is_told_from_one_on_record_by_its_uid() -> None:
     """The pod of a node that is on record may have been made anew under its name."""
-    seen = with_pod(running(), "a", uid="another", ccf=ContainerView(), stage=ContainerView())
-    assert decide(seen).status.outdated is None
+    observed = with_pod(running(), "a", uid="another", ccf=ContainerView(), stage=ContainerView())
+    assert decide(observed).status.outdated is None
 
 
 def test_a_network_that_is_deleted_writes_nothing_older_on_its_way() -> None:
-    seen = replace(told(silent(), service_key=NEW, recovery_count=1), deleting=True)
-    written = [effect.volume for effect in decide(seen).effects if isinstance(effect, fx.AnnotateClaim)]
+    observed = replace(told(silent(), service_key=NEW, recovery_count=1), deleting=True)
+    written = [effect.volume for effect in decide(observed).effects if isinstance(effect, fx.AnnotateClaim)]
     assert "v-a" not in written
     assert written
 
@@ -456,13 +460,13 @@ def test_how_a_pod_is_let_go_whose_end_nobody_reports_is_told() -> None:
 
 
 def test_many_pieces_of_evidence_are_counted() -> None:
-    seen = replace(silent(), config_maps=frozenset(f"bank-{UID[:5]}-{n}" for n in range(100, 120)))
-    assert "and 14 more" in decide(seen).status.message
+    observed = replace(silent(), config_maps=frozenset(f"bank-{UID[:5]}-{n}" for n in range(100, 120)))
+    assert "and 14 more" in decide(observed).status.message
 
 
 def test_what_is_being_taken_away_is_told_of_meanwhile() -> None:
-    seen = with_claim(silent(outdated=Outdated(since=START, next_node=100, next_volume=100)), "v-a", deleting=True)
-    plan = decide(told(seen, volume="v-b", service_key=NEW, recovery_count=1))
+    observed = with_claim(silent(outdated=Outdated(since=START, next_node=100, next_volume=100)), "v-a", deleting=True)
+    plan = decide(told(observed, volume="v-b", service_key=NEW, recovery_count=1))
     assert plan.status.reason == "StatusOutdated"
     assert "replace --subresource=status" in plan.status.next_step
     assert "persistentVolumeReclaimPolicy" in plan.status.next_step

@@ -10,7 +10,7 @@ from ccf_operator.model.labels import VOLUME_ANNOTATION
 from unit.domain.world import World
 
 
-def facts(world: World, volume: str) -> VolumeAnnotation:
+def annotation_of(world: World, volume: str) -> VolumeAnnotation:
     known = read_annotation(world.annotations[volume][VOLUME_ANNOTATION])
     assert known is not None
     return known
@@ -19,7 +19,7 @@ def facts(world: World, volume: str) -> VolumeAnnotation:
 def test_every_volume_of_an_open_service_says_all_that_its_recovery_needs() -> None:
     world = World().running()
     for record in world.status.nodes:
-        known = facts(world, record.volume)
+        known = annotation_of(world, record.volume)
         assert known.node_id == record.node_id
         assert known.service_key == world.service.key
         assert known.service_certificate == f"PEM {world.service.key}"
@@ -51,7 +51,7 @@ def test_an_attempt_changes_nothing_before_it_has_succeeded() -> None:
     assert world.annotations == before
     world.accept()
     world.settle()
-    said = {facts(world, name).recovery_count for name in world.annotations}
+    said = {annotation_of(world, name).recovery_count for name in world.annotations}
     assert said == {1}
 
 
@@ -63,7 +63,7 @@ def test_a_deleted_network_leaves_its_high_water_mark_and_how_its_nodes_ended() 
         world.step()
     world.delete()
     for name in world.claims:
-        known = facts(world, name)
+        known = annotation_of(world, name)
         assert known.high_water_mark == committed
         assert known.disk_kept
 
@@ -75,7 +75,7 @@ def test_a_network_deleted_in_the_middle_of_a_recovery_leaves_no_last_word() -> 
     world.settle()
     assert world.status.attempt is not None
     world.delete()
-    assert {facts(world, name).final for name in world.claims} == {False}
+    assert {annotation_of(world, name).final for name in world.claims} == {False}
 
 
 def test_a_network_deleted_whose_recovered_service_may_have_opened_leaves_no_last_word() -> None:
@@ -91,20 +91,20 @@ def test_a_network_deleted_whose_recovered_service_may_have_opened_leaves_no_las
     else:
         raise AssertionError(world.status.message)
     world.delete()
-    assert {facts(world, name).final for name in world.claims} == {False}
+    assert {annotation_of(world, name).final for name in world.claims} == {False}
 
 
 def test_the_last_word_on_an_adopted_volume_is_taken_back_as_soon_as_it_is_recovered() -> None:
     world = World().running()
     world.delete()
-    assert {facts(world, name).final for name in world.claims} == {True}
+    assert {annotation_of(world, name).final for name in world.claims} == {True}
     world.create_again()
     world.settle()
     assert world.status.orphaned_volumes is not None
     world.decide(Action.ADOPT, world.status.orphaned_volumes.token or "")
     world.step()
     assert world.status.attempt is not None
-    assert {facts(world, name).final for name in world.claims} == {False}
+    assert {annotation_of(world, name).final for name in world.claims} == {False}
 
 
 def test_what_no_operator_has_written_is_not_believed() -> None:
@@ -120,8 +120,8 @@ def test_what_no_operator_has_written_is_not_believed() -> None:
 @pytest.mark.parametrize("field", ["nextGeneration", "nextNode", "nextVolume"])
 @pytest.mark.parametrize(("number", "believed"), [(10**9, True), (10**9 + 1, False), (10**30, False), (-1, False)])
 def test_numbers_that_no_operator_has_given_are_not_believed(field: str, number: int, believed: bool) -> None:
-    facts = {"serviceCertificate": "x", "serviceKey": "y", field: number}
-    assert (read_annotation(json.dumps(facts)) is not None) == believed
+    annotation = {"serviceCertificate": "x", "serviceKey": "y", field: number}
+    assert (read_annotation(json.dumps(annotation)) is not None) == believed
 
 
 def test_a_generation_that_no_operator_has_written_is_not_believed() -> None:

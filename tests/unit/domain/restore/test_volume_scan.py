@@ -23,7 +23,7 @@ from unit.domain.given import START, at, claim, context, pod, spec
 
 CLAIM = claim("v-x")
 UNREPORTED = ContainerView()
-FACTS = {"lineage": [0], "serviceKey": "0" * 64, "serviceCertificate": "PEM", "recoveryCount": 0}
+ANNOTATION = {"lineage": [0], "serviceKey": "0" * 64, "serviceCertificate": "PEM", "recoveryCount": 0}
 ENDED_AT = at(100)
 PLACED_AFTER = UNPLACED.total_seconds()
 
@@ -40,14 +40,14 @@ def said(message: dict[str, Any] | str) -> ContainerView:
 
 def given_up(scanner: PodView | None, seconds: float, of: ClaimView = CLAIM) -> str | None:
     """Why the volume is given up so many seconds after it was first to be read."""
-    seen = context(
+    ctx = context(
         NetworkStatus(),
         after=seconds,
         pods={scanner.name: scanner} if scanner is not None else {},
         claims={of.name: of},
         spec=spec(recovery={"startDeadline": "3m", "candidateDeadline": "5m"}),
     )
-    return scan_failure(seen, of, START)
+    return scan_failure(ctx, of, START)
 
 
 @pytest.mark.parametrize(
@@ -60,7 +60,7 @@ def given_up(scanner: PodView | None, seconds: float, of: ClaimView = CLAIM) -> 
         (scanner(unschedulable="no machine has the volume"), PLACED_AFTER, "no machine has the volume"),
         (scanner(ContainerView(running=True, started_at=at(40))), 1840, "comes no further"),
         (scanner(ContainerView(running=True)), 1800, "comes no further"),
-        (scanner(said({"facts": FACTS, "problems": []})), 280, "onto its claim"),
+        (scanner(said({"facts": ANNOTATION, "problems": []})), 280, "onto its claim"),
     ],
     ids=[
         "no pod can be made",
@@ -101,9 +101,9 @@ READS = scanner(ContainerView(running=True, started_at=START))
 def test_a_reading_may_last_as_long_as_it_comes_further() -> None:
     known = OrphanedVolume(name=CLAIM.name, uid=CLAIM.uid, reading_since=START)
     for after in range(0, 10_000, 290):
-        work = scanning(READS, after, read={READS.name: ReadProgress(after, 10_000)})
-        known.read = scan_progress(work, CLAIM, known)
-        assert scan_failure(work, CLAIM, START, known.read) is None
+        ctx = scanning(READS, after, read={READS.name: ReadProgress(after, 10_000)})
+        known.read = scan_progress(ctx, CLAIM, known)
+        assert scan_failure(ctx, CLAIM, START, known.read) is None
     stuck = scanning(READS, 9_860 + 301, read={READS.name: ReadProgress(9_860, 10_000)})
     assert "comes no further" in (scan_failure(stuck, CLAIM, START, scan_progress(stuck, CLAIM, known)) or "")
 
@@ -135,16 +135,16 @@ SPEC_DIGEST = scanner_digest(spec(), "operator:1")
     ],
 )  # fmt: skip
 def test_another_pod_reads_in_the_place_of_one_that_did_not_become(of: PodView, after: float, makes_way: bool) -> None:
-    work = scanning(of, after)
-    assert (DeletePod(pod=of.name, uid=of.uid) in scan_changes(work, [CLAIM])) is makes_way
+    ctx = scanning(of, after)
+    assert (DeletePod(pod=of.name, uid=of.uid) in scan_changes(ctx, [CLAIM])) is makes_way
 
 
 @pytest.mark.parametrize(("key", "count"), [("0" * 64, 0), ("f" * 64, 5)], ids=["the same service", "a later one"])
 def test_how_often_a_service_was_recovered_its_ledger_says_and_not_its_claim(key: str, count: int) -> None:
-    written = {**FACTS, "serviceKey": key, "recoveryCount": 5, "highWaterMark": "2.9"}
+    written = {**ANNOTATION, "serviceKey": key, "recoveryCount": 5, "highWaterMark": "2.9"}
     annotated = replace(CLAIM, annotations={VOLUME_ANNOTATION: json.dumps(written)})
-    work = scanning(scanner(said({"facts": FACTS, "problems": []})), 200)
-    changes = scan_changes(work, [annotated])
+    ctx = scanning(scanner(said({"facts": ANNOTATION, "problems": []})), 200)
+    changes = scan_changes(ctx, [annotated])
     [known] = [read_annotation(effect.annotation) for effect in changes if isinstance(effect, AnnotateClaim)]
     assert known is not None
     assert (known.recovery_count, known.service_key, known.high_water_mark) == (count, key, TxID(2, 9))

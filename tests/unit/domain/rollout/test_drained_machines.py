@@ -61,39 +61,39 @@ def drain(
         name: replace(one, machine=None, unschedulable="0/3 nodes") if name in unplaced else one
         for name, one in observation(known).pods.items()
     }
-    seen = {f"m-{name}": machine(f"m-{name}", cordoned=f"m-{name}" in machines) for name in "abcn"}
-    work = context(
+    observed_machines = {f"m-{name}": machine(f"m-{name}", cordoned=f"m-{name}" in machines) for name in "abcn"}
+    ctx = context(
         known,
         after=after,
         answers=said or quorum("a", "b", "c"),
         spec=spec(rollout=how),
-        machines=seen,
+        machines=observed_machines,
         pods=pods,
     )
-    return work, scale_and_replace_nodes(work, view(work))
+    return ctx, scale_and_replace_nodes(ctx, view(ctx))
 
 
-def planned(work: Context) -> int:
-    return sum(one.name.startswith("bank-") for one in work.status.nodes)
+def planned(ctx: Context) -> int:
+    return sum(one.name.startswith("bank-") for one in ctx.status.nodes)
 
 
-def rollout_of(work: Context) -> RolloutStatus:
-    assert work.status.rollout is not None
-    return work.status.rollout
+def rollout_of(ctx: Context) -> RolloutStatus:
+    assert ctx.status.rollout is not None
+    return ctx.status.rollout
 
 
 def test_a_node_whose_machine_is_drained_gets_a_successor() -> None:
-    work, changes = drain("m-b")
-    assert planned(work) == 1
+    ctx, changes = drain("m-b")
+    assert planned(ctx) == 1
     assert changes.remove == ()
-    assert (rollout_of(work).phase, rollout_of(work).drained_machines) == (RolloutPhase.STARTING_NODE, ["m-b"])
+    assert (rollout_of(ctx).phase, rollout_of(ctx).drained_machines) == (RolloutPhase.STARTING_NODE, ["m-b"])
 
 
 def test_it_goes_as_the_successor_is_trusted() -> None:
-    work, changes = drain("m-c", nodes=[*ABC, NEW], said=WAITS)
+    ctx, changes = drain("m-c", nodes=[*ABC, NEW], said=WAITS)
     assert [one.name for one in changes.trust] == ["n"]
     assert changes.remove == (node_id("c"),)
-    assert planned(work) == 0
+    assert planned(ctx) == 0
 
 
 def test_the_primary_goes_last_of_those_whose_machines_are_drained_and_before_nodes_that_are_only_outdated() -> None:
@@ -105,37 +105,37 @@ def test_the_primary_goes_last_of_those_whose_machines_are_drained_and_before_no
 
 @pytest.mark.parametrize("verdict", [Verdict.DEGRADED, Verdict.SUSPECTED, Verdict.UNKNOWN])
 def test_nothing_is_replaced_where_the_network_is_not_well(verdict: Verdict) -> None:
-    work, changes = drain("m-b", verdict=verdict)
-    assert (planned(work), changes.remove, rollout_of(work).phase) == (0, (), RolloutPhase.WAITING)
+    ctx, changes = drain("m-b", verdict=verdict)
+    assert (planned(ctx), changes.remove, rollout_of(ctx).phase) == (0, (), RolloutPhase.WAITING)
 
 
 def test_a_drain_that_is_cancelled_is_taken_back_before_the_successor_is_trusted() -> None:
     begun, _ = drain("m-b")
-    work, changes = drain(nodes=[*ABC, NEW], said=WAITS, before=rollout_of(begun))
+    ctx, changes = drain(nodes=[*ABC, NEW], said=WAITS, before=rollout_of(begun))
     assert (changes.trust, changes.remove) == ((), ())
-    assert [one.name for one in work.status.nodes if one.stop is not None] == ["n"]
-    assert rollout_of(work).phase is RolloutPhase.COMPLETE
+    assert [one.name for one in ctx.status.nodes if one.stop is not None] == ["n"]
+    assert rollout_of(ctx).phase is RolloutPhase.COMPLETE
 
 
 UNPLACED = NEW.model_copy(update={"machine": None, "state": PodState.UNSCHEDULED, "state_since": at(0)})
 
 
 def test_what_stands_in_the_way_of_a_drain_is_named() -> None:
-    work, _ = drain("m-b", nodes=[*ABC, UNPLACED], after=20)
-    assert rollout_of(work).phase is RolloutPhase.WAITING
-    assert rollout_of(work).message.startswith("m-b is being drained, and no other machine can take n (0/3 nodes)")
+    ctx, _ = drain("m-b", nodes=[*ABC, UNPLACED], after=20)
+    assert rollout_of(ctx).phase is RolloutPhase.WAITING
+    assert rollout_of(ctx).message.startswith("m-b is being drained, and no other machine can take n (0/3 nodes)")
 
 
 def test_a_node_that_gives_up_meanwhile_does_not_stop_it() -> None:
     begun, _ = drain("m-b")
     ended = {"evidence": "ContainerTerminated", "at": at(9), "exit_code": 134, "message": "abort"}
     gone = made_of("c", joined_at=at(0), machine=on("m-c"), ended=ended)
-    work, _ = drain("m-b", nodes=[*ABC[:2], gone], before=rollout_of(begun), verdict=Verdict.DEGRADED, after=10)
-    assert (rollout_of(work).phase, rollout_of(work).failure) == (RolloutPhase.WAITING, None)
+    ctx, _ = drain("m-b", nodes=[*ABC[:2], gone], before=rollout_of(begun), verdict=Verdict.DEGRADED, after=10)
+    assert (rollout_of(ctx).phase, rollout_of(ctx).failure) == (RolloutPhase.WAITING, None)
 
 
-def least(work: Context) -> int | None:
-    return min_available(work, evictable_nodes(work))
+def least(ctx: Context) -> int | None:
+    return min_available(ctx, evictable_nodes(ctx))
 
 
 def test_one_may_be_evicted_while_no_machine_is_seen_to_be_drained_unless_the_spec_says_otherwise() -> None:
@@ -172,9 +172,9 @@ def test_no_drain_waits_for_a_new_node_that_does_not_come_but_for_one_that_reads
     state: str, kept: int
 ) -> None:
     stuck = NEW.model_copy(update={"state": PodState(state), "state_since": at(0)})
-    work, _ = drain("m-b", nodes=[*ABC, stuck], after=200)
-    assert least(work) == kept
-    assert ("the drain may take its node away" in rollout_of(work).message) == (kept == 2)
+    ctx, _ = drain("m-b", nodes=[*ABC, stuck], after=200)
+    assert least(ctx) == kept
+    assert ("the drain may take its node away" in rollout_of(ctx).message) == (kept == 2)
 
 
 def test_nor_for_one_that_runs_and_that_the_primary_never_hears_of() -> None:
@@ -195,10 +195,10 @@ def test_nor_where_no_node_of_the_spec_may_be_started() -> None:
 
 def test_nor_for_the_next_where_several_have_failed() -> None:
     failures = JoinFailures(count=3, last_at=at(0))
-    work = context(status(*ABC, configuration=configuration("a", "b", "c"), join_failures=failures))
-    assert least(work) == 2
+    ctx = context(status(*ABC, configuration=configuration("a", "b", "c"), join_failures=failures))
+    assert least(ctx) == 2
 
 
 def test_where_machines_cannot_be_read_no_drain_is_seen_and_none_held_up() -> None:
-    work = context(status(*ABC, configuration=configuration("a", "b", "c")), machines=None)
-    assert least(work) == 2
+    ctx = context(status(*ABC, configuration=configuration("a", "b", "c")), machines=None)
+    assert least(ctx) == 2

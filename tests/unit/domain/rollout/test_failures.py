@@ -30,8 +30,8 @@ def failures(count: int, **fields: Any) -> JoinFailures:
     ],
 )
 def test_new_nodes_that_cannot_join_stop_a_rollout(known: JoinFailures | None, fails: bool) -> None:
-    work = context(status(join_failures=known), spec=NEW)
-    assert (find_failure(work, at(0)) is not None) is fails
+    ctx = context(status(join_failures=known), spec=NEW)
+    assert (find_failure(ctx, at(0)) is not None) is fails
 
 
 def test_members_must_allow_new_code() -> None:

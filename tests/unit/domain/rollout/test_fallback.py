@@ -20,13 +20,13 @@ NO_IMAGE = pod("n", ccf=ContainerView(waiting_reason="ErrImagePull"))
 ASKED = Revision(image="ccf:8", command=spec().command)
 
 
-def found(known: NetworkStatus, image: str = "ccf:8", **seen: Any) -> Fallback | None:
-    work = context(known, spec=spec(image=image, ccfVersion=None), **seen)
-    before = work.fallback
-    work.status.fallback = find_fallback(work)
-    work.apply(*fallback_events(work, before))
-    assert (work.node_spec.image != image) is (work.status.fallback is not None and work.status.fallback.is_used)
-    return work.status.fallback
+def found(known: NetworkStatus, image: str = "ccf:8", **observed: Any) -> Fallback | None:
+    ctx = context(known, spec=spec(image=image, ccfVersion=None), **observed)
+    before = ctx.fallback
+    ctx.status.fallback = find_fallback(ctx)
+    ctx.apply(*fallback_events(ctx, before))
+    assert (ctx.node_spec.image != image) is (ctx.status.fallback is not None and ctx.status.fallback.is_used)
+    return ctx.status.fallback
 
 
 def network(*more: NodeRecord, **fields: Any) -> NetworkStatus:

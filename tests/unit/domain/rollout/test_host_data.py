@@ -48,9 +48,9 @@ def refused(why: str, output: ProbeOutput | None, after: float = 0) -> Context:
     return context(known, spec=wanted, pods=pods, probes=probes, after=after)
 
 
-def told(work: Context) -> tuple[str, str | None]:
+def told(ctx: Context) -> tuple[str, str | None]:
     """The next step, and its command."""
-    step = advise_on_rollout(work)
+    step = advise_on_rollout(ctx)
     assert step is not None
     assert step.required is not None
     return step.words, step.required.command
@@ -66,18 +66,18 @@ def told(work: Context) -> tuple[str, str | None]:
 def test_members_are_told_the_value_that_the_refused_node_has_logged(
     why: str, action: str, args: dict[str, str]
 ) -> None:
-    work = refused(why, ProbeOutput(line()))
-    work.status.join_failures = decide(work.observation).status.join_failures
-    words, command = told(work)
+    ctx = refused(why, ProbeOutput(line()))
+    ctx.status.join_failures = decide(ctx.observation).status.join_failures
+    words, command = told(ctx)
     assert action in words
     assert next(iter(args.values())) in words
     assert json.loads(shlex.split(command or "")[1]) == {"actions": [{"name": action, "args": args}]}
 
 
 def test_a_log_that_does_not_tell_leaves_them_the_name_of_the_action() -> None:
-    work = refused("Quote host data is not authorised", ProbeOutput(problem="forbidden"))
-    work.status.join_failures = with_attested_code(work)
-    words, command = told(work)
+    ctx = refused("Quote host data is not authorised", ProbeOutput(problem="forbidden"))
+    ctx.status.join_failures = with_attested_code(ctx)
+    words, command = told(ctx)
     assert "add_snp_host_data" in words
     assert command is None
 

@@ -67,17 +67,17 @@ def roll_out(
         rollout=before,
         high_water_mark=HighWaterMark(tx_id=TxID.parse(committed), service=OLD, seen_at=at(0)),
     )
-    work = context(known, answers=said or quorum("a", "b", "c"), spec=spec(image=image, rollout=how))
-    work.status.fallback = find_fallback(work)
-    return work, scale_and_replace_nodes(work, view(work))
+    ctx = context(known, answers=said or quorum("a", "b", "c"), spec=spec(image=image, rollout=how))
+    ctx.status.fallback = find_fallback(ctx)
+    return ctx, scale_and_replace_nodes(ctx, view(ctx))
 
 
-def planned(work: Context) -> list[str | None]:
-    return [one.image for one in work.status.nodes if one.name.startswith("bank-")]
+def planned(ctx: Context) -> list[str | None]:
+    return [one.image for one in ctx.status.nodes if one.name.startswith("bank-")]
 
 
-def phase_of(work: Context) -> RolloutPhase | None:
-    return work.status.rollout.phase if work.status.rollout is not None else None
+def phase_of(ctx: Context) -> RolloutPhase | None:
+    return ctx.status.rollout.phase if ctx.status.rollout is not None else None
 
 
 def waiting(**fields: Any) -> dict[str, NodeAnswers]:
@@ -85,74 +85,74 @@ def waiting(**fields: Any) -> dict[str, NodeAnswers]:
 
 
 def test_it_begins_with_one_new_node() -> None:
-    work, changes = roll_out(ABC)
-    assert planned(work) == ["ccf:8"]
+    ctx, changes = roll_out(ABC)
+    assert planned(ctx) == ["ccf:8"]
     assert (changes.trust, changes.remove) == ((), ())
-    assert phase_of(work) is RolloutPhase.STARTING_NODE
+    assert phase_of(ctx) is RolloutPhase.STARTING_NODE
 
 
 def test_where_all_is_as_the_spec_wants_nothing_happens() -> None:
-    work, changes = roll_out(ABC, image="ccf:7")
-    assert (planned(work), work.status.rollout, changes) == ([], None, MembershipChanges(spare=changes.spare))
+    ctx, changes = roll_out(ABC, image="ccf:7")
+    assert (planned(ctx), ctx.status.rollout, changes) == ([], None, MembershipChanges(spare=changes.spare))
 
 
 @pytest.mark.parametrize("verdict", [Verdict.DEGRADED, Verdict.SUSPECTED, Verdict.UNKNOWN])
 def test_it_does_not_begin_where_the_network_is_not_well(verdict: Verdict) -> None:
-    work, _ = roll_out(ABC, verdict=verdict)
-    assert planned(work) == []
-    assert phase_of(work) is RolloutPhase.WAITING
+    ctx, _ = roll_out(ABC, verdict=verdict)
+    assert planned(ctx) == []
+    assert phase_of(ctx) is RolloutPhase.WAITING
 
 
 def test_nor_while_a_node_catches_up_or_is_being_stopped() -> None:
-    work, _ = roll_out([*ABC[:2], made_of("c")])
-    assert (planned(work), phase_of(work)) == ([], RolloutPhase.CATCHING_UP)
-    work, _ = roll_out([*ABC, made_of("x", joined_at=at(0))])
-    assert (planned(work), phase_of(work)) == ([], RolloutPhase.STOPPING_NODE)
+    ctx, _ = roll_out([*ABC[:2], made_of("c")])
+    assert (planned(ctx), phase_of(ctx)) == ([], RolloutPhase.CATCHING_UP)
+    ctx, _ = roll_out([*ABC, made_of("x", joined_at=at(0))])
+    assert (planned(ctx), phase_of(ctx)) == ([], RolloutPhase.STOPPING_NODE)
 
 
 def test_an_image_that_is_refused_replaces_nothing() -> None:
     newer = [one.model_copy(update={"ccf_version": "7.0.20"}) for one in ABC]
-    work, _ = roll_out(newer)
-    assert (planned(work), phase_of(work)) == ([], RolloutPhase.WAITING)
+    ctx, _ = roll_out(newer)
+    assert (planned(ctx), phase_of(ctx)) == ([], RolloutPhase.WAITING)
 
 
 def test_an_image_of_an_older_major_version_that_the_spec_goes_back_to_replaces_nothing_and_says_why() -> None:
     new, *old = (made_of(name, f"ccf:{number}", joined_at=at(0)) for name, number in (("a", 8), ("b", 7), ("c", 7)))
     versions = {"ccf:7": "6.0.28", "ccf:8": "7.0.22"}
     nodes = [one.model_copy(update={"ccf_version": versions[one.image or ""]}) for one in (new, *old)]
-    work, _ = roll_out(nodes, versions=("6.0.28", "7.0.22"), image="ccf:7")
-    assert (planned(work), phase_of(work)) == ([], RolloutPhase.WAITING)
-    assert work.status.rollout is not None
-    assert "nodes of CCF 7.0.22 have joined, and nodes of ccf:7 cannot" in work.status.rollout.message
+    ctx, _ = roll_out(nodes, versions=("6.0.28", "7.0.22"), image="ccf:7")
+    assert (planned(ctx), phase_of(ctx)) == ([], RolloutPhase.WAITING)
+    assert ctx.status.rollout is not None
+    assert "nodes of CCF 7.0.22 have joined, and nodes of ccf:7 cannot" in ctx.status.rollout.message
 
 
 def test_one_can_go_back_to_the_release_before_beside_a_new_node_that_runs() -> None:
     new = made_of("a", "ccf:8", joined_at=at(0), ccf_version="7.0.22")
     old = [one.model_copy(update={"ccf_version": "7.0.14"}) for one in ABC[1:]]
-    work, _ = roll_out([new, *old], image="ccf:7")
-    assert (planned(work), phase_of(work)) == (["ccf:7"], RolloutPhase.STARTING_NODE)
+    ctx, _ = roll_out([new, *old], image="ccf:7")
+    assert (planned(ctx), phase_of(ctx)) == (["ccf:7"], RolloutPhase.STARTING_NODE)
 
 
 def test_the_new_node_is_trusted_as_an_old_one_goes() -> None:
-    work, changes = roll_out([*ABC, NEW], waiting())
+    ctx, changes = roll_out([*ABC, NEW], waiting())
     assert [one.name for one in changes.trust] == ["n"]
     assert changes.remove == (node_id("b"),)
-    assert phase_of(work) is RolloutPhase.REPLACING_NODE
-    assert work.status.rollout is not None
-    assert work.status.rollout.remove == [node_id("b")]
+    assert phase_of(ctx) is RolloutPhase.REPLACING_NODE
+    assert ctx.status.rollout is not None
+    assert ctx.status.rollout.remove == [node_id("b")]
 
 
 def test_it_waits_for_one_that_has_fallen_behind() -> None:
-    work, changes = roll_out([*ABC, NEW], waiting(), committed="2.21")
-    assert (changes.trust, changes.remove, phase_of(work)) == ((), (), RolloutPhase.CATCHING_UP)
+    ctx, changes = roll_out([*ABC, NEW], waiting(), committed="2.21")
+    assert (changes.trust, changes.remove, phase_of(ctx)) == ((), (), RolloutPhase.CATCHING_UP)
 
 
 def test_a_pause_leaves_the_nodes_and_the_one_that_waits_as_they_are() -> None:
-    work, changes = roll_out([*ABC, NEW], waiting(), paused=True)
-    assert (changes.trust, changes.remove, phase_of(work)) == ((), (), RolloutPhase.PAUSED)
-    assert [one.name for one in work.status.nodes if one.stop is not None] == []
-    assert work.status.rollout is not None
-    assert work.status.rollout.waiting == [node_id("n")]
+    ctx, changes = roll_out([*ABC, NEW], waiting(), paused=True)
+    assert (changes.trust, changes.remove, phase_of(ctx)) == ((), (), RolloutPhase.PAUSED)
+    assert [one.name for one in ctx.status.nodes if one.stop is not None] == []
+    assert ctx.status.rollout is not None
+    assert ctx.status.rollout.waiting == [node_id("n")]
 
 
 def test_a_pause_does_not_keep_the_dead_from_being_replaced() -> None:
@@ -166,63 +166,63 @@ FAILED = RolloutFailure(message="they crash", revision=NEW_KIND.digest or "")
 
 
 def test_one_that_has_stopped_lets_new_nodes_go_and_replaces_the_dead_by_the_kind_of_before() -> None:
-    work, changes = roll_out([*ABC, NEW], waiting(), before=rollout(failure=FAILED))
-    assert (changes.trust, changes.remove, phase_of(work)) == ((), (), RolloutPhase.STOPPED)
-    assert [one.name for one in work.status.nodes if one.stop is not None] == ["n"]
-    assert (work.node_spec.image, work.spec.image) == ("ccf:7", "ccf:8")
+    ctx, changes = roll_out([*ABC, NEW], waiting(), before=rollout(failure=FAILED))
+    assert (changes.trust, changes.remove, phase_of(ctx)) == ((), (), RolloutPhase.STOPPED)
+    assert [one.name for one in ctx.status.nodes if one.stop is not None] == ["n"]
+    assert (ctx.node_spec.image, ctx.spec.image) == ("ccf:7", "ccf:8")
 
 
 def test_it_goes_on_when_a_person_resumes_it_or_the_spec_is_another() -> None:
-    work, _ = roll_out(ABC, before=rollout(failure=FAILED), resumedAt="now")
-    assert planned(work) == ["ccf:8"]
-    work, _ = roll_out(ABC, before=rollout(failure=FAILED), image="ccf:9")
-    assert planned(work) == ["ccf:9"]
-    assert work.status.rollout is not None
-    assert work.status.rollout.previous == OLD_KIND
+    ctx, _ = roll_out(ABC, before=rollout(failure=FAILED), resumedAt="now")
+    assert planned(ctx) == ["ccf:8"]
+    ctx, _ = roll_out(ABC, before=rollout(failure=FAILED), image="ccf:9")
+    assert planned(ctx) == ["ccf:9"]
+    assert ctx.status.rollout is not None
+    assert ctx.status.rollout.previous == OLD_KIND
 
 
 def test_to_go_back_is_a_rollout_too() -> None:
     half = [made_of("a", "ccf:8", joined_at=at(0)), *ABC[1:]]
-    work, _ = roll_out(half, before=rollout(failure=FAILED), image="ccf:7")
-    assert planned(work) == ["ccf:7"]
-    assert work.status.rollout is not None
-    assert (work.status.rollout.rollback, work.status.rollout.failure) == (True, None)
+    ctx, _ = roll_out(half, before=rollout(failure=FAILED), image="ccf:7")
+    assert planned(ctx) == ["ccf:7"]
+    assert ctx.status.rollout is not None
+    assert (ctx.status.rollout.rollback, ctx.status.rollout.failure) == (True, None)
 
 
 @pytest.mark.parametrize("image", ["ccf:8", "ccf:9"])
 def test_what_a_person_has_gone_back_from_is_not_what_the_next_rollout_goes_back_to(image: str) -> None:
     half = [made_of("a", "ccf:8", joined_at=at(0)), *ABC[1:]]
-    work, _ = roll_out(half, before=rollout(previous=NEW_KIND, to=OLD_KIND, rollback=True), image=image)
-    assert work.status.rollout is not None
-    assert (work.status.rollout.previous, work.status.rollout.rollback) == (OLD_KIND, False)
+    ctx, _ = roll_out(half, before=rollout(previous=NEW_KIND, to=OLD_KIND, rollback=True), image=image)
+    assert ctx.status.rollout is not None
+    assert (ctx.status.rollout.previous, ctx.status.rollout.rollback) == (OLD_KIND, False)
 
 
 def test_it_is_complete_when_no_old_node_is_left() -> None:
     new = [made_of(name, "ccf:8", joined_at=at(0)) for name in "abc"]
-    work, _ = roll_out(new, before=rollout())
-    assert work.status.rollout is not None
-    assert (phase_of(work), work.status.rollout.done) == (RolloutPhase.COMPLETE, 3)
+    ctx, _ = roll_out(new, before=rollout())
+    assert ctx.status.rollout is not None
+    assert (phase_of(ctx), ctx.status.rollout.done) == (RolloutPhase.COMPLETE, 3)
 
 
 def test_it_is_not_complete_while_an_election_could_bring_the_last_old_node_back() -> None:
     new = [made_of(name, "ccf:8", joined_at=at(0)) for name in "abn"]
     configs = (config(*"abcn"), config(*"abn", seqno=21))
     said = {name: answers(name, configs=configs, primary="a", acks=dict.fromkeys("abcn", 20)) for name in "abcn"}
-    work, _ = roll_out([*new, ABC[2]], said, before=rollout())
-    assert phase_of(work) is RolloutPhase.REPLACING_NODE
+    ctx, _ = roll_out([*new, ABC[2]], said, before=rollout())
+    assert phase_of(ctx) is RolloutPhase.REPLACING_NODE
 
 
 def test_what_is_left_to_replace_for_another_reason_is_a_rollout_of_its_own() -> None:
     new = [made_of(name, "ccf:8", joined_at=at(0)) for name in "abc"]
-    work, _ = roll_out(new, before=rollout(), replace=["b"])
-    assert work.status.rollout is not None
-    assert work.status.rollout.previous.image == "ccf:8", "no failure from now on leads back to what nobody runs"
+    ctx, _ = roll_out(new, before=rollout(), replace=["b"])
+    assert ctx.status.rollout is not None
+    assert ctx.status.rollout.previous.image == "ccf:8", "no failure from now on leads back to what nobody runs"
 
 
 def test_a_recovery_comes_first() -> None:
-    work = context(status(record("a"), rollout=rollout()))
-    work.status.rollout = suspended_rollout(work)
-    assert phase_of(work) is RolloutPhase.WAITING
-    work = context(status(record("a"), rollout=rollout(phase="Complete")))
-    work.status.rollout = suspended_rollout(work)
-    assert phase_of(work) is RolloutPhase.COMPLETE
+    ctx = context(status(record("a"), rollout=rollout()))
+    ctx.status.rollout = suspended_rollout(ctx)
+    assert phase_of(ctx) is RolloutPhase.WAITING
+    ctx = context(status(record("a"), rollout=rollout(phase="Complete")))
+    ctx.status.rollout = suspended_rollout(ctx)
+    assert phase_of(ctx) is RolloutPhase.COMPLETE

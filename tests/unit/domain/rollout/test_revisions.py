@@ -35,17 +35,17 @@ def test_what_replaces_a_node(node: NodeRecord, wanted: dict[str, Any], replaced
 
 def test_the_oldest_goes_first_and_the_primary_last() -> None:
     of = [made_of("a"), made_of("b", planned_at=at(9)), made_of("c", planned_at=at(5)), made_of("n", "ccf:8")]
-    work = context(status(*of), answers=quorum("a", "b", "c", "n"), spec=spec(image="ccf:8"))
-    assert [one.name for one in nodes_to_replace(work, view(work))] == ["c", "b", "a"]
+    ctx = context(status(*of), answers=quorum("a", "b", "c", "n"), spec=spec(image="ccf:8"))
+    assert [one.name for one in nodes_to_replace(ctx, view(ctx))] == ["c", "b", "a"]
 
 
 def test_nodes_of_an_earlier_operator_are_known_by_the_spec_they_were_planned_from() -> None:
     same = made_of("a", revision=None, spec_digest=pod_spec_digest(spec()))
     other = made_of("b", revision=None, spec_digest="of another")
-    work = context(status(same, other))
-    for one in work.live_nodes():
-        one.revision = known_revision(work, one)
-    assert [one.revision for one in work.status.nodes] == [revision_digest(spec()), None]
+    ctx = context(status(same, other))
+    for one in ctx.live_nodes():
+        one.revision = known_revision(ctx, one)
+    assert [one.revision for one in ctx.status.nodes] == [revision_digest(spec()), None]
 
 
 @pytest.mark.parametrize(

@@ -15,10 +15,10 @@ from unit.domain.given import OLD, at, context, node_id, quorum, record, status,
 def test_a_ledger_that_has_rotted_counts_where_that_of_the_primary_is_whole(rotten: str, unhealthy: str) -> None:
     nodes, rot = [record(name) for name in "abc"], LedgerCheck(at=at(0), generation=0, damage="rot")
     volumes = [volume(one.volume, check=rot if one.name in rotten else None) for one in nodes]
-    work = context(status(*nodes, volumes=volumes), answers=quorum("a", "b", "c"))
-    for judged, health in judge_health(work, view(work)):
+    ctx = context(status(*nodes, volumes=volumes), answers=quorum("a", "b", "c"))
+    for judged, health in judge_health(ctx, view(ctx)):
         judged.unhealthy = health
-    assert "".join(one.name for one in work.status.nodes if one.unhealthy) == unhealthy
+    assert "".join(one.name for one in ctx.status.nodes if one.unhealthy) == unhealthy
 
 
 @pytest.mark.parametrize(("lag", "replaced"), [(0, False), (4, False), (5, True), (9, True)])
@@ -31,10 +31,10 @@ def test_a_node_that_comes_nearer_is_given_its_time(lag: int, replaced: bool) ->
     said["a"] = replace(said["a"], consensus=replace(consensus, acks=acks))
     slow = record("c", unhealthy=Unhealthy(reason=UnhealthyReason.LAGGING, since=at(-3600), lag=5))
     mark = HighWaterMark(tx_id=commit, service=OLD, seen_at=at(0))
-    work = context(status(record("a"), record("b"), slow, high_water_mark=mark), answers=said)
-    for judged, health in judge_health(work, view(work)):
+    ctx = context(status(record("a"), record("b"), slow, high_water_mark=mark), answers=said)
+    for judged, health in judge_health(ctx, view(ctx)):
         judged.unhealthy = health
-    assert is_unhealthy_for_long(work, work.status.nodes[2]) is replaced
+    assert is_unhealthy_for_long(ctx, ctx.status.nodes[2]) is replaced
 
 
 @pytest.mark.parametrize(("wrong", "unhealthy"), [("", ""), ("a", "a"), ("b", "b"), ("ab", ""), ("abc", "")])
@@ -42,15 +42,15 @@ def test_a_wrong_clock_counts_where_most_are_right(wrong: str, unhealthy: str) -
     nodes = [record(name) for name in "abc"]
     checks = {n: LedgerCheck(at=at(0), generation=0, clock_skew_seconds=-900 if n in wrong else None) for n in "abc"}
     volumes = [volume(one.volume, check=checks[one.name]) for one in nodes]
-    work = context(status(*nodes, volumes=volumes), answers=quorum("a", "b", "c"))
-    for judged, health in judge_health(work, view(work)):
+    ctx = context(status(*nodes, volumes=volumes), answers=quorum("a", "b", "c"))
+    for judged, health in judge_health(ctx, view(ctx)):
         judged.unhealthy = health
-    assert "".join(one.name for one in work.status.nodes if one.unhealthy) == unhealthy
+    assert "".join(one.name for one in ctx.status.nodes if one.unhealthy) == unhealthy
 
 
 @pytest.mark.parametrize(("checked", "replaced"), [(-3601, False), (-60, True)])
 def test_a_clock_must_be_wrong_twice(checked: int, replaced: bool) -> None:
     node = record("a", unhealthy=Unhealthy(reason=UnhealthyReason.CLOCK_SKEWED, since=at(-3600)))
     check = LedgerCheck(at=at(checked), generation=0, clock_skew_seconds=900)
-    work = context(status(node, volumes=[volume(node.volume, check=check)]), answers=quorum("a"))
-    assert is_unhealthy_for_long(work, node) is replaced
+    ctx = context(status(node, volumes=[volume(node.volume, check=check)]), answers=quorum("a"))
+    assert is_unhealthy_for_long(ctx, node) is replaced

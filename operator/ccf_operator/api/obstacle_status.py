@@ -89,3 +89,13 @@ class Obstacle(StatusModel):
         default=None, description="Of a volume that is too full: how many bytes more must be free, where that is known."
     )
     since: Moment = Field(description="Since when it stands.")
+
+    @property
+    def object_kind(self) -> str:
+        """The kind in `object`."""
+        return self.object.partition(" ")[0]
+
+    @property
+    def object_name(self) -> str:
+        """The name in `object`."""
+        return self.object.partition(" ")[2]

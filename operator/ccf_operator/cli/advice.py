@@ -97,7 +97,7 @@ def advise(network: Network, flags: Sequence[str] = ()) -> Advice:
             "A person has started a recovery: the nodes are ended, and what they leave is recovered.",
             ((command("recovery", "abort", name), "calls it off, until nodes are being ended"),),
         )
-    if phase in _BY_ITSELF and not status.next_step:
+    if phase in _BY_ITSELF and required is None:
         return Advice(NOBODY, _BY_ITSELF[phase])
     if required is not None and required.actor is Actor.MEMBERS:
         step = (command("proposals", name), "what has been proposed")
@@ -116,6 +116,7 @@ def advise(network: Network, flags: Sequence[str] = ()) -> Advice:
                 (command("recovery", "start", name), "if you cannot wait: ends all nodes, recovers what they leave"),
             ),
         )
+    # Not by `required`: a blocked network may have something to say that asks nobody for anything.
     if status.next_step:
         return Advice(ON_CALL, sentence(status.next_step))
     return Advice(NOBODY, "Nothing needs to be done.")

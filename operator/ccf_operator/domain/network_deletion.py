@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from datetime import datetime
 
-from ccf_operator.domain.cluster.deletions import Deletion
 from ccf_operator.domain.cluster.pod_release import pods_holding_claims
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import DeletePod, Effect, ReleasePod, RemoveFinalizer
@@ -34,15 +33,6 @@ def termination_changes(context: ReadOnlyContext) -> Iterator[Effect]:
     yield from final_annotations(context)
     if not held:
         yield RemoveFinalizer()
-
-
-def volume_commands(context: ReadOnlyContext, taken: Deletion | None) -> str:
-    """What can be done about ledgers that would go with the last pods: keep them, or say that they may go."""
-    kept = sorted(pods_holding_claims(context.observation))
-    if taken is None or not kept:
-        return taken.remedy if taken is not None else ""
-    pods = f"kubectl -n {context.namespace} patch pod {' '.join(kept)} --type merge"
-    return f"""{taken.remedy}. To let them go: {pods} -p '{{"metadata":{{"finalizers":null}}}}'"""
 
 
 def may_release(pod: PodView, machines: Mapping[str, MachineView] | None, now: datetime) -> bool:

@@ -384,10 +384,15 @@ def advice(obstacles: Iterable[Obstacle], namespace: str) -> str:
 
 
 def _words(one: Obstacle, namespace: str) -> dict[str, str]:
-    kind, _, name = one.object.partition(" ")
     found = {
         word: match.group(1) if (match := pattern.search(one.message)) else _WHERE_TO_LOOK.get(word, "it")
         for word, pattern in _NAMED.items()
     }
     found |= {word: one.culprit or _WHERE_TO_LOOK.get(word, "it") for word in ("machine", "container")}
-    return {**found, "object": one.object, "kind": kind.lower(), "name": name, "namespace": namespace}
+    return {
+        **found,
+        "object": one.object,
+        "kind": one.object_kind.lower(),
+        "name": one.object_name,
+        "namespace": namespace,
+    }

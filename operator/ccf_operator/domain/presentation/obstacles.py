@@ -58,7 +58,7 @@ def shorten(text: str) -> str:
 
 def obstacles_of(obstacles: Iterable[Obstacle], names: Collection[str]) -> list[Obstacle]:
     """Those about objects of these names."""
-    return [one for one in obstacles if one.object.partition(" ")[2] in names]
+    return [one for one in obstacles if one.object_name in names]
 
 
 def describe_obstacles(obstacles: Collection[Obstacle]) -> str:

@@ -14,6 +14,7 @@ from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.spec import RecoveryMode
 from ccf_operator.api.status import Phase
 from ccf_operator.domain.cluster.deletions import Deletion, deletion_blocking_recovery, in_the_way
+from ccf_operator.domain.cluster.pod_release import pods_holding_claims
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.first_node import first_node, is_tried_again, may_have_served
 from ccf_operator.domain.membership.scaling import MembershipChanges
@@ -88,6 +89,18 @@ def summarize(
         or (_created(context, observed) if context.status.service.opened_at is None else None)
         or _open(context, observed, governance)
     )
+
+
+def advise_on_deleted_network(context: ReadOnlyContext, taken: Deletion | None) -> NextStep | None:
+    """What can be done about ledgers that would go with the last pods: keep them, or say that they may go."""
+    if taken is None:
+        return None
+    kept = sorted(pods_holding_claims(context.observation))
+    if not kept:
+        return for_person(taken.remedy, ActionKind.KEEP_VOLUMES) if taken.remedy else None
+    pods = f"kubectl -n {context.namespace} patch pod {' '.join(kept)} --type merge"
+    release = f"""{pods} -p '{{"metadata":{{"finalizers":null}}}}'"""
+    return for_person(f"{taken.remedy}. To let them go: {release}", ActionKind.KEEP_VOLUMES)
 
 
 def add_deletion_advice(summary: PhaseSummary, taken: Deletion | None) -> PhaseSummary:

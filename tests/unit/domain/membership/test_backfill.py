@@ -178,7 +178,7 @@ def test_one_that_comes_no_further_has_failed(
 ) -> None:
     noted = StageProgress(done=5, total=9, at=at(noted_at)) if noted_at is not None else None
     node, read = joiner(backfill=Backfill(read=noted)), {FILL: ReadProgress(says, 9)} if says is not None else {}
-    found = updated_backfill(seen(node, filler(), after=after, read=read), node)
+    found = updated_backfill(context_with(node, filler(), after=after, read=read), node)
     assert (found == failed("its pod came no further", after)) is given_up
 
 

@@ -214,28 +214,28 @@ def report(**fields: Any) -> ScrubReport:
 
 
 def test_what_it_has_found_is_on_record_before_it_goes() -> None:
-    work = looked(network(committed=500), ended(report(proven_snapshots=(400,), unproven_snapshots=(490,))))
-    update_ledger_checks(work)
-    found = work.status.volumes[0].check
+    ctx = looked(network(committed=500), ended(report(proven_snapshots=(400,), unproven_snapshots=(490,))))
+    update_ledger_checks(ctx)
+    found = ctx.status.volumes[0].check
     assert found is not None
     assert (found.proven_snapshots, found.unproven_snapshots) == ([400], [490])
     assert (found.at, found.whole_at, found.up_to, found.committed) == (at(50), at(50), TxID(2, 480), TxID(2, 500))
     assert (found.snapshots, found.newest_snapshot, found.free_bytes, found.size_bytes) == (2, 400, 7, 9)
-    assert list(scrub_changes(work)) == [DeletePod(SCRUB, f"uid-{SCRUB}"), ScrubVolume("b")]
+    assert list(scrub_changes(ctx)) == [DeletePod(SCRUB, f"uid-{SCRUB}"), ScrubVolume("b")]
 
 
 def test_damage_is_told_once_and_by_volume() -> None:
-    work = looked(network(), ended(report(damage="ledger_1-9.committed: …")))
-    update_ledger_checks(work)
-    update_ledger_checks(work)
-    assert damaged_volumes(work) == {"v-a": "ledger_1-9.committed: …"}
-    assert [event.reason for event in work.status.pending_events] == ["LedgerDamaged"]
+    ctx = looked(network(), ended(report(damage="ledger_1-9.committed: …")))
+    update_ledger_checks(ctx)
+    update_ledger_checks(ctx)
+    assert damaged_volumes(ctx) == {"v-a": "ledger_1-9.committed: …"}
+    assert [event.reason for event in ctx.status.pending_events] == ["LedgerDamaged"]
 
 
 def test_closed_files_that_are_gone_are_damage_though_nothing_tells_of_them() -> None:
-    work = looked(network(check(up_to="2.490"), None, committed=500), ended(report()))
-    update_ledger_checks(work)
-    assert "whole up to 2.490" in damaged_volumes(work)["v-a"]
+    ctx = looked(network(check(up_to="2.490"), None, committed=500), ended(report()))
+    update_ledger_checks(ctx)
+    assert "whole up to 2.490" in damaged_volumes(ctx)["v-a"]
 
 
 def test_damage_is_that_of_the_node_that_wrote_it() -> None:
@@ -253,15 +253,15 @@ def test_damage_is_that_of_the_node_that_wrote_it() -> None:
     ids=["not allowed to read", "without an image"],
 )
 def test_one_that_cannot_read_is_not_followed_by_another_at_once(over: PodView, after: float, why: str) -> None:
-    work = looked(network(check(whole_at=None, at=at(-5000)), None, committed=500), over, after=after)
-    update_ledger_checks(work)
-    found = work.status.volumes[0].check
+    ctx = looked(network(check(whole_at=None, at=at(-5000)), None, committed=500), over, after=after)
+    update_ledger_checks(ctx)
+    found = ctx.status.volumes[0].check
     assert found is not None
     assert why in (found.problem or "")
     assert found.up_to == TxID(2, 0), "what was known stays"
-    assert list(scrub_changes(work)) == [DeletePod(SCRUB, f"uid-{SCRUB}"), ScrubVolume("b")]
-    update_ledger_checks(work)
-    assert work.status.volumes[0].check == found, "nothing is new at the next pass"
+    assert list(scrub_changes(ctx)) == [DeletePod(SCRUB, f"uid-{SCRUB}"), ScrubVolume("b")]
+    update_ledger_checks(ctx)
+    assert ctx.status.volumes[0].check == found, "nothing is new at the next pass"
 
 
 @pytest.mark.parametrize(
@@ -279,13 +279,13 @@ def test_one_that_hangs_is_told_and_the_next_volume_has_its_turn(
     ledger: int | None, after: float, given_up: bool
 ) -> None:
     of = network(check(at=at(-5000), ledger_bytes=ledger), None)
-    update_ledger_checks(work := looked(of, scrubber(), after=after, storage={**HOURLY, "size": "20Gi"}))
-    found = work.status.volumes[0].check
+    update_ledger_checks(ctx := looked(of, scrubber(), after=after, storage={**HOURLY, "size": "20Gi"}))
+    found = ctx.status.volumes[0].check
     assert found is not None
     assert ("did not finish" in (found.problem or "")) is given_up
     following = [DeletePod(SCRUB, f"uid-{SCRUB}"), ScrubVolume("b", whole=True)]
-    assert list(scrub_changes(work)) == (following if given_up else [])
-    assert damaged_volumes(work) == {}
+    assert list(scrub_changes(ctx)) == (following if given_up else [])
+    assert damaged_volumes(ctx) == {}
 
 
 @pytest.mark.parametrize(
@@ -301,9 +301,9 @@ def test_a_disk_that_fails_twice_in_a_row_holds_a_damaged_ledger(
     before: ScrubFailure | None, now: ExitCode, damaged: bool
 ) -> None:
     failed = scrubber(phase="Failed", scanner=ContainerView(terminated=Terminated(now, finished_at=at(50))))
-    work = looked(network(check(at=at(-5000), failure=before), None), failed, after=60)
-    update_ledger_checks(work)
-    assert ("v-a" in damaged_volumes(work)) is damaged
+    ctx = looked(network(check(at=at(-5000), failure=before), None), failed, after=60)
+    update_ledger_checks(ctx)
+    assert ("v-a" in damaged_volumes(ctx)) is damaged
 
 
 def test_what_the_ledger_does_not_need_goes_only_if_somebody_says_so_and_all_of_it_is_read() -> None:
@@ -342,9 +342,9 @@ def test_it_goes_with_its_node(over: dict[str, Any]) -> None:
 
 
 def test_what_was_removed_is_told() -> None:
-    work = looked(network(), ended(report(removed=(0, 1))))
-    update_ledger_checks(work)
-    assert [event.message for event in work.status.pending_events] == [
+    ctx = looked(network(), ended(report(removed=(0, 1))))
+    update_ledger_checks(ctx)
+    assert [event.message for event in ctx.status.pending_events] == [
         "v-a: gen-0, gen-1, which its ledger does not need"
     ]
 
@@ -352,9 +352,9 @@ def test_what_was_removed_is_told() -> None:
 def test_a_removal_is_told_once_though_every_scrubber_reports_it() -> None:
     of = network()
     of.volumes[0].removed = [0]
-    update_ledger_checks(work := looked(of, ended(report(removed=(0, 1)))))
-    assert [event.message for event in work.status.pending_events] == ["v-a: gen-1, which its ledger does not need"]
-    assert work.status.volumes[0].removed == [0, 1]
+    update_ledger_checks(ctx := looked(of, ended(report(removed=(0, 1)))))
+    assert [event.message for event in ctx.status.pending_events] == ["v-a: gen-1, which its ledger does not need"]
+    assert ctx.status.volumes[0].removed == [0, 1]
 
 
 @pytest.mark.parametrize(
@@ -388,18 +388,18 @@ def test_damage_that_a_copier_has_found_is_told_once_and_stays_until_all_is_read
     copier = pod("backup-1", labels={labels.ROLE: "copier"}, claim="v-b", scanner=ended)
     of = network(check(committed="2.500"), check(), committed=500)
     for _ in range(2):
-        update_ledger_checks(work := looked(of, copier))
-        of = work.status
-    assert damaged_volumes(work) == {"v-b": "ledger_1-9"}
+        update_ledger_checks(ctx := looked(of, copier))
+        of = ctx.status
+    assert damaged_volumes(ctx) == {"v-b": "ledger_1-9"}
     assert [one.reason for one in of.pending_events] == ["LedgerDamaged"]
     assert changes(of, after=HOUR / 2) == [ScrubVolume(node="b", whole=True)]
 
 
 @pytest.mark.parametrize(("whole", "damaged"), [(False, {"v-a": "rot"}), (True, {})])
 def test_only_who_has_read_all_of_a_ledger_says_that_its_damage_is_gone(whole: bool, damaged: dict[str, str]) -> None:
-    work = looked(network(check(damage="rot"), check()), ended(report(whole=whole)))
-    update_ledger_checks(work)
-    assert damaged_volumes(work) == damaged
+    ctx = looked(network(check(damage="rot"), check()), ended(report(whole=whole)))
+    update_ledger_checks(ctx)
+    assert damaged_volumes(ctx) == damaged
 
 
 @pytest.mark.parametrize(("finished", "skew"), [(30, None), (-300, None), (360, None), (-900, -900), (HOUR + 60, 3600)])
@@ -407,9 +407,9 @@ def test_a_scrubber_that_ends_before_it_was_made_or_in_the_future_shows_a_wrong_
     finished: float, skew: int | None
 ) -> None:
     ended = ContainerView(terminated=Terminated(0, finished_at=at(finished)))
-    work = looked(network(check(at=at(-600)), None), scrubber(phase="Succeeded", scanner=ended, created_at=START))
-    update_ledger_checks(work)
-    found = work.status.volumes[0].check
+    ctx = looked(network(check(at=at(-600)), None), scrubber(phase="Succeeded", scanner=ended, created_at=START))
+    update_ledger_checks(ctx)
+    found = ctx.status.volumes[0].check
     assert found is not None
     assert (found.clock_skew_seconds, found.at) == (skew, START if skew else at(finished))
 
@@ -434,8 +434,8 @@ def test_the_volume_of_a_new_node_waits_for_the_rollout_but_not_for_long(
 def test_only_the_newest_removed_generations_are_told_and_each_once() -> None:
     many = report(removed=tuple(range(1, 2000)))
     assert len(dump_report(many)) < 4096
-    work = looked(network(committed=500), ended(many))
-    work.status.volumes[0].removed = [0]
-    update_ledger_checks(work)
-    assert work.status.volumes[0].removed == list(range(2000 - MOST_REMOVED, 2000))
-    assert list(removed_generations(work)) == []
+    ctx = looked(network(committed=500), ended(many))
+    ctx.status.volumes[0].removed = [0]
+    update_ledger_checks(ctx)
+    assert ctx.status.volumes[0].removed == list(range(2000 - MOST_REMOVED, 2000))
+    assert list(removed_generations(ctx)) == []

@@ -342,11 +342,11 @@ def test_after_a_winner_that_fails_with_a_snapshot_candidates_start_without(
 ) -> None:
     of = running()
     of.candidates[0].snapshot = snapshot
-    work = look(winner(ended=end().model_copy(update={"exit_code": exit_code})), of=of)
-    assert past(work) is AttemptResult.SUPERSEDED
+    ctx = after_pass(winner(ended=end().model_copy(update={"exit_code": exit_code})), of=of)
+    assert past(ctx) is AttemptResult.SUPERSEDED
     if since is not None:
-        work.status.history.insert(0, AttemptSummary(number=2, result=since, ended_at=at(0)))
-    planned = [history_for_candidate(work, one) for one in begin_attempt(work).candidates]
+        ctx.status.history.insert(0, AttemptSummary(number=2, result=since, ended_at=at(0)))
+    planned = [history_for_candidate(ctx, one) for one in begin_attempt(ctx).candidates]
     assert {one.least_snapshot is None for one in planned} == {replays}
 
 

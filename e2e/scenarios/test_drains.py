@@ -27,9 +27,7 @@ def test_each_machine_is_drained_twice_and_nobody_touches_anything(
     governed: NewNetwork, measured: Callable[[str, object], None]
 ) -> None:
     bank = governed()
-    # kubectl evicts sooner than anybody can see that the machine is cordoned.
-    bank.kubectl.apply(bank.manifest(rollout={"evictions": "AfterReplacement"}))
-    bank.kubectl.run("wait", f"pdb/{bank.name}-trusted", "--for=jsonpath={.status.disruptionsAllowed}=0")
+    _hold_evictions(bank)
     before = set(bank.serving())
     machines = sorted({bank.machine_of(node) for node in before})
     assert len(machines) == 3
@@ -54,6 +52,7 @@ def test_each_machine_is_drained_twice_and_nobody_touches_anything(
 @pytest.mark.alone
 def test_a_machine_can_be_drained_though_no_other_can_take_its_node(governed: NewNetwork) -> None:
     bank = governed()
+    _hold_evictions(bank)
     apart = '{"spec": {"pods": {"hostSpread": "Required"}}}'
     bank.kubectl.run("patch", "ccf", bank.name, "--type=merge", "--patch", apart)
     [node, *_] = bank.serving()
@@ -71,6 +70,12 @@ def test_a_machine_can_be_drained_though_no_other_can_take_its_node(governed: Ne
     assert machine in {bank.machine_of(one) for one in bank.serving()}
     assert bank.status()["recoveries"] == 0
     bank.check_nothing_is_missing()
+
+
+def _hold_evictions(bank: Network) -> None:
+    """Else kubectl evicts sooner than anybody can see that the machine is cordoned."""
+    bank.kubectl.apply(bank.manifest(rollout={"evictions": "AfterReplacement"}))
+    bank.kubectl.run("wait", f"pdb/{bank.name}-trusted", "--for=jsonpath={.status.disruptionsAllowed}=0")
 
 
 def _drain(bank: Network, machine: str) -> None:

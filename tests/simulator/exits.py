@@ -25,11 +25,20 @@ def abort(reason: str) -> NodeExit:
 
 def fatal_error(reason: str) -> NodeExit:
     """The abort of a node that asks its host for it: the exception that ends it says nothing."""
-    thrown = (
+    return NodeExit(ABORT, reason, f"{reason}\n{_thrown('AdminMessage::fatal_error_msg:1968599046', len(reason) + 8)}")
+
+
+def disk_full(message: str) -> NodeExit:
+    """The abort of a host that cannot write as it processes this message: no word of space (CCF facts §14.6)."""
+    return NodeExit(ABORT, "the host has aborted", _thrown(f"{message}:0", 0))
+
+
+def _thrown(message: str, size: int) -> str:
+    return (
         "2026-01-01T00:00:00.000000Z 0   [fail ] CCF/src/ds/messaging.h:168           | "
-        f"Exception while processing message <AdminMessage::fatal_error_msg:1968599046> of size {len(reason) + 8}"
+        f"Exception while processing message <{message}> of size {size}\n"
+        f"{_uncaught('std::exception', 'std::exception')}"
     )
-    return NodeExit(ABORT, reason, f"{reason}\n{thrown}\n{_uncaught('std::exception', 'std::exception')}")
 
 
 def _uncaught(kind: str, what: str) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import base64
 import contextlib
+import errno
 import json
 import logging
 import os
@@ -17,7 +18,7 @@ from typing import Any
 
 from simulator import files, frontend, http1, identity, raft, secrets_table, startup, tls
 from simulator.config import Address, BackupFetch, Config, Interface, JoinCommand, RecoverCommand, StartCommand
-from simulator.exits import BAD_START, NO_SERVICE_CERTIFICATE, PID_FILE_EXISTS, NodeExit, abort
+from simulator.exits import BAD_START, NO_SERVICE_CERTIFICATE, PID_FILE_EXISTS, NodeExit, abort, disk_full
 from simulator.faults import Faults
 from simulator.frontend import Frontend
 from simulator.gov_tables import SERVICE_INFO, read_json
@@ -113,6 +114,9 @@ class SimulatedNode:
             reason = error
         elif isinstance(error, LedgerError):
             reason = abort(str(error))
+        elif isinstance(error, OSError) and error.errno == errno.ENOSPC:
+            leads = self.consensus is not None and self.consensus.is_primary
+            reason = disk_full("ccf::node_outbound" if leads else "::consensus::ledger_append")
         else:
             reason = abort("".join(traceback.format_exception(error)))
         self._finish(reason)

@@ -10,6 +10,9 @@ from ccf_operator.api.status import RefusedAttestation
 _CODE_NOT_ALLOWED = "InvalidQuote"
 """CCF's word for a joiner whose code the members have not allowed (CCF facts §7.1)."""
 
+_LEDGER_FAILED = re.compile(r"Exception while processing message <(::consensus::ledger_\w+|ccf::node_outbound)\b")
+"""The messages for which a node's host writes its ledger; a primary's does so as it reads what it sends to others."""
+
 _LOG_LINE = re.compile(r"\S+Z [^[]*\[(?P<level>\w+) *\][^|]*\| (?P<text>.*)")
 _REST = re.compile(r'\| |"}$')
 _FAILURES = frozenset({"fail", "fatal"})
@@ -38,6 +41,14 @@ def refused_attestation(said: str) -> RefusedAttestation | None:
     if "uvm" in said.lower():
         return RefusedAttestation.UVM_ENDORSEMENT
     return RefusedAttestation.MEASUREMENT if "measurement" in said.lower() else RefusedAttestation.OTHER
+
+
+def could_not_write_ledger(said: str) -> bool:
+    """Whether these are the last words of a node whose disk is full; it says no word of space (CCF facts §14.6).
+
+    A disk that fails ends it in the same way.
+    """
+    return _LEDGER_FAILED.search(said) is not None
 
 
 def _logged(line: str) -> dict[str, str] | None:

@@ -6,7 +6,9 @@ from collections.abc import Iterator
 from datetime import timedelta
 
 from ccf_operator.api.attempt_status import CandidateResult
+from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource
+from ccf_operator.ccf.failure_log import could_not_write_ledger
 from ccf_operator.contract.layout import STAGE
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import unused_volumes
@@ -253,6 +255,8 @@ def _nodes_without_room(context: ReadOnlyContext) -> Iterator[Obstacle]:
         use = volume_use(context, volume) if volume is not None else None
         if record.ended is not None and record.name in unmeasured and found_no_room(record.ended):
             full[record.volume] = f"{record.name} found no space left on it (ENOSPC)"
+        elif record.node_id in parts and _has_failed_to_write(context, record):
+            full[record.volume] = f"{record.name} could not write its ledger: most likely no space is left (ENOSPC)"
         elif use is None or not use.is_nearly_full:
             continue
         elif record.ended is None and record.serving:
@@ -263,6 +267,13 @@ def _nodes_without_room(context: ReadOnlyContext) -> Iterator[Obstacle]:
     for name, words in sorted(full.items()):
         about = f"PersistentVolumeClaim {name}"
         yield _obstacle(context, ObstacleSource.STORAGE, about, ObstacleReason.VOLUME_FULL, words)
+
+
+def _has_failed_to_write(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Whether a node has ended as on a full disk, which may have filled long after it was measured. In a recovery
+    `stage` measures it anew."""
+    ended = record.ended
+    return context.status.attempt is None and ended is not None and could_not_write_ledger(ended.message or "")
 
 
 def _other_user(context: ReadOnlyContext) -> Iterator[Obstacle]:

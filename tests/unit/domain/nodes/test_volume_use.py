@@ -60,6 +60,11 @@ def test_how_many_more_transactions_there_is_room_for() -> None:
 GAVE_UP = end().model_copy(update={"exit_code": 134})
 
 
+def aborted_at(message: str) -> dict[str, Any]:
+    said = f"Exception while processing message <{message}:1234> of size 300"
+    return {"ended": GAVE_UP.model_copy(update={"message": said})}
+
+
 @pytest.mark.parametrize(
     ("free", "node", "says"),
     [
@@ -68,8 +73,20 @@ GAVE_UP = end().model_copy(update={"exit_code": 134})
         (10, {"ended": GAVE_UP}, "when its node gave up"),
         (10, {"ended": end()}, None),
         (100, {"ended": GAVE_UP}, None),
+        (900, aborted_at("::consensus::ledger_append"), "could not write its ledger"),
+        (900, aborted_at("ccf::node_outbound"), "could not write its ledger"),
+        (900, aborted_at("AdminMessage::fatal_error_msg"), None),
     ],
-    ids=["nearly full", "room left", "its node gave up", "its node was killed", "it gave up for something else"],
+    ids=[
+        "nearly full",
+        "room left",
+        "its node gave up",
+        "its node was killed",
+        "it gave up for something else",
+        "a backup's filled since",
+        "the primary's filled since",
+        "it asked to be ended",
+    ],
 )
 def test_a_full_disk_is_told_by_its_name(free: int, node: dict[str, Any], says: str | None) -> None:
     found = [one for one in find_obstacles(network(check(free), **node)) if one.reason == "VolumeFull"]

@@ -141,7 +141,7 @@ def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
         # A short ledger is read in no time, at a recovery too; of a long one less than a tenth is left to read then.
         grown = committed - before >= max(context.spec.snapshots.tx_count, before // 10)
         grown = grown or (check is not None and _needs_measuring(context, record, check, committed - before))
-        grown = grown and not _gives_way_to_rollout(context, since)
+        grown = grown and not _gives_way_to_joiners(context, since)
         last_whole = check.whole_at if check is not None else None
         due = context.now - (last_whole or since) >= storage.scrub_interval
         if not is_at_rest(context):
@@ -160,10 +160,13 @@ def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
             )
 
 
-def _gives_way_to_rollout(context: ReadOnlyContext, joined_at: datetime) -> bool:
-    """Whether the volume of a node that has just joined is left unread: the next joiner needs disks and processors."""
+def _gives_way_to_joiners(context: ReadOnlyContext, joined_at: datetime) -> bool:
+    """Whether the volume of a node that has just joined is left unread: the next joiner of a rollout needs disks and
+    processors, and so does a backfill."""
     rollout = context.status.rollout
-    return rollout is not None and rollout.is_progressing and context.now - joined_at < LEAST_INTERVAL
+    is_backfilled = any(record.backfill is not None for record in context.live_nodes())
+    is_busy = is_backfilled or (rollout is not None and rollout.is_progressing)
+    return is_busy and context.now - joined_at < LEAST_INTERVAL
 
 
 def _needs_measuring(context: ReadOnlyContext, record: NodeRecord, check: LedgerCheck, since: int) -> bool:

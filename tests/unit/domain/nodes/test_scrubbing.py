@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.attempt_status import Opening, PriorNetwork
-from ccf_operator.api.node_status import NodeRecord, StopReason
+from ccf_operator.api.node_status import Backfill, NodeRecord, StopReason
 from ccf_operator.api.rollout_status import Revision, RolloutPhase, RolloutStatus
 from ccf_operator.api.service_status import HighWaterMark, LedgerVersions, QuorumStatus, Verdict
 from ccf_operator.api.status import NetworkStatus, Phase
@@ -63,7 +63,7 @@ def scrubber(**fields: Any) -> PodView:
     return pod(SCRUB, **{"labels": {labels.ROLE: labels.Role.SCRUBBER.value}, **running, **fields})
 
 
-def looked(
+def context_with(
     of: NetworkStatus, *pods: PodView, after: float = 60, storage: dict[str, str] = HOURLY, going: str = ""
 ) -> Context:
     wanted = spec(storage=storage, snapshots={"txCount": 100})
@@ -72,7 +72,7 @@ def looked(
 
 
 def changes(of: NetworkStatus, *pods: PodView, **fields: Any) -> list[Effect]:
-    return list(scrub_changes(looked(of, *pods, **fields)))
+    return list(scrub_changes(context_with(of, *pods, **fields)))
 
 
 @pytest.mark.parametrize(
@@ -214,7 +214,7 @@ def report(**fields: Any) -> ScrubReport:
 
 
 def test_what_it_has_found_is_on_record_before_it_goes() -> None:
-    ctx = looked(network(committed=500), ended(report(proven_snapshots=(400,), unproven_snapshots=(490,))))
+    ctx = context_with(network(committed=500), ended(report(proven_snapshots=(400,), unproven_snapshots=(490,))))
     update_ledger_checks(ctx)
     found = ctx.status.volumes[0].check
     assert found is not None
@@ -225,7 +225,7 @@ def test_what_it_has_found_is_on_record_before_it_goes() -> None:
 
 
 def test_damage_is_told_once_and_by_volume() -> None:
-    ctx = looked(network(), ended(report(damage="ledger_1-9.committed: …")))
+    ctx = context_with(network(), ended(report(damage="ledger_1-9.committed: …")))
     update_ledger_checks(ctx)
     update_ledger_checks(ctx)
     assert damaged_volumes(ctx) == {"v-a": "ledger_1-9.committed: …"}
@@ -233,7 +233,7 @@ def test_damage_is_told_once_and_by_volume() -> None:
 
 
 def test_closed_files_that_are_gone_are_damage_though_nothing_tells_of_them() -> None:
-    ctx = looked(network(check(up_to="2.490"), None, committed=500), ended(report()))
+    ctx = context_with(network(check(up_to="2.490"), None, committed=500), ended(report()))
     update_ledger_checks(ctx)
     assert "whole up to 2.490" in damaged_volumes(ctx)["v-a"]
 
@@ -241,7 +241,7 @@ def test_closed_files_that_are_gone_are_damage_though_nothing_tells_of_them() ->
 def test_damage_is_that_of_the_node_that_wrote_it() -> None:
     """Another one on the same volume has a copy of its own."""
     newer = [record("a", serving=True, joined_at=START, generation=1), NODES[1]]
-    assert damaged_volumes(looked(network(check(damage="…"), None, nodes=newer))) == {}
+    assert damaged_volumes(context_with(network(check(damage="…"), None, nodes=newer))) == {}
 
 
 @pytest.mark.parametrize(
@@ -253,7 +253,7 @@ def test_damage_is_that_of_the_node_that_wrote_it() -> None:
     ids=["not allowed to read", "without an image"],
 )
 def test_one_that_cannot_read_is_not_followed_by_another_at_once(over: PodView, after: float, why: str) -> None:
-    ctx = looked(network(check(whole_at=None, at=at(-5000)), None, committed=500), over, after=after)
+    ctx = context_with(network(check(whole_at=None, at=at(-5000)), None, committed=500), over, after=after)
     update_ledger_checks(ctx)
     found = ctx.status.volumes[0].check
     assert found is not None
@@ -279,7 +279,7 @@ def test_one_that_hangs_is_told_and_the_next_volume_has_its_turn(
     ledger: int | None, after: float, given_up: bool
 ) -> None:
     of = network(check(at=at(-5000), ledger_bytes=ledger), None)
-    update_ledger_checks(ctx := looked(of, scrubber(), after=after, storage={**HOURLY, "size": "20Gi"}))
+    update_ledger_checks(ctx := context_with(of, scrubber(), after=after, storage={**HOURLY, "size": "20Gi"}))
     found = ctx.status.volumes[0].check
     assert found is not None
     assert ("did not finish" in (found.problem or "")) is given_up
@@ -301,7 +301,7 @@ def test_a_disk_that_fails_twice_in_a_row_holds_a_damaged_ledger(
     before: ScrubFailure | None, now: ExitCode, damaged: bool
 ) -> None:
     failed = scrubber(phase="Failed", scanner=ContainerView(terminated=Terminated(now, finished_at=at(50))))
-    ctx = looked(network(check(at=at(-5000), failure=before), None), failed, after=60)
+    ctx = context_with(network(check(at=at(-5000), failure=before), None), failed, after=60)
     update_ledger_checks(ctx)
     assert ("v-a" in damaged_volumes(ctx)) is damaged
 
@@ -342,7 +342,7 @@ def test_it_goes_with_its_node(over: dict[str, Any]) -> None:
 
 
 def test_what_was_removed_is_told() -> None:
-    ctx = looked(network(), ended(report(removed=(0, 1))))
+    ctx = context_with(network(), ended(report(removed=(0, 1))))
     update_ledger_checks(ctx)
     assert [event.message for event in ctx.status.pending_events] == [
         "v-a: gen-0, gen-1, which its ledger does not need"
@@ -352,7 +352,7 @@ def test_what_was_removed_is_told() -> None:
 def test_a_removal_is_told_once_though_every_scrubber_reports_it() -> None:
     of = network()
     of.volumes[0].removed = [0]
-    update_ledger_checks(ctx := looked(of, ended(report(removed=(0, 1)))))
+    update_ledger_checks(ctx := context_with(of, ended(report(removed=(0, 1)))))
     assert [event.message for event in ctx.status.pending_events] == ["v-a: gen-1, which its ledger does not need"]
     assert ctx.status.volumes[0].removed == [0, 1]
 
@@ -388,7 +388,7 @@ def test_damage_that_a_copier_has_found_is_told_once_and_stays_until_all_is_read
     copier = pod("backup-1", labels={labels.ROLE: "copier"}, claim="v-b", scanner=ended)
     of = network(check(committed="2.500"), check(), committed=500)
     for _ in range(2):
-        update_ledger_checks(ctx := looked(of, copier))
+        update_ledger_checks(ctx := context_with(of, copier))
         of = ctx.status
     assert damaged_volumes(ctx) == {"v-b": "ledger_1-9"}
     assert [one.reason for one in of.pending_events] == ["LedgerDamaged"]
@@ -397,7 +397,7 @@ def test_damage_that_a_copier_has_found_is_told_once_and_stays_until_all_is_read
 
 @pytest.mark.parametrize(("whole", "damaged"), [(False, {"v-a": "rot"}), (True, {})])
 def test_only_who_has_read_all_of_a_ledger_says_that_its_damage_is_gone(whole: bool, damaged: dict[str, str]) -> None:
-    ctx = looked(network(check(damage="rot"), check()), ended(report(whole=whole)))
+    ctx = context_with(network(check(damage="rot"), check()), ended(report(whole=whole)))
     update_ledger_checks(ctx)
     assert damaged_volumes(ctx) == damaged
 
@@ -407,7 +407,7 @@ def test_a_scrubber_that_ends_before_it_was_made_or_in_the_future_shows_a_wrong_
     finished: float, skew: int | None
 ) -> None:
     ended = ContainerView(terminated=Terminated(0, finished_at=at(finished)))
-    ctx = looked(network(check(at=at(-600)), None), scrubber(phase="Succeeded", scanner=ended, created_at=START))
+    ctx = context_with(network(check(at=at(-600)), None), scrubber(phase="Succeeded", scanner=ended, created_at=START))
     update_ledger_checks(ctx)
     found = ctx.status.volumes[0].check
     assert found is not None
@@ -431,10 +431,16 @@ def test_the_volume_of_a_new_node_waits_for_the_rollout_but_not_for_long(
     assert changes(network(committed=100, rollout=rollout), after=seconds) == expected
 
 
+@pytest.mark.parametrize(("seconds", "expected"), [(599, []), (600, [ScrubVolume("a")])])
+def test_and_so_it_does_for_a_backfill(seconds: float, expected: list[Effect]) -> None:
+    nodes = [NODES[0], record("b", serving=True, joined_at=START, backfill=Backfill())]
+    assert changes(network(committed=100, nodes=nodes), after=seconds) == expected
+
+
 def test_only_the_newest_removed_generations_are_told_and_each_once() -> None:
     many = report(removed=tuple(range(1, 2000)))
     assert len(dump_report(many)) < 4096
-    ctx = looked(network(committed=500), ended(many))
+    ctx = context_with(network(committed=500), ended(many))
     ctx.status.volumes[0].removed = [0]
     update_ledger_checks(ctx)
     assert ctx.status.volumes[0].removed == list(range(2000 - MOST_REMOVED, 2000))

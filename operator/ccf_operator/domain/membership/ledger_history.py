@@ -21,7 +21,7 @@ from ccf_operator.domain.image_versions import least_snapshot_of_joiners
 from ccf_operator.domain.membership.backfill import backfill_source, receiving_pod
 from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES
 from ccf_operator.domain.nodes.volume_use import known_ledger_bytes
-from ccf_operator.domain.observation import is_history_sender
+from ccf_operator.domain.observation import PodView, is_history_sender
 from ccf_operator.model import names
 
 UNHEARD = timedelta(minutes=1)
@@ -145,8 +145,20 @@ def sender_changes(context: ReadOnlyContext) -> Iterator[Effect]:
     for pod in context.observation.pods.values():
         if not is_history_sender(pod) or pod.owner_uid != context.uid or pod.deleting:
             continue
-        if pod.name not in wanted or pod.phase in FINAL_PHASES:
+        if pod.phase in FINAL_PHASES or not (pod.name in wanted or _outlives_its_node(context, pod)):
             yield DeletePod(pod=pod.name, uid=pod.uid)
+
+
+def _outlives_its_node(context: ReadOnlyContext, sender: PodView) -> bool:
+    """Whether it backfills from the volume of a node that leaves, and nobody else needs that: the files stay what
+    they were, and another pod would take seconds to start."""
+    staying = [record for record in context.live_nodes() if record.stop is None]
+    receivers = (receiving_pod(context, record) for record in staying)
+    is_awaited = any(pod is not None and names.history_sender(pod.name) == sender.name for pod in receivers)
+    claim = context.claim(sender.volume or "")
+    has_successor = any(it.volume == sender.volume and it.planned_at >= sender.created_at for it in staying)
+    is_free = claim is not None and not claim.deleting and not has_successor
+    return is_awaited and is_free and sender.phase == "Running" and context.status.attempt is None
 
 
 def _transfers(context: ReadOnlyContext) -> Iterator[SendHistory]:

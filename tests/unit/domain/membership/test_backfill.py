@@ -32,6 +32,7 @@ from unit.domain.given import (
     at,
     attempt,
     chosen_node,
+    claim,
     configuration,
     context,
     end,
@@ -253,10 +254,20 @@ def test_it_is_sent_from_whom_it_joined_through_and_from_the_next_if_that_fails_
     assert sent(0, answers=quorum("j")) == []
 
 
-@pytest.mark.parametrize(("beside", "stays"), [("v-a", True), ("v-of-one-that-has-gone", False)])
-def test_a_sender_stays_as_long_as_the_node_beside_it(beside: str, stays: bool) -> None:
-    sender = pod(f"{FILL}-history", labels={labels.ROLE: "sender"}, claim=beside)
-    assert sent(0, sender) == ([] if stays else [DeletePod(sender.name, sender.uid)])
+@pytest.mark.parametrize(
+    ("beside", "phase", "claims", "stays"),
+    [
+        pytest.param("v-a", "Pending", {}, True, id="its node serves"),
+        pytest.param("v-left", "Running", {"v-left": claim("v-left")}, True, id="its node has left"),
+        pytest.param("v-left", "Pending", {"v-left": claim("v-left")}, False, id="before it has begun"),
+        pytest.param("v-left", "Running", {"v-left": claim("v-left", deleting=True)}, False, id="the claim goes"),
+        pytest.param("v-j", "Running", {"v-j": claim("v-j")}, False, id="a new node needs the volume"),
+    ],
+)
+def test_a_sender_stays_unless_it_is_in_the_way(beside: str, phase: str, claims: dict[str, Any], stays: bool) -> None:
+    sender = pod(f"{FILL}-history", labels={labels.ROLE: "sender"}, claim=beside, phase=phase)
+    given = {"claims": claims} if claims else {}
+    assert sent(0, sender, **given) == ([] if stays else [DeletePod(sender.name, sender.uid)])
 
 
 # What it does not count for

@@ -43,6 +43,8 @@ def test_each_machine_is_drained_twice_and_nobody_touches_anything(
     bank.wait_for("all nodes serve", lambda status: status["readyNodes"] == "3/3")
     assert not before & set(bank.serving())
     assert asked == []
+    unplanned = [it["message"] for it in bank.events() if (it["reason"], it["type"]) == ("NodeEnded", "Warning")]
+    assert unplanned == [], "no node is evicted before it is retired"
     measured("longest pause of commits", f"{bank.writer.longest_pause():.1f} s")
     assert bank.status()["recoveries"] == 0
     bank.check_nothing_is_missing()

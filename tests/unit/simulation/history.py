@@ -575,7 +575,9 @@ class History:
         trusted = [
             other
             for other in self.processes()
-            if other.labels.get(labels.TRUSTED) == "true" and other.labels.get(labels.ROLE) not in in_recovery
+            if other.labels.get(labels.TRUSTED) == "true"
+            and other.labels.get(labels.ROLE) not in in_recovery
+            and not other.deleting
         ]
         if pod in trusted and len(trusted) <= self.least_trusted:
             return False

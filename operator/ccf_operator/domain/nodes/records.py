@@ -299,8 +299,10 @@ def label_changes(context: ReadOnlyContext) -> Iterator[LabelPod]:
             **_lasting_labels(context, record, pod),
             labels.TRAFFIC: "true" if record.serves_whole_ledger and record.stop is None else None,
             labels.BACKFILL: "true" if record.backfill is not None else None,
-            labels.TRUSTED: "true" if record.node_id in trusted else None,
         }
+        # It is never taken away: see `quorum.disruption_budgets`.
+        if record.node_id in trusted:
+            wanted[labels.TRUSTED] = "true"
         if winner is not None and winner.node == record.name:
             wanted[labels.ROLE] = labels.Role.WINNER.value
         elif context.status.attempt is None:

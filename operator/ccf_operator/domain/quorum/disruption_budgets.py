@@ -1,4 +1,8 @@
-"""Which pods a drained machine may take away: what the disruption budgets are to say."""
+"""Which pods a drained machine may take away: what the disruption budgets are to say.
+
+A pod stays under the budget of the trusted nodes until it is deleted. Kubernetes' disruption controller (1.34) does not
+count anew when a pod loses the label that a budget selects by: the budget would go on allowing an eviction for it.
+"""
 
 from __future__ import annotations
 
@@ -8,6 +12,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import ApplyRecoveryBudget, ApplyTrustedBudget, Effect, RemoveRecoveryBudget
 from ccf_operator.domain.nodes.records import current_configuration
 from ccf_operator.domain.quorum.loss import majority
+from ccf_operator.model import labels
 
 
 def budget_changes(context: ReadOnlyContext, evictable: int) -> Iterator[Effect]:
@@ -17,8 +22,22 @@ def budget_changes(context: ReadOnlyContext, evictable: int) -> Iterator[Effect]
     """
     least = min_available(context, evictable)
     if least is not None:
-        yield ApplyTrustedBudget(min_available=least)
+        yield ApplyTrustedBudget(min_available=least + _leaving(context))
     yield ApplyRecoveryBudget() if context.status.attempt is not None else RemoveRecoveryBudget()
+
+
+def _leaving(context: ReadOnlyContext) -> int:
+    """How many nodes run under the budget that are in the configuration no more.
+
+    They make up for no other. Nor may they go yet: a primary that is retired hands over first (CCF facts §7.2).
+    """
+    configuration = current_configuration(context)
+    trusted = configuration.nodes if configuration is not None else ()
+    pods = (context.pod(record) for record in context.live_nodes() if record.node_id not in trusted)
+    running = (pod for pod in pods if pod is not None and pod.ccf.running and not pod.deleting)
+    return sum(
+        pod.labels.get(labels.TRUSTED) == "true" and pod.labels.get(labels.ROLE) == labels.Role.NODE for pod in running
+    )
 
 
 def min_available(context: ReadOnlyContext, evictable: int) -> int | None:

@@ -410,6 +410,12 @@ def test_the_trusted_and_the_serving_are_labelled_and_a_label_that_is_right_is_l
     assert changed_labels(context(of, pods={**pods, "a": pod("a", labels={**made["a"], **right})})) == {}
 
 
+def test_a_retired_node_stays_under_the_budget_for_kubernetes_would_go_on_counting_it() -> None:
+    of = status(record("a"), configuration=configuration("b"))
+    retired = pod("a", labels={**labels_of(record("a")), labels.TRUSTED: "true"})
+    assert changed_labels(context(of, pods={"a": retired})) == {}
+
+
 def test_labels_that_others_have_changed_are_put_back() -> None:
     of = status(record("a"))
     made = labels_of(record("a"))

@@ -6,6 +6,7 @@ from ccf_operator.api.node_status import Command
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.effects import ApplyRecoveryBudget, ApplyTrustedBudget, Effect, RemoveRecoveryBudget
 from ccf_operator.domain.quorum.disruption_budgets import budget_changes, min_available
+from ccf_operator.model import labels
 from unit.domain.given import (
     attempt,
     candidate,
@@ -13,6 +14,7 @@ from unit.domain.given import (
     configuration,
     context,
     node_id,
+    pod,
     record,
     service,
     spec,
@@ -38,6 +40,18 @@ def test_none_is_evicted_that_a_majority_needs_while_others_are_missing(nodes: s
     of = context(status(*map(record, nodes), configuration=configuration(*nodes)), spec=spec(nodes=5))
 
     assert min_available(of, 1) == least
+
+
+@pytest.mark.parametrize(
+    ("label", "deleting", "least"),
+    [("true", False, 4), ("true", True, 3), ("", False, 3)],
+    ids=["it is retired", "it is being stopped", "it was never trusted"],
+)
+def test_a_node_that_leaves_makes_up_for_no_other(label: str, deleting: bool, least: int) -> None:
+    of = status(*map(record, "abcd"), configuration=configuration(*"abc"))
+    leaving = pod("d", labels={labels.TRUSTED: label, labels.ROLE: "node"}, deleting=deleting)
+
+    assert ApplyTrustedBudget(least) in budget_changes(context(of, pods={"d": leaving}), 0)
 
 
 def test_a_service_that_is_not_open_yet_holds_up_no_drain() -> None:

@@ -151,14 +151,14 @@ def sender_changes(context: ReadOnlyContext) -> Iterator[Effect]:
 
 def _outlives_its_node(context: ReadOnlyContext, sender: PodView) -> bool:
     """Whether it backfills from the volume of a node that leaves, and nobody else needs that: the files stay what
-    they were, and another pod would take seconds to start."""
+    they were, and another pod would take seconds to start. One on a machine that is lost is not ready."""
     staying = [record for record in context.live_nodes() if record.stop is None]
     receivers = (receiving_pod(context, record) for record in staying)
     is_awaited = any(pod is not None and names.history_sender(pod.name) == sender.name for pod in receivers)
     claim = context.claim(sender.volume or "")
     has_successor = any(it.volume == sender.volume and it.planned_at >= sender.created_at for it in staying)
     is_free = claim is not None and not claim.deleting and not has_successor
-    return is_awaited and is_free and sender.phase == "Running" and context.status.attempt is None
+    return is_awaited and is_free and sender.ready and context.status.attempt is None
 
 
 def _transfers(context: ReadOnlyContext) -> Iterator[SendHistory]:

@@ -255,17 +255,17 @@ def test_it_is_sent_from_whom_it_joined_through_and_from_the_next_if_that_fails_
 
 
 @pytest.mark.parametrize(
-    ("beside", "phase", "claims", "stays"),
+    ("beside", "ready", "claims", "stays"),
     [
-        pytest.param("v-a", "Pending", {}, True, id="its node serves"),
-        pytest.param("v-left", "Running", {"v-left": claim("v-left")}, True, id="its node has left"),
-        pytest.param("v-left", "Pending", {"v-left": claim("v-left")}, False, id="before it has begun"),
-        pytest.param("v-left", "Running", {"v-left": claim("v-left", deleting=True)}, False, id="the claim goes"),
-        pytest.param("v-j", "Running", {"v-j": claim("v-j")}, False, id="a new node needs the volume"),
+        pytest.param("v-a", False, {}, True, id="its node serves"),
+        pytest.param("v-left", True, {"v-left": claim("v-left")}, True, id="its node has left"),
+        pytest.param("v-left", False, {"v-left": claim("v-left")}, False, id="it does not run, or is lost"),
+        pytest.param("v-left", True, {"v-left": claim("v-left", deleting=True)}, False, id="the claim goes"),
+        pytest.param("v-j", True, {"v-j": claim("v-j")}, False, id="a new node needs the volume"),
     ],
 )
-def test_a_sender_stays_unless_it_is_in_the_way(beside: str, phase: str, claims: dict[str, Any], stays: bool) -> None:
-    sender = pod(f"{FILL}-history", labels={labels.ROLE: "sender"}, claim=beside, phase=phase)
+def test_a_sender_stays_unless_it_is_in_the_way(beside: str, ready: bool, claims: dict[str, Any], stays: bool) -> None:
+    sender = pod(f"{FILL}-history", labels={labels.ROLE: "sender"}, claim=beside, ready=ready)
     given = {"claims": claims} if claims else {}
     assert sent(0, sender, **given) == ([] if stays else [DeletePod(sender.name, sender.uid)])
 

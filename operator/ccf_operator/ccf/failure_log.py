@@ -29,6 +29,9 @@ def failure_in(output: str) -> str:
     if any(logged for _, logged in lines) and _REST.search(lines[0][0]) and lines[0][1] is None:
         del lines[0]  # the rest of a line of the log
     failures = [logged["text"] for _, logged in lines if logged is not None and logged["level"] in _FAILURES]
+    # Nothing that follows says more; and a young node's log ends with its environment, which passes for standard error.
+    if not_written := [text for text in failures if could_not_write_ledger(text)]:
+        return "\n".join(not_written)
     errors = [line for line, logged in lines if logged is None]
     said = (*(text for text in failures if text not in errors), *errors)
     return "\n".join(text for text in said if not _SAYS_NOTHING.search(text)) or output

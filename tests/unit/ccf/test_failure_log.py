@@ -78,3 +78,9 @@ def test_the_reason_comes_last(output: tuple[str, ...], failure: tuple[str, ...]
 )
 def test_what_was_refused_of_an_attestation(said: str, refused: RefusedAttestation | None) -> None:
     assert refused_attestation(said) is refused
+
+
+def test_that_a_ledger_was_not_written_is_not_buried_under_the_environment_of_a_young_node() -> None:
+    reason = "Exception while processing message <ccf::node_outbound:1> of size 9"
+    output = f"2026-01-01T00:00:00Z [info ] main | Environment:\nHOME=/\n2026-01-01T00:00:09Z [fail ] ds | {reason}"
+    assert failure_in(output) == reason

@@ -14,8 +14,6 @@ from datetime import datetime, timedelta
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.service_status import HighWaterMark, Verdict
 from ccf_operator.ccf.node_responses import ConsensusDetails
-from ccf_operator.ccf.versions.capabilities import Capability, supports
-from ccf_operator.ccf.versions.version import version_or_none
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import (
     ApplyIdentity,
@@ -25,10 +23,10 @@ from ccf_operator.domain.effects import (
     Effect,
     RemoveRecoveryBudget,
 )
+from ccf_operator.domain.governance.snapshots import can_be_asked_for_snapshot, makes_snapshots_within
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.pipeline import decide
 from ccf_operator.domain.requeue import STEADY, requeue_after
-from ccf_operator.model.durations import milliseconds
 
 LONGEST_REST = timedelta(minutes=15)
 """After how long the clock is looked at: what is due by it alone is late by no more than that."""
@@ -130,12 +128,8 @@ def _keeps_snapshot_interval(context: ReadOnlyContext) -> bool:
     if not interval:
         return False
     has_member = context.spec.governance.operator_member is not None
-    for record in context.live_nodes():
-        own, version = record.snapshot_interval_ms, version_or_none(record.ccf_version)
-        can_be_asked = version is not None and supports(version, Capability.SNAPSHOT_CREATION)
-        if (own is None or own > milliseconds(interval)) and (has_member or can_be_asked):
-            return True
-    return False
+    late = (record for record in context.live_nodes() if not makes_snapshots_within(record, interval))
+    return any(has_member or can_be_asked_for_snapshot(record) for record in late)
 
 
 def _is_due_soon(context: ReadOnlyContext) -> bool:

@@ -7,6 +7,9 @@ The operator's member proposes it; without one the primary is asked, where its v
 
 from __future__ import annotations
 
+from datetime import timedelta
+
+from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.operator_member_status import ProposedSnapshot
 from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.ccf.versions.capabilities import Capability, supports
@@ -64,9 +67,18 @@ def snapshot_request(context: ReadOnlyContext, service: ServiceView) -> CreateSn
     last = status.requested_snapshot
     if not _is_due_for_rollout(context, last) and not _is_due_by_time(context, primary.name, last):
         return None
-    version = version_or_none(primary.ccf_version)
-    can_be_asked = version is not None and supports(version, Capability.SNAPSHOT_CREATION)
-    return CreateSnapshot(through=primary.name) if can_be_asked else None
+    return CreateSnapshot(through=primary.name) if can_be_asked_for_snapshot(primary) else None
+
+
+def can_be_asked_for_snapshot(record: NodeRecord) -> bool:
+    """Whether a node's version makes one on request, without a proposal."""
+    version = version_or_none(record.ccf_version)
+    return version is not None and supports(version, Capability.SNAPSHOT_CREATION)
+
+
+def makes_snapshots_within(record: NodeRecord, interval: timedelta) -> bool:
+    """Whether a node that leads makes them by time itself, and no less often than this."""
+    return record.snapshot_interval_ms is not None and record.snapshot_interval_ms <= milliseconds(interval)
 
 
 def _is_due_for_rollout(context: ReadOnlyContext, last: ProposedSnapshot | None) -> bool:
@@ -88,8 +100,7 @@ def _is_due_by_time(context: ReadOnlyContext, primary: str, last: ProposedSnapsh
     if not interval or mark is None or opened_at is None:
         return False
     leader = context.status.node(primary)
-    own_interval = leader.snapshot_interval_ms if leader is not None else None
-    if own_interval is not None and own_interval <= milliseconds(interval):
+    if leader is not None and makes_snapshots_within(leader, interval):
         return False
     if last is None or last.at < opened_at:
         return context.now - opened_at >= interval

@@ -289,7 +289,7 @@ def _is_forgotten(context: ReadOnlyContext, name: str) -> bool:
 
 def label_changes(context: ReadOnlyContext) -> Iterator[LabelPod]:
     """The labels that Services and disruption budgets select by, and those of its creation that others have changed."""
-    trusted = set(current.nodes) if (current := current_configuration(context)) is not None else set()
+    trusted = trusted_node_ids(context)
     winner = context.status.attempt.winner if context.status.attempt else None
     for record in context.live_nodes():
         pod = context.pod(record)
@@ -336,6 +336,12 @@ def current_configuration(context: ReadOnlyContext) -> Configuration | None:
     """The consensus configuration of the service, or of the one that is being recovered once there is one."""
     attempt = context.status.attempt
     return attempt.network if attempt is not None and attempt.network is not None else context.status.configuration
+
+
+def trusted_node_ids(context: ReadOnlyContext) -> frozenset[str]:
+    """CCF ids of the nodes of the current configuration; none while that is not known."""
+    configuration = current_configuration(context)
+    return frozenset(configuration.nodes if configuration is not None else ())
 
 
 def needed_records(context: ReadOnlyContext, *, led: bool) -> list[NodeRecord]:

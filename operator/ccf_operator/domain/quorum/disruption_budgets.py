@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import ApplyRecoveryBudget, ApplyTrustedBudget, Effect, RemoveRecoveryBudget
-from ccf_operator.domain.nodes.records import current_configuration
+from ccf_operator.domain.nodes.records import current_configuration, trusted_node_ids
 from ccf_operator.domain.quorum.loss import majority
 from ccf_operator.model import labels
 
@@ -31,8 +31,7 @@ def _leaving(context: ReadOnlyContext) -> int:
 
     They make up for no other. Nor may they go yet: a primary that is retired hands over first (CCF facts §7.2).
     """
-    configuration = current_configuration(context)
-    trusted = configuration.nodes if configuration is not None else ()
+    trusted = trusted_node_ids(context)
     pods = (context.pod(record) for record in context.live_nodes() if record.node_id not in trusted)
     running = (pod for pod in pods if pod is not None and pod.ccf.running and not pod.deleting)
     return sum(

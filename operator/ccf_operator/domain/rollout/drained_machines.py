@@ -14,7 +14,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import is_cordoned, service_joiners
 from ccf_operator.domain.nodes.image_refusals import joiner_refusal
 from ccf_operator.domain.nodes.pod_progress import UNTIL_IT_RUNS
-from ccf_operator.domain.nodes.records import current_configuration
+from ccf_operator.domain.nodes.records import trusted_node_ids
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.quorum.loss import majority
 from ccf_operator.domain.rollout.failures import describe_failure_to_join, has_way_back
@@ -52,7 +52,7 @@ def evictable_nodes(context: ReadOnlyContext) -> int:
     not begin under a budget that allows nothing. A network of one or two nodes can spare none, nor can one
     in which a trusted node has not caught up: the budget counts it, though it may not have heard of its trust yet.
     """
-    trusted = configuration.nodes if (configuration := current_configuration(context)) is not None else ()
+    trusted = trusted_node_ids(context)
     if any(record.node_id in trusted for record in _coming(context)):
         return 0
     rollout, wanted = context.status.rollout, context.spec.rollout

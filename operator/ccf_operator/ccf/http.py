@@ -2,29 +2,22 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
+import socket
 import ssl
 from typing import NamedTuple
+from urllib.parse import quote
 
-import httpcore
-import httpx
+import httptools
 
 from ccf_operator.ccf import response_parsing
-from ccf_operator.ccf.pinned_tls import PeerIdentity, ProvenTransport
+from ccf_operator.ccf.pinned_tls import PeerIdentity, handshake_only
 from ccf_operator.model import names
 from ccf_operator.model.identity import BadCertificate
 
 LARGEST_ANSWER = 4 * 1024 * 1024
-CONNECTION_FAILURES = (
-    httpcore.NetworkError,
-    httpcore.ProtocolError,
-    httpcore.TimeoutException,
-    httpx.RequestError,
-    httpx.InvalidURL,
-    ssl.SSLError,
-    OSError,
-    BadCertificate,
-)
+CONNECTION_FAILURES = (OSError, BadCertificate, httptools.HttpParserError, httptools.HttpParserUpgrade)
 """How a node fails to answer."""
 
 
@@ -42,35 +35,100 @@ class Response(NamedTuple):
             raise response_parsing.Unreadable("not JSON") from error
 
 
-def open_client(host: str, port: int, identity: PeerIdentity) -> httpx.AsyncClient:
-    """A client of the node at host:port, over one connection at a time; `identity` admits each before it is used."""
-    return httpx.AsyncClient(
-        transport=ProvenTransport(identity),
-        base_url=f"https://{names.authority(host, port)}",
-        headers={"accept-encoding": "identity"},
-        timeout=None,
-        trust_env=False,
-    )
+class NodeConnection:
+    """Requests to the node at host:port, one at a time; `identity` admits each connection before it is used.
+
+    `host` is an IP address, or a name that has one of IPv4. Nodes are asked thousands of short questions in a rollout,
+    and all the time at rest: with `httpx` those took two fifths of the operator's processor time.
+    """
+
+    def __init__(self, host: str, port: int, identity: PeerIdentity) -> None:
+        self._host, self._port, self._identity = host, port, identity
+        self._streams: tuple[asyncio.StreamReader, asyncio.StreamWriter] | None = None
+
+    @property
+    def is_open(self) -> bool:
+        """Whether there is a connection that the node has not closed."""
+        return self._streams is not None and not self._streams[0].at_eof() and not self._streams[1].is_closing()
+
+    async def open(self) -> None:
+        """Connect, unless it is open. Raises NotTheNode and CONNECTION_FAILURES."""
+        if self.is_open:
+            return
+        self.close()
+        plain = socket.socket(socket.AF_INET6 if ":" in self._host else socket.AF_INET, proto=socket.IPPROTO_TCP)
+        try:
+            plain.setblocking(False)
+            await asyncio.get_running_loop().sock_connect(plain, (self._host, self._port))
+        except BaseException:
+            plain.close()
+            raise
+        self._identity.connect()
+        reader, writer = await asyncio.open_connection(sock=plain, ssl=handshake_only(), server_hostname="")
+        try:
+            tls: ssl.SSLObject | None = None if writer.is_closing() else writer.get_extra_info("ssl_object")
+            if tls is None:
+                raise ConnectionResetError
+            self._identity.admit(tls.getpeercert(binary_form=True))
+        except BaseException:
+            writer.transport.abort()
+            raise
+        self._streams = reader, writer
+
+    async def get(self, path: str) -> Response:
+        """GET. Raises what `request` does."""
+        answer = await self.request("GET", path)
+        if answer.status == 500 and b"SessionConsistencyLost" in answer.text:
+            # The view changed under the connection; CCF closes it, and the next one is good (CCF facts §1).
+            self.close()
+            answer = await self.request("GET", path)
+        return answer
+
+    async def request(self, method: str, path: str) -> Response:
+        """One request without a body. Raises Unreadable for an answer without end, NotTheNode, CONNECTION_FAILURES."""
+        await self.open()
+        assert self._streams is not None
+        reader, writer = self._streams
+        # Paths hold ids that nodes have told.
+        target, host = quote(path, safe="/:?="), names.authority(self._host, self._port)
+        writer.write(f"{method} {target} HTTP/1.1\r\nhost: {host}\r\ncontent-length: 0\r\n\r\n".encode())
+        try:
+            return await _read_response(reader)
+        except BaseException:  # what is left of this answer would pass for the next
+            self.close()
+            raise
+
+    def close(self) -> None:
+        """End the connection at once; the next request makes another."""
+        if self._streams is not None:
+            self._streams[1].transport.abort()
+            self._streams = None
 
 
-async def get(client: httpx.AsyncClient, path: str) -> Response:
-    """GET. Raises Unreadable for an answer without end, and CONNECTION_FAILURES."""
-    answer = await send_request(client, "GET", path)
-    if answer.status == 500 and b"SessionConsistencyLost" in answer.text:
-        # The view changed under the connection; CCF closes it, and the next one is good (CCF facts §1).
-        answer = await send_request(client, "GET", path)
-    return answer
+class _Message:
+    """What `httptools` has parsed of a response; it calls these methods by their names."""
+
+    def __init__(self) -> None:
+        self.body = bytearray()
+        self.is_complete = False
+
+    def on_body(self, piece: bytes) -> None:
+        self.body += piece
+
+    def on_message_complete(self) -> None:
+        self.is_complete = True
 
 
-async def send_request(client: httpx.AsyncClient, method: str, path: str) -> Response:
-    """One request. Raises Unreadable for an answer without end, and CONNECTION_FAILURES."""
-    async with client.stream(method, path) as response:
-        text = b""
-        async for piece in response.aiter_raw():
-            text += piece
-            if len(text) > LARGEST_ANSWER:
-                raise response_parsing.Unreadable("longer than any answer of a node")
-        return Response(response.status_code, text)
+async def _read_response(reader: asyncio.StreamReader) -> Response:
+    message, received = _Message(), 0
+    parser = httptools.HttpResponseParser(message)
+    while not message.is_complete:
+        if not (piece := await reader.read(LARGEST_ANSWER)):
+            raise ConnectionResetError("the connection was closed before the answer was complete")
+        if (received := received + len(piece)) > LARGEST_ANSWER:
+            raise response_parsing.Unreadable("longer than any answer of a node")
+        parser.feed_data(piece)
+    return Response(parser.get_status_code(), bytes(message.body))
 
 
 def refusal(answer: Response) -> str:

@@ -8,12 +8,13 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping
+from contextlib import closing
 from dataclasses import replace
 from typing import Any, NamedTuple
 
 from ccf_operator.ccf import response_parsing
 from ccf_operator.ccf.connection_failures import connection_failure, timed_out
-from ccf_operator.ccf.http import CONNECTION_FAILURES, Response, get, open_client, refusal, send_request, why
+from ccf_operator.ccf.http import CONNECTION_FAILURES, NodeConnection, Response, refusal, why
 from ccf_operator.ccf.node_responses import ConnectionFailure, NodeAnswers
 from ccf_operator.ccf.pinned_tls import NotTheNode, PeerIdentity
 
@@ -46,14 +47,15 @@ async def ask(
     impostor = False
     silence: ConnectionFailure | None = None
     try:
-        async with asyncio.timeout(timeout), open_client(host, port, identity) as client:
-            for question in _QUESTIONS:
-                try:
-                    found |= question.read(await get(client, question.path))
-                except response_parsing.Unreadable as error:
-                    problems.append(f"{question.path}: {error}")
-                if not _denies_itself(found, identity):
-                    so_far(_answers(identity, found, problems))
+        with closing(NodeConnection(host, port, identity)) as connection:
+            async with asyncio.timeout(timeout):
+                for question in _QUESTIONS:
+                    try:
+                        found |= question.read(await connection.get(question.path))
+                    except response_parsing.Unreadable as error:
+                        problems.append(f"{question.path}: {error}")
+                    if not _denies_itself(found, identity):
+                        so_far(_answers(identity, found, problems))
     except NotTheNode as error:
         impostor = True
         problems.append(str(error))
@@ -126,8 +128,9 @@ class _Command(NamedTuple):
 async def _send(command: _Command, host: str, port: int, expected_node_id: str, seconds: float) -> str | None:
     """Why the node has not done it; None if it has."""
     try:
-        async with asyncio.timeout(seconds), open_client(host, port, PeerIdentity(expected_node_id)) as client:
-            answer = await send_request(client, command.method, command.path)
+        with closing(NodeConnection(host, port, PeerIdentity(expected_node_id))) as connection:
+            async with asyncio.timeout(seconds):
+                answer = await connection.request(command.method, command.path)
     except TimeoutError:
         return f"no answer within {seconds:g} s"
     except (*CONNECTION_FAILURES, NotTheNode, response_parsing.Unreadable) as error:

@@ -17,13 +17,12 @@ from datetime import timedelta
 
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.ccf import response_parsing
-from ccf_operator.ccf.persistent_connection import ConnectionUnusable, PersistentConnection
-from ccf_operator.ccf.pinned_tls import NotTheNode
+from ccf_operator.ccf.http import CONNECTION_FAILURES, NodeConnection, refusal
+from ccf_operator.ccf.pinned_tls import NotTheNode, PeerIdentity
 from ccf_operator.controller.observer import Clock, now
 from ccf_operator.domain.steady_state import SteadyNetwork, SteadyNode, opinion
 from ccf_operator.model import names
 from ccf_operator.model.cancellation import cancel_and_wait
-from ccf_operator.model.identity import BadCertificate
 from ccf_operator.model.txid import TxID
 
 INTERVAL = (3.0, 4.0)
@@ -35,7 +34,7 @@ operator that has just started makes a thousand connections, and waits for itsel
 MARK_AGE = timedelta(seconds=60)
 """How old the high-water mark in the status may become while the service commits."""
 
-_UNUSABLE = (ConnectionUnusable, NotTheNode, BadCertificate, response_parsing.Unreadable, OSError)
+_UNUSABLE = (*CONNECTION_FAILURES, NotTheNode, response_parsing.Unreadable)
 
 
 @dataclass
@@ -78,7 +77,7 @@ class NodeMonitor:
     async def _watch(self, network: SteadyNetwork, missed: Callable[[], bool]) -> bool:
         """Until a pass is due; whether the nodes are as they were."""
         with ExitStack() as ends:
-            nodes = [_Watched(node, PersistentConnection(node.host, self.port, node.node_id)) for node in network.nodes]
+            nodes = [_Watched(it, NodeConnection(it.host, self.port, PeerIdentity(it.node_id))) for it in network.nodes]
             for node in nodes:
                 ends.callback(node.connection.close)
             while not missed() and not self.is_mark_old(network.mark):
@@ -108,12 +107,12 @@ class NodeMonitor:
                 async with asyncio.timeout(CONNECT_SECONDS):
                     await node.connection.open()
             async with asyncio.timeout(ANSWER_SECONDS):
-                tx_id = response_parsing.parse_commit(await node.connection.get("/node/commit"))
+                tx_id = response_parsing.parse_commit(await node.ask("/node/commit"))
                 moved, node.tx_id = tx_id != node.tx_id, tx_id
                 if not moved and len(network.nodes) == 1:
                     self.polled(True)
                     return True  # it has nobody to disagree with, and its ledger says that nothing has happened
-                consensus = response_parsing.parse_consensus(await node.connection.get("/node/consensus"))
+                consensus = response_parsing.parse_consensus(await node.ask("/node/consensus"))
         except _UNUSABLE:
             self.polled(False)
             return False
@@ -129,5 +128,15 @@ class _Watched:
     """A node, and the greatest TxID that it has said to be committed."""
 
     steady: SteadyNode
-    connection: PersistentConnection
+    connection: NodeConnection
     tx_id: TxID | None = None
+
+    async def ask(self, path: str) -> object:
+        """The JSON of an answer with status 200. Raises _UNUSABLE, also where the node has closed the connection: CCF
+        does when the view changes (CCF facts §1), and that is news by itself."""
+        if not self.connection.is_open:
+            raise ConnectionResetError
+        answer = await self.connection.request("GET", path)
+        if answer.status != 200:
+            raise response_parsing.Unreadable(refusal(answer))
+        return answer.json()

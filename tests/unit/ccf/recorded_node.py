@@ -56,12 +56,12 @@ def recorded_answers(moment: str, node: str, own_id: str) -> dict[str, Answer]:
 @asynccontextmanager
 async def serve(
     tmp_path: Path,
-    answer: Callable[[str, str], Answer | None],
+    answer: Callable[[str, str], Answer | bytes | None],
     *,
     expired: bool = False,
     host: str = "127.0.0.1",
 ) -> AsyncIterator[Served]:
-    """Serve `answer(path, own node id)`; None never answers."""
+    """Serve `answer(path, own node id)`; None never answers, and bytes are the last that a connection carries."""
     key = ec.generate_private_key(ec.SECP384R1())
     until = datetime.now(UTC) + timedelta(days=-1 if expired else 1)
     builder = x509.CertificateBuilder().subject_name(NAME).issuer_name(NAME).public_key(key.public_key())
@@ -85,6 +85,9 @@ async def serve(
                 reply = answer(request.split(b" ")[1].decode(), served.node_id)
                 if reply is None:
                     await reader.read()
+                    return
+                if isinstance(reply, bytes):
+                    writer.write(reply)
                     return
                 status, body = reply
                 close = status == 500 and b"SessionConsistencyLost" in body

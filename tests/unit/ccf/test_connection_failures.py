@@ -4,14 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import errno
-import os
 import socket
 import ssl
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from pathlib import Path
 
-import httpcore
 import pytest
 
 from ccf_operator.api.node_status import SilenceCause
@@ -121,16 +119,8 @@ async def test_a_node_that_answers_over_ipv6(tmp_path: Path) -> None:
 
 
 def failed(code: int) -> BaseException:
-    """What `connect` fails with, as it comes out of the libraries."""
-    try:
-        try:
-            raise OSError(code, os.strerror(code))
-        except OSError as inner:
-            raise OSError("All connection attempts failed") from inner
-    except OSError as middle:
-        outer = httpcore.ConnectError("All connection attempts failed")
-        outer.__cause__ = middle
-        return outer
+    """What `connect` fails with, as it comes out of asyncio: its text does not say why."""
+    return OSError(code, "Connect call failed ('10.0.0.1', 8443)")
 
 
 @pytest.mark.parametrize(
@@ -142,7 +132,7 @@ def failed(code: int) -> BaseException:
         (failed(errno.ENETUNREACH), SilenceCause.UNREACHABLE, "unreachable: Network is unreachable"),
         (failed(errno.EPERM), SilenceCause.UNREACHABLE, "unreachable: Operation not permitted"),
         (failed(errno.EMFILE), SilenceCause.UNREACHABLE, "no connection: Too many open files"),
-        (httpcore.ConnectTimeout(), SilenceCause.TIMED_OUT, "connection timed out"),
+        (TimeoutError(), SilenceCause.TIMED_OUT, "connection timed out"),
         (BadCertificate("no certificate"), SilenceCause.TLS, "TLS: certificate: no certificate"),
         (ssl.SSLCertVerificationError("x"), SilenceCause.TLS, "TLS: ('x',)"),
     ],
@@ -158,7 +148,7 @@ def test_words_of_others_are_short_and_of_one_line() -> None:
     peer = PeerIdentity(None)
     peer.connect()
     peer.proven = "ab" * 32
-    found = connection_failure(httpcore.RemoteProtocolError("line\n" * 500), peer)
+    found = connection_failure(ConnectionResetError("line\n" * 500), peer)
     assert found.cause is SilenceCause.PROTOCOL
     assert "\n" not in found.words
     assert len(found.words) <= WORDS_LIMIT

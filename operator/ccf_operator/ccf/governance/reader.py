@@ -7,15 +7,14 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator, Iterable
+from contextlib import closing
 from dataclasses import dataclass, replace
 from typing import Protocol
-
-import httpx
 
 from ccf_operator.ccf import response_parsing
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.ccf.governance.state import GovernanceState, MemberState, ProposalRow, ProposalState
-from ccf_operator.ccf.http import CONNECTION_FAILURES, Response, get, open_client, refusal, why
+from ccf_operator.ccf.http import CONNECTION_FAILURES, NodeConnection, Response, refusal, why
 from ccf_operator.ccf.pinned_tls import NotTheNode, PeerIdentity
 from ccf_operator.ccf.states import VotingState
 from ccf_operator.ccf.versions import GOVERNANCE_API
@@ -81,9 +80,10 @@ async def ask_governance(
     """
     said = GovernanceState()
     try:
-        async with asyncio.timeout(timeout), open_client(host, port, PeerIdentity(expected_node_id)) as client:
-            async for so_far in _all_of(_Node(client)):
-                said = so_far
+        with closing(NodeConnection(host, port, PeerIdentity(expected_node_id))) as connection:
+            async with asyncio.timeout(timeout):
+                async for so_far in _all_of(_Node(connection)):
+                    said = so_far
     except TimeoutError:
         return replace(said, problem=f"no complete answer within {timeout:g} s")
     except (response_parsing.Unreadable, NotTheNode) as error:
@@ -109,7 +109,7 @@ async def _all_of(records: Records) -> AsyncIterator[GovernanceState]:
 
 @dataclass(frozen=True)
 class _Node:
-    client: httpx.AsyncClient
+    connection: NodeConnection
 
     async def get(self, path: str) -> object:
         answer = await self._ask(path)
@@ -124,4 +124,4 @@ class _Node:
         return answer.status == 200
 
     async def _ask(self, path: str) -> Response:
-        return await get(self.client, f"{path}?api-version={GOVERNANCE_API}")
+        return await self.connection.get(f"{path}?api-version={GOVERNANCE_API}")

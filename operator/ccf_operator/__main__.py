@@ -13,6 +13,9 @@ from ccf_operator.model import logs, tracing
 
 TLS_BUFFER_BYTES = 16 * 1024
 """Of each connection. Python's own default of 256 KiB is for bulk data, and a node at rest says a few hundred bytes."""
+GC_THRESHOLD = 20_000
+"""Objects made between two collections of garbage. At Python's 700 each list of pods brings several, and outlives them
+into the old generation."""
 
 
 def _prepare_for_many_connections() -> None:
@@ -37,6 +40,7 @@ def main() -> int:
     from ccf_operator.controller.application import serve
 
     gc.freeze()  # what was imported stays for ever: no collection of garbage need walk through it
+    gc.set_threshold(GC_THRESHOLD)
     asyncio.run(serve(settings))
     return 0
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -16,6 +17,9 @@ from pages import ROOT, Reading
 from terminal import Terminal
 
 NewNetwork = Callable[..., Network]
+
+KNOWN_TO_EARLIER: dict[str, Any] = {"certificates": {}}
+"""In place of the curve that scenarios choose: an earlier definition has no such field, and kubectl refuses it."""
 
 
 @pytest.fixture
@@ -37,7 +41,7 @@ def test_the_operator_is_upgraded_in_the_middle_of_a_recovery(
     terminal.run(f"export TAG={environment.operator_image.rpartition(':')[2]}")
     try:
         install_checkout(environment, Path(os.environ.get("EARLIER_OPERATOR", ROOT)))
-        bank = network().busy()
+        bank = network(spec=KNOWN_TO_EARLIER).busy()
         bank.kill(*bank.trusted()[:2])
         chosen = bank.wait_for_winner()
         assert "bank" in terminal.follow(page.section("Upgrade the operator"), within=300)
@@ -55,14 +59,18 @@ def test_a_network_of_an_earlier_operator_is_taken_over(network: NewNetwork, env
     """Its nodes stay, a new one joins through them, and what both kinds have written is recovered."""
     try:
         install_checkout(environment, Path(os.environ.get("EARLIER_OPERATOR", ROOT)))
-        bank = network().busy()
+        bank = network(spec=KNOWN_TO_EARLIER).busy()
     finally:
         install(environment)
-    lost, *others = sorted(bank.serving(), key=lambda node: node == bank.primary())
+    # Until this operator has written the status, that says in other words who serves.
+    bank.wait_for("all nodes are taken over", lambda s: all(r["serving"] and r["ccfVersion"] for r in s["nodes"]))
+    primary = bank.primary()
+    lost, *others = sorted(bank.trusted(), key=lambda node: node == primary)
     bank.kill(lost)
     bank.wait_for("its end is seen", lambda _: lost not in bank.serving())
     assert "rollout" not in bank.let_members_recover(recoveries=0)
-    assert set(others) < set(bank.serving())
+    assert set(others) < set(bank.trusted())
+    bank.writer.wait_for_more()
     bank.kill(*others)
     bank.let_members_recover()
     bank.check_nothing_is_missing()

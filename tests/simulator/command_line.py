@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+import json
 import logging
 import os
 import resource
@@ -51,7 +52,7 @@ def main(build: Build | None = None) -> None:
         if arguments.check:
             logging.info("Configuration file successfully verified")
             return
-        logging.info("Environment:\n%s", "\n".join(f"{key}={value}" for key, value in os.environ.items()))
+        logging.info("Environment: %s\n", json.dumps(dict(os.environ), indent=2, sort_keys=True))
         reason = asyncio.run(_run(config))
     except ConfigError as error:
         reason = abort(str(error))

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Set
+from dataclasses import dataclass, field
+from itertools import takewhile, zip_longest
 
 from ccf_operator.api.status import RefusedAttestation
 
@@ -14,10 +17,27 @@ _LEDGER_FAILED = re.compile(r"Exception while processing message <(::consensus::
 """The messages for which a node's host writes its ledger; a primary's does so as it reads what it sends to others."""
 
 _LOG_LINE = re.compile(r"\S+Z [^[]*\[(?P<level>\w+) *\][^|]*\| (?P<text>.*)")
-_REST = re.compile(r'\| |"}$')
 _FAILURES = frozenset({"fail", "fatal"})
-_SAYS_NOTHING = re.compile(r"AdminMessage::fatal_error_msg|instance of 'std::exception'|what\(\): +std::exception$")
-"""What follows the reason where a node asks its host to abort, as a joiner does that is refused."""
+_ASKED_TO_ABORT = "AdminMessage::fatal_error_msg"
+"""What a host logs right after it has written the reason to standard error, as for a joiner that is refused."""
+
+_SAYS_NOTHING = re.compile(rf"{_ASKED_TO_ABORT}|instance of 'std::exception'|what\(\): +std::exception$")
+"""What follows the reason where a node asks its host to abort."""
+
+_STANDARD_ERROR = re.compile(r"terminate called |Could not (open|read) file ")
+"""How the C++ runtime and CCF (`ds/files.h`) begin what they write there."""
+
+_CLOSING = re.compile(r"[}\]]$|-----END ")
+"""The last line of JSON and of PEM: a node logs its configuration, its environment and certificates."""
+
+
+@dataclass
+class _Record:
+    """A record of the log, with the lines that follow it up to the next: its own, then those of standard error."""
+
+    level: str
+    text: str
+    following: list[str] = field(default_factory=list)
 
 
 def failure_in(output: str) -> str:
@@ -25,16 +45,40 @@ def failure_in(output: str) -> str:
 
     `output` is both streams as a kubelet reports them, beginning anywhere. Where it holds neither, all of it.
     """
-    lines = [(line, _logged(line)) for line in output.splitlines() if line]
-    if any(logged for _, logged in lines) and _REST.search(lines[0][0]) and lines[0][1] is None:
-        del lines[0]  # the rest of a line of the log
-    failures = [logged["text"] for _, logged in lines if logged is not None and logged["level"] in _FAILURES]
-    # Nothing that follows says more; and a young node's log ends with its environment, which passes for standard error.
-    if not_written := [text for text in failures if could_not_write_ledger(text)]:
-        return "\n".join(not_written)
-    errors = [line for line, logged in lines if logged is None]
-    said = (*(text for text in failures if text not in errors), *errors)
-    return "\n".join(text for text in said if not _SAYS_NOTHING.search(text)) or output
+    records = _records(output)
+    failed = {record.text.partition("\n")[0] for record in records if record.level in _FAILURES}
+    failures, errors = list[str](), list[str]()
+    for record, after in zip_longest(records, records[1:]):
+        own = _own_lines(record, after, failed)
+        errors += record.following[len(own) :]
+        if record.level in _FAILURES:
+            failures += [*record.text.splitlines(), *own]
+    said = (*(line for line in failures if line not in errors), *errors)
+    return "\n".join(line for line in said if not _SAYS_NOTHING.search(line)) or output
+
+
+def _records(output: str) -> list[_Record]:
+    """The first stands for the one whose beginning is cut off."""
+    records = [_Record("", "")]
+    for line in filter(None, output.splitlines()):
+        if (record := _logged(line)) is not None:
+            records.append(record)
+        else:
+            records[-1].following.append(line)
+    return records
+
+
+def _own_lines(record: _Record, after: _Record | None, failed: Set[str]) -> list[str]:
+    """The later lines of a record. Nothing marks them, and a kubelet may report the two streams in any order.
+
+    Standard error is known by its words, which may repeat a failure, or by its place: a process that goes on logging
+    has not said its last words. Where it may have, a record reaches as far as JSON, PEM or indented lines do.
+    """
+    lines = list(takewhile(lambda line: line not in failed and not _STANDARD_ERROR.match(line), record.following))
+    if after is not None and _ASKED_TO_ABORT not in after.text:
+        return lines
+    closed = max((number for number, line in enumerate(lines, 1) if _CLOSING.match(line)), default=0)
+    return [*lines[:closed], *takewhile(lambda line: line[0].isspace(), lines[closed:])]
 
 
 def refused_attestation(said: str) -> RefusedAttestation | None:
@@ -54,12 +98,12 @@ def could_not_write_ledger(said: str) -> bool:
     return _LEDGER_FAILED.search(said) is not None
 
 
-def _logged(line: str) -> dict[str, str] | None:
-    """`level` and `text` of a line of the log, in either of its formats; None of any other line."""
+def _logged(line: str) -> _Record | None:
+    """The record that a line begins, in either format of the log; None of any other line."""
     if (found := _LOG_LINE.fullmatch(line)) is not None:
-        return found.groupdict()
+        return _Record(found["level"], found["text"])
     try:
         said = json.loads(line)
-        return {"level": str(said["level"]), "text": str(said["msg"]).rstrip()}
+        return _Record(str(said["level"]), str(said["msg"]).rstrip())
     except (ValueError, KeyError, TypeError, RecursionError):
         return None

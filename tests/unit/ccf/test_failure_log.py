@@ -80,7 +80,42 @@ def test_what_was_refused_of_an_attestation(said: str, refused: RefusedAttestati
     assert refused_attestation(said) is refused
 
 
-def test_that_a_ledger_was_not_written_is_not_buried_under_the_environment_of_a_young_node() -> None:
-    reason = "Exception while processing message <ccf::node_outbound:1> of size 9"
-    output = f"2026-01-01T00:00:00Z [info ] main | Environment:\nHOME=/\n2026-01-01T00:00:09Z [fail ] ds | {reason}"
-    assert failure_in(output) == reason
+ENVIRONMENT = logged("info", f"Environment: {json.dumps({'HOME': '/', 'PATH': '/bin'}, indent=2)}\n")
+PEM = "-----BEGIN CERTIFICATE-----\nMIIBsTCCATegAwIBAgIQ\n-----END CERTIFICATE-----\n"
+OF_SEVERAL_LINES = {
+    "its environment": ENVIRONMENT,
+    "the end of its environment": ENVIRONMENT[ENVIRONMENT.index("OME") :],
+    "its configuration": logged("info", 'Configuration file /config/config.json:\n{\n  "worker_threads": 1\n}\n'),
+    "a certificate": logged("info", f"[global] Now:\n{PEM}"),
+    "the end of a certificate": PEM[35:],
+    "a stack": logged("info", "Error: no such key\n    at get (journal.js:3)"),
+}
+PID_FILE = "PID file node.pid already exists. Exiting."
+NOT_CREATED = ("Create response is error: 500 INTERNAL_SERVER_ERROR", '{"error":{"code":"InternalError"}}')
+NOT_PARSED = (THROWN[0], "  what():  Error validating JSON schema: {", '  "type": 1', "}")
+PANIC = ("thread 'main' panicked", "   0: main")
+LAST_WORDS = {
+    "a fatal record": ((logged("fatal", PID_FILE),), (PID_FILE,)),
+    "a failure of two lines": ((logged("fail", "\n".join(NOT_CREATED)), logged("info", "Stopping")), NOT_CREATED),
+    "a full disk": ((logged("fail", NOT_APPENDED), *ABORTED), (NOT_APPENDED,)),
+    "a refusal": ((logged("fail", REFUSED), REFUSED, TO_HOST, *ABORTED), (REFUSED,)),
+    "a reason that only its host tells": ((REFUSED, TO_HOST, *ABORTED), (REFUSED,)),
+    "an exception": (THROWN, THROWN),
+    "an exception of several lines": (NOT_PARSED, NOT_PARSED),
+    "an exception that overtakes the log": ((*THROWN, logged("info", "Ready")), THROWN),
+    "a file that is missing": (("Could not open file a.pem", logged("info", "Ready")), ("Could not open file a.pem",)),
+    "those of another program": (PANIC, PANIC),
+}
+
+
+@pytest.mark.parametrize("last_words", LAST_WORDS)
+@pytest.mark.parametrize("before", OF_SEVERAL_LINES)
+def test_later_lines_of_a_record_are_no_last_words(before: str, last_words: str) -> None:
+    output, failure = LAST_WORDS[last_words]
+    assert failure_in("\n".join((OF_SEVERAL_LINES[before], *output))) == "\n".join(failure)
+
+
+@pytest.mark.parametrize(("level", "kept"), [("info", ()), ("fail", ("Not found:", "HOME=/"))])
+def test_whatever_they_look_like_they_do_not_bury_a_later_failure(level: str, kept: tuple[str, ...]) -> None:
+    output = logged(level, "Not found:\nHOME=/"), logged("fatal", PID_FILE)
+    assert failure_in("\n".join(output)) == "\n".join((*kept, PID_FILE))

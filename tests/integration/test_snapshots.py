@@ -5,10 +5,13 @@ from __future__ import annotations
 import shutil
 
 from ccf_operator.ccf.ledger.snapshots import complete_snapshots
+from ccf_operator.ccf.versions.capabilities import Capability, supports
+from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.domain.governance.snapshots import LEAST
 from ccf_operator.model import labels
 from ccf_operator.model.txid import TxID
 from integration.ledger_checks import verified
+from integration.manifests import VERSION
 from integration.objects import until
 from integration.world.api import Raw
 from integration.world.network_watch import NetworkWatch
@@ -22,10 +25,23 @@ def starts(world: World) -> dict[str, int]:
     return {one["name"]: world.node(one["name"]).startup_seqno for one in world.watch.nodes(serving=True)}
 
 
-def bring_snapshots_to_every_volume(world: World) -> None:
-    """As scrubbers do: which of equal ledgers is chosen does not depend on who has snapshots."""
+def plays(capability: Capability) -> bool:
+    """Whether the version of CCF that the simulator plays has it."""
+    return supports(CCFVersion.parse(VERSION), capability)
+
+
+async def bring_snapshots_to_every_volume(world: World) -> None:
+    """As scrubbers do, unless backups fetch them: which of equal ledgers is chosen does not depend on who has any."""
     running = {one["volume"]: f"gen-{one['generation']}" for one in world.watch.nodes(serving=True)}
     directories = [world.kubelet.root / "volumes" / volume / name / "snapshots" for volume, name in running.items()]
+
+    async def have_the_newest() -> bool:
+        newest = {max((one.seqno for one in complete_snapshots([it])), default=0) for it in directories}
+        return len(newest) == 1 and 0 not in newest
+
+    if plays(Capability.BACKUP_SNAPSHOT_FETCH):
+        await until("that backups have fetched the newest snapshot", have_the_newest)
+        return
     for snapshot in [path for directory in directories for path in directory.glob("snapshot_*.committed")]:
         for directory in directories:
             if not (directory / snapshot.name).exists():
@@ -47,7 +63,7 @@ async def test_a_long_ledger_is_recovered_and_joined_from_a_snapshot_again_and_a
         for _ in range(12):
             await world.write()
         await world.at_rest()
-        bring_snapshots_to_every_volume(world)
+        await bring_snapshots_to_every_volume(world)
         world.kubelet.kill(*[one["name"] for one in world.watch.nodes(serving=True)])
         await world.recovered()
         assert min(starts(world).values()) > 10
@@ -118,6 +134,11 @@ async def test_a_new_volume_that_the_ledger_is_known_to_fit_on_is_joined_without
     world.kubelet.trouble.held_roles.add(labels.Role.SENDER.value)
     new = await add_node(world)
     assert world.node(new["name"]).startup_seqno >= 10
+    if plays(Capability.LEDGER_CHUNKS):  # nodes serve what came before, too
+        for _ in range(12):  # so that the chunk with the snapshot's evidence is closed
+            await world.write()
+        world.kubelet.trouble.held_roles.remove(labels.Role.BACKFILL.value)
+        await world.watch.until("it is whole", lambda s: s.nodes(name=new["name"], backfill=None))
 
 
 def recoverable(watch: NetworkWatch) -> str:

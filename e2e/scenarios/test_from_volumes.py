@@ -9,6 +9,8 @@ from typing import Any
 
 import pytest
 
+from ccf_operator.ccf.versions.upgrades import refused_candidate
+from ccf_operator.ccf.versions.version import CCFVersion
 from e2e.harness.ledger_files import replace_files
 from e2e.harness.network import WHOLE, Network
 from e2e.harness.tx_ids import tx_id
@@ -18,6 +20,7 @@ NewNetwork = Callable[..., Network]
 
 FOREIGN = Path(__file__).parents[2] / "tests" / "fixtures" / "ccf" / "ledgers"
 """Ledgers that real CCF nodes have written, with what each recovers to."""
+WRITTEN_BY = CCFVersion.parse("7.0.0-dev5")
 
 
 @pytest.mark.extended
@@ -78,7 +81,9 @@ def test_of_ledgers_that_real_ccf_wrote_the_undamaged_one_is_chosen(
 def _adopt_ledgers(bank: Network, where: str, ledgers: list[str]) -> dict[str, dict[str, Any]]:
     """Put real CCF's ledgers on a network's volumes and adopt them; the candidates, once a person is asked."""
     bank.create()
-    bank.wait_for_phase("AwaitingOpen")
+    [image] = bank.wait_for_phase("AwaitingOpen")["images"]
+    if refused_candidate(CCFVersion.parse(image["version"]), WRITTEN_BY) is not None:
+        pytest.skip(f"CCF {image['version']} does not go on with ledgers of {WRITTEN_BY}")
     _delete(bank)
     source = dict(zip(sorted(bank.volumes()), ledgers, strict=True))
     for volume, ledger in source.items():

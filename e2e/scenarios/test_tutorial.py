@@ -10,6 +10,7 @@ import pytest
 
 from e2e.harness.environment import Environment
 from pages import ROOT, Reading
+from simulator.versions import DEFAULT
 from terminal import Terminal
 
 NAMESPACE = "tutorial"
@@ -22,6 +23,8 @@ def terminal(environment: Environment) -> Iterator[Terminal]:
     """A shell in the repository's directory, on a cluster where nobody has followed the tutorial before."""
     if os.environ.get("CLUSTER") == "existing":
         pytest.skip("the tutorial is about the project's own cluster")
+    if os.environ.get("CCF_VERSION", "") not in ("", str(DEFAULT)):
+        pytest.skip(f"the tutorial builds an image of its own, which plays {DEFAULT}")
     shutil.rmtree(ROOT / "build" / "tutorial", ignore_errors=True)
     kubectl = environment.setting.kubectl
     kubectl.delete("namespace", [NAMESPACE])

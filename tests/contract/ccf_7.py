@@ -2,19 +2,71 @@
 
 from __future__ import annotations
 
+import os
+import re
 import subprocess
 import sys
+import tempfile
+import warnings
+from collections.abc import Iterator
 from pathlib import Path
 
 PACKAGES = Path(__file__).parents[1] / "ccf_7.lock"
+OLDEST_PYTHON = (3, 12)
+"""What the package declares."""
+CONDA_PYTHON = "python=3.12.15"
+COMMAND_SECONDS = 180
+"""How long a registry may keep an installation waiting before the next way is tried."""
 
 
 def install_ccf_7(directory: Path) -> Path:
-    """Install it in a directory of its own, which is returned, for a `PYTHONPATH`.
+    """Make a virtual environment with the locked packages in `directory`, and return its Python.
 
-    It declares Python 3.12, and runs on 3.11; what it needs besides is what the project has.
+    That is 3.12 or newer: one of this machine, else conda-forge's. Where neither can be had it is the project's own,
+    with a warning: the reader runs on 3.11, too. Raises SubprocessError if even that fails.
     """
-    quiet = ["--quiet", "--disable-pip-version-check", "--no-deps", "--ignore-requires-python", "--require-hashes"]
-    pip = [sys.executable, "-m", "pip", "install", *quiet]
-    subprocess.run([*pip, "--target", str(directory), "--requirement", str(PACKAGES)], check=True)
-    return directory
+    directory.mkdir(parents=True, exist_ok=True)
+    environment, failures = directory / "environment", list[str]()
+    for python in pythons_on_path():
+        try:
+            return _install(python, environment)
+        except (OSError, subprocess.SubprocessError) as error:
+            failures.append(str(error))
+    try:
+        return _install(_conda_python(directory), environment)
+    except (OSError, subprocess.SubprocessError) as error:
+        failures.append(str(error))
+    warnings.warn(f"ccf 7 runs on the project's Python, for want of 3.12: {'; '.join(failures)}", stacklevel=2)
+    return _install(Path(sys.executable), environment, "--ignore-requires-python")
+
+
+def pythons_on_path() -> Iterator[Path]:
+    """Those that are new enough, the oldest first: the locked packages have wheels for it."""
+    if sys.version_info >= OLDEST_PYTHON:
+        yield Path(sys.executable)
+    found: dict[tuple[int, int], Path] = {}
+    for place in os.get_exec_path():
+        for path in Path(place).glob("python3.*"):
+            if named := re.fullmatch(r"python3\.(\d+)", path.name):
+                found.setdefault((3, int(named[1])), path)
+    yield from (found[version] for version in sorted(found) if version >= OLDEST_PYTHON)
+
+
+def _conda_python(directory: Path) -> Path:
+    prefix = directory / "python"
+    with tempfile.TemporaryDirectory(dir=directory) as root:
+        create = ["micromamba", "create", "--yes", "--quiet", f"--root-prefix={root}", f"--prefix={prefix}"]
+        _run(*create, "--override-channels", "--channel=conda-forge", CONDA_PYTHON)
+    return prefix / "bin" / "python"
+
+
+def _install(python: Path, environment: Path, *options: str) -> Path:
+    _run(python, "-I", "-m", "venv", "--clear", environment)
+    own = environment / "bin" / "python"
+    locked = ["--require-hashes", "--only-binary=:all:", f"--requirement={PACKAGES}"]
+    _run(own, "-I", "-m", "pip", "install", "--quiet", "--disable-pip-version-check", *options, *locked)
+    return own
+
+
+def _run(*command: str | Path) -> None:
+    subprocess.run(list(map(str, command)), check=True, stdin=subprocess.DEVNULL, timeout=COMMAND_SECONDS)

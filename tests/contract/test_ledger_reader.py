@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import os
 import re
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
@@ -28,8 +26,8 @@ def reader(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def verified(reader: Path, ledger: Path) -> tuple[bool, str]:
     """Whether the reader finds the ledger whole, and the last entry up to which it is proven."""
-    command = [sys.executable, "-m", "ccf.read_ledger", "--quiet", "--uncommitted", "--recovery", str(ledger)]
-    read = subprocess.run(command, env={**os.environ, "PYTHONPATH": str(reader)}, capture_output=True, text=True)
+    command = [str(reader), "-I", "-m", "ccf.read_ledger", "--quiet", "--uncommitted", "--recovery", str(ledger)]
+    read = subprocess.run(command, capture_output=True, text=True)
     until = re.search(r"^Verified FULL - .* until (\S+)$", read.stdout, re.MULTILINE)
     assert until is not None, read.stdout + read.stderr
     return read.returncode == 0, until[1]

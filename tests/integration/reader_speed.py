@@ -35,16 +35,17 @@ SIGNED_EVERY = 1000
 
 @dataclass(frozen=True)
 class Reader:
-    """A module that is run with these arguments and a ledger's directory, and where it is imported from."""
+    """A module that is run with these arguments and a ledger's directory, where it is imported from, and by whom."""
 
     name: str
     packages: Path
     arguments: tuple[str, ...]
+    python: Path = Path(sys.executable)
 
     def processor_seconds(self, ledger: Path) -> float:
         """Raises CalledProcessError unless it finds the ledger whole."""
         before = resource.getrusage(resource.RUSAGE_CHILDREN)
-        command, path = [sys.executable, "-m", *self.arguments, str(ledger)], {"PYTHONPATH": str(self.packages)}
+        command, path = [str(self.python), "-m", *self.arguments, str(ledger)], {"PYTHONPATH": str(self.packages)}
         subprocess.run(command, env={**os.environ, **path}, stdout=subprocess.DEVNULL, check=True)
         after = resource.getrusage(resource.RUSAGE_CHILDREN)
         return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
@@ -66,7 +67,8 @@ def _readers(place: Path) -> Iterator[Reader]:
         if not (packages / "ccf_operator").is_dir():  # ours might be imported in its place
             sys.exit(f"EARLIER_OPERATOR names no checkout: {earlier}")
         yield Reader("stage of the earlier operator", packages, survey)
-    yield Reader("read_ledger.py of ccf 7", install_ccf_7(place / "ccf-7"), ("ccf.read_ledger", "-q", "--uncommitted"))
+    python = install_ccf_7(place / "ccf-7")
+    yield Reader("read_ledger.py of ccf 7", place / "ccf-7", ("ccf.read_ledger", "-q", "--uncommitted"), python)
 
 
 def _compare_readers(place: Path, entries: int, rounds: int) -> None:

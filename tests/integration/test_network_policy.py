@@ -78,5 +78,5 @@ async def test_clients_are_peers_as_kubernetes_knows_them(
 
     made = await found(gateway, namespace)
     assert made is not None
-    [for_clients] = [rule for rule in made["spec"]["ingress"] if [one["port"] for one in rule["ports"]] == [8080]]
+    [for_clients] = [it for it in made["spec"]["ingress"] if [one["port"] for one in it["ports"]] == [8080, 15008]]
     assert for_clients["from"] == [tellers, offices]

@@ -20,7 +20,7 @@ _OF_OPERATOR = (names.OPERATOR_PORT, names.STAGE_PORT)
 
 MESH_TUNNEL_PORT = 15008
 """Where the traffic of all other ports arrives in a mesh without sidecars (HBONE: Istio's ambient mode). Without such a
-mesh nothing listens there; with one, its own policies say who reaches whom."""
+mesh nothing listens there. It is open to whoever may reach any port; only the mesh's policies tell them apart."""
 
 
 @dataclass(frozen=True)
@@ -52,7 +52,6 @@ def network_policy(
         _rule(_OF_OPERATOR, operators),
         *([_rule((names.OPERATOR_PORT,), own)] if peers_use_operator_interface else []),
         *([_rule((names.CLIENT_PORT,), *clients or ())] if clients is None or clients else []),
-        _rule((MESH_TUNNEL_PORT,)),
     ]
     return {
         "apiVersion": "networking.k8s.io/v1",
@@ -67,6 +66,6 @@ def network_policy(
 
 
 def _rule(ports: Sequence[int], *sources: Mapping[str, Any]) -> dict[str, Any]:
-    """Let these sources reach these ports; without any, everybody may."""
-    rule: dict[str, Any] = {"ports": [{"protocol": "TCP", "port": port} for port in ports]}
+    """Let these sources reach these ports, also through a mesh; without any, everybody may."""
+    rule: dict[str, Any] = {"ports": [{"protocol": "TCP", "port": port} for port in (*ports, MESH_TUNNEL_PORT)]}
     return {**rule, "from": [dict(source) for source in sources]} if sources else rule

@@ -1,101 +1,185 @@
-"""Who reaches which port of a network's pods, as a pod network that enforces the policy decides it."""
+"""Who reaches which port of a network's pods, as a pod network that enforces the policy decides it.
+
+The test cluster enforces none. So the rendered policy is evaluated here, for the rendered pods, by the rules of
+`networking.k8s.io/v1`.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from ipaddress import ip_address, ip_network
 from typing import Any
 
 import pytest
 
+from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus
 from ccf_operator.api.node_status import Command
-from ccf_operator.model import labels
+from ccf_operator.domain.effects import ProbeImage
+from ccf_operator.model import labels, names
+from ccf_operator.model.labels import Role
 from ccf_operator.model.names import NetworkRef
-from ccf_operator.render.network_policy import MESH_TUNNEL_PORT, OperatorPods, network_policy
+from ccf_operator.render.backfill import backfill_pod
+from ccf_operator.render.backup_pods import BackupOrder, copier_pod, restorer_pod, verifier_pod
+from ccf_operator.render.history_sender import history_sender_pod
+from ccf_operator.render.image_probe import image_probe_pod
+from ccf_operator.render.network_policy import OperatorPods, network_policy
 from ccf_operator.render.pod import pod
-from unit.render.orders import NETWORK, order_of
+from ccf_operator.render.scrubber import scrubber_pod
+from ccf_operator.render.volume_scanner import scanner_pod
+from unit.render import orders
+from unit.render.orders import NETWORK
 
-OPERATOR = {"app.kubernetes.io/name": "ccf-operator", "app.kubernetes.io/instance": "ops"}
-OWN = pod(order_of(Command.JOIN))["metadata"]["labels"]
-CANDIDATE = pod(order_of(Command.RECOVER))["metadata"]["labels"]
-ANOTHER = labels.network_labels(NetworkRef("stock", "money", "another"))
-BANK_APP = {"app": "teller"}
+CLIENT, NODE, STAGE, HISTORY, OPERATOR_INTERFACE, JOIN, TUNNEL = 8080, 8081, 8082, 8083, 8443, 8444, 15008
+UNUSED = 9090
+PORTS = {CLIENT, NODE, STAGE, HISTORY, OPERATOR_INTERFACE, JOIN, TUNNEL, UNUSED}
 
-CLIENT, NODE, STAGE, HISTORY, OPERATOR_INTERFACE, JOIN = 8080, 8081, 8082, 8083, 8443, 8444
-PORTS = {CLIENT, NODE, STAGE, HISTORY, OPERATOR_INTERFACE, JOIN}
+
+@dataclass(frozen=True)
+class Pod:
+    namespace: str
+    labels: Mapping[str, str]
+    ip: str = "10.0.0.7"
+
+
+def pods_of(network: NetworkRef, **fields: Any) -> dict[Role, Pod]:
+    """One of each kind that the operator makes."""
+    store = {"persistentVolumeClaim": {"claimName": "kept"}}
+    spec, [node] = orders.spec(restore={"source": store}, **fields), orders.status(Command.JOIN).nodes
+    wanted = CCFBackupSpec.model_validate({"network": network.name, "destination": store})
+    backup = BackupOrder("first", "uid", wanted, CCFBackupStatus())
+    manifests = [
+        *(pod(replace(orders.order_of(command, **fields), network=network)) for command in Command),
+        scanner_pod(spec, network, "stage", "claim", "claim-uid"),
+        history_sender_pod(spec, network, "stage", node, "receiver", "10.0.0.8", node),
+        backfill_pod(spec, network, "stage", node, "backfill"),
+        scrubber_pod(spec, network, "stage", node, whole=False, remove=()),
+        image_probe_pod(spec, network, ProbeImage("probe")),
+        restorer_pod(spec, network, "stage", "claim"),
+        copier_pod(spec, network, "stage", node, backup),
+        verifier_pod(spec, network, "stage", "verifier", backup, None),
+    ]
+    metadata = (manifest["metadata"] for manifest in manifests)
+    made = {Role(it["labels"][labels.ROLE]): Pod(it["namespace"], it["labels"]) for it in metadata}
+    candidate = made[Role.CANDIDATE]
+    return {**made, Role.WINNER: replace(candidate, labels={**candidate.labels, labels.ROLE: Role.WINNER.value})}
+
+
+OWN = pods_of(NETWORK)
+OPERATOR = Pod("ops", {"app.kubernetes.io/name": "ccf-operator", "app.kubernetes.io/instance": "ops"})
+TELLER = Pod("money", {"app": "teller"})
+STRANGERS = {
+    "an application": Pod("money", {"app": "shop"}),
+    "a teller of another namespace": replace(TELLER, namespace="elsewhere"),
+    "a pod beside the operator": Pod("ops", {"app": "shop"}),
+    "the operator's labels in another namespace": replace(OPERATOR, namespace="money"),
+    "the operator of another release": Pod("ops", {**OPERATOR.labels, "app.kubernetes.io/instance": "other"}),
+    **{f"{role} of another network": it for role, it in pods_of(NetworkRef("stock", "money", "another")).items()},
+    **{f"{role} of a namesake": it for role, it in pods_of(NetworkRef("bank", "elsewhere", "another")).items()},
+    **{
+        f"{role} of a network that asks for our labels": it
+        for role, it in pods_of(NetworkRef("stock", "money", "x"), pods={"labels": {labels.NETWORK: "bank"}}).items()
+    },
+}
+
+TELLERS = [{"podSelector": {"matchLabels": TELLER.labels}}]
+NODES = (Role.NODE, Role.CANDIDATE, Role.WINNER)
+
+NEEDED = {
+    "consensus": ([OWN[role] for role in NODES], NODE, NODES),
+    "joins, and snapshots that backups fetch": ([OWN[Role.NODE], OWN[Role.WINNER]], JOIN, NODES),
+    "joins while a node lacks the interface for them": ([OWN[Role.NODE]], CLIENT, NODES),
+    "a candidate asks whether a former node runs": ([OWN[Role.CANDIDATE]], JOIN, NODES),
+    "snapshots and chunks for a volume": ([OWN[Role.NODE], OWN[Role.BACKFILL], OWN[Role.SCRUBBER]], JOIN, NODES),
+    "history that is sent": ([OWN[Role.SENDER]], HISTORY, (Role.NODE, Role.BACKFILL)),
+    "states, governance, snapshots, removals": ([OPERATOR], OPERATOR_INTERFACE, NODES),
+    "how far a volume is read": ([OPERATOR], STAGE, (*NODES, Role.SCANNER, Role.BACKFILL)),
+}
+"""Every connection to a pod of the network but a client's: from whom, at which port, to whom. Probes, scanners,
+restorers, copiers and verifiers connect to none."""
 
 
 def policy(clients: Any = None, *, peers_use_operator_interface: bool = False) -> dict[str, Any]:
-    return network_policy(
-        NETWORK,
-        OperatorPods("ops", OPERATOR),
-        clients,
-        peers_use_operator_interface=peers_use_operator_interface,
-    )
+    operator = OperatorPods(OPERATOR.namespace, OPERATOR.labels)
+    return network_policy(NETWORK, operator, clients, peers_use_operator_interface=peers_use_operator_interface)
 
 
 def selects(selector: Mapping[str, Any], worn: Mapping[str, str]) -> bool:
-    wanted: dict[str, str] = selector.get("matchLabels", {})
-    return wanted.items() <= worn.items()
+    assert set(selector) <= {"matchLabels"}, "nothing else is evaluated"
+    return all(worn.get(key) == value for key, value in selector.get("matchLabels", {}).items())
 
 
-def open_to(made: Mapping[str, Any], namespace: str, worn: Mapping[str, str]) -> set[int]:
-    """The ports of the network's own containers that a pod with these labels reaches."""
-    names = {"kubernetes.io/metadata.name": namespace}
-
-    def is_source(peer: Mapping[str, Any]) -> bool:
-        within = selects(peer["namespaceSelector"], names) if "namespaceSelector" in peer else namespace == "money"
-        return within and selects(peer.get("podSelector", {}), worn)
-
-    rules = [rule for rule in made["spec"]["ingress"] if "from" not in rule or any(map(is_source, rule["from"]))]
-    return {port["port"] for rule in rules for port in rule["ports"]} - {MESH_TUNNEL_PORT}
+def is_peer(peer: Mapping[str, Any], source: Pod, home: str) -> bool:
+    """Both selectors must hold; without one for namespaces, the policy's own is meant."""
+    if (block := peer.get("ipBlock")) is not None:
+        inside = [ip_address(source.ip) in ip_network(cidr) for cidr in (block["cidr"], *block.get("except", ()))]
+        return inside[0] and not any(inside[1:])
+    namespace = {"kubernetes.io/metadata.name": source.namespace}
+    within = selects(peer["namespaceSelector"], namespace) if "namespaceSelector" in peer else source.namespace == home
+    return within and selects(peer.get("podSelector", {}), source.labels)
 
 
-def test_a_mesh_that_carries_all_traffic_at_a_port_of_its_own_is_not_cut_off() -> None:
-    """Its tunnel ends in the pod, and comes from anywhere."""
-    for made in (policy(), policy([])):
-        assert {"ports": [{"protocol": "TCP", "port": 15008}]} in made["spec"]["ingress"]
+def reached(made: Mapping[str, Any], source: Pod, target: Pod) -> set[int]:
+    """Which of PORTS, by TCP. A pod that is not selected is open, and a list that is absent or empty matches all."""
+    home, spec = made["metadata"]["namespace"], made["spec"]
+    if target.namespace != home or not selects(spec["podSelector"], target.labels):
+        return PORTS
+    ports = set[int]()
+    for rule in spec["ingress"]:
+        if not rule.get("from") or any(is_peer(peer, source, home) for peer in rule["from"]):
+            ports |= {it["port"] for it in rule["ports"] if it["protocol"] == "TCP"} if rule.get("ports") else PORTS
+    return ports
 
 
-@pytest.mark.parametrize(
-    ("namespace", "worn", "ports"),
-    [
-        ("money", OWN, PORTS - {OPERATOR_INTERFACE, STAGE}),
-        ("money", CANDIDATE, PORTS - {OPERATOR_INTERFACE, STAGE}),
-        ("ops", OPERATOR, {CLIENT, OPERATOR_INTERFACE, STAGE}),
-        ("money", OPERATOR, {CLIENT}),
-        ("elsewhere", OWN, {CLIENT}),
-        ("money", ANOTHER, {CLIENT}),
-        ("money", BANK_APP, {CLIENT}),
-    ],
-)
-def test_each_reaches_what_it_needs(namespace: str, worn: dict[str, str], ports: set[int]) -> None:
-    assert open_to(policy(), namespace, worn) == ports
+def open_to(made: Mapping[str, Any], source: Pod) -> set[int]:
+    """The ports that a source reaches, which are the same at every pod of the network."""
+    [ports] = {frozenset(reached(made, source, target)) for target in OWN.values()}
+    return set(ports)
 
 
-def test_it_is_for_every_pod_of_the_network_and_says_nothing_of_where_they_connect_to() -> None:
-    spec = policy()["spec"]
-
-    assert selects(spec["podSelector"], OWN)
-    assert selects(spec["podSelector"], CANDIDATE)
-    assert not selects(spec["podSelector"], ANOTHER)
-    assert spec["policyTypes"] == ["Ingress"]
+def test_every_kind_of_pod_and_every_port_is_tried() -> None:
+    assert set(OWN) == set(Role)
+    assert {port for name, port in vars(names).items() if name.endswith("_PORT")} == PORTS - {TUNNEL, UNUSED}
 
 
-def test_clients_are_those_the_spec_names_and_nodes_reach_each_other_all_the_same() -> None:
-    tellers = policy([{"podSelector": {"matchLabels": BANK_APP}}])
-
-    assert open_to(tellers, "money", BANK_APP) == {CLIENT}
-    assert open_to(tellers, "elsewhere", BANK_APP) == set()
-    assert open_to(tellers, "money", ANOTHER) == set()
-    assert CLIENT in open_to(tellers, "money", OWN)
+@pytest.mark.parametrize("purpose", NEEDED)
+def test_what_is_needed_gets_through_whoever_the_clients_are(purpose: str) -> None:
+    sources, port, targets = NEEDED[purpose]
+    for made in (policy(), policy(TELLERS), policy([])):
+        assert all(port in reached(made, source, OWN[target]) for source in sources for target in targets)
 
 
-def test_an_empty_list_of_clients_lets_nobody_in() -> None:
-    assert open_to(policy([]), "money", BANK_APP) == set()
+@pytest.mark.parametrize("role", Role)
+def test_pods_of_the_network_do_not_reach_what_is_the_operators(role: Role) -> None:
+    assert open_to(policy([]), OWN[role]) == {CLIENT, NODE, JOIN, HISTORY, TUNNEL}
+
+
+def test_the_operator_reaches_what_is_its_own() -> None:
+    assert open_to(policy([]), OPERATOR) == {OPERATOR_INTERFACE, STAGE, TUNNEL}
+
+
+@pytest.mark.parametrize(("clients", "ports"), [(None, {CLIENT, TUNNEL}), (TELLERS, set()), ([], set())])
+@pytest.mark.parametrize("earlier_nodes", [False, True])
+def test_all_others_are_clients_or_reach_nothing(clients: Any, ports: set[int], earlier_nodes: bool) -> None:
+    made = policy(clients, peers_use_operator_interface=earlier_nodes)
+
+    assert {who: open_to(made, source) for who, source in STRANGERS.items()} == dict.fromkeys(STRANGERS, ports)
+
+
+def test_clients_are_those_the_spec_names() -> None:
+    made = policy([*TELLERS, {"ipBlock": {"cidr": "192.0.2.0/24", "except": ["192.0.2.128/25"]}}])
+
+    assert open_to(made, TELLER) == open_to(made, Pod("", {}, "192.0.2.1")) == {CLIENT, TUNNEL}
+    assert open_to(made, Pod("", {}, "192.0.2.129")) == open_to(policy([]), TELLER) == set()
+
+
+def test_it_says_nothing_of_other_pods_nor_of_where_pods_connect_to() -> None:
+    assert all(reached(policy([]), TELLER, target) == PORTS for target in (OPERATOR, *STRANGERS.values()))
+    assert policy()["spec"]["policyTypes"] == ["Ingress"]
 
 
 def test_nodes_of_an_earlier_operator_are_asked_for_snapshots_where_they_have_them() -> None:
-    for_older = policy(peers_use_operator_interface=True)
+    made = policy([], peers_use_operator_interface=True)
 
-    assert open_to(for_older, "money", OWN) == PORTS - {STAGE}
-    assert open_to(for_older, "money", BANK_APP) == {CLIENT}
+    for role in (*NODES, Role.BACKFILL, Role.SCRUBBER):
+        assert open_to(made, OWN[role]) == open_to(policy([]), OWN[role]) | {OPERATOR_INTERFACE}

@@ -136,22 +136,11 @@ def test_every_key_has_an_origin_and_every_field_is_in_the_crd() -> None:
     assert set(FIELDS.values()) - fields == set()
 
 
-SCITT = [
+_SCITT_NODE = (
     "network.node_to_node_interface.bind_address",
     "network.rpc_interfaces.*.bind_address",
-    "network.rpc_interfaces.*.published_address",
     "network.rpc_interfaces.*.http_configuration.max_body_size",
     "node_certificate.subject_alt_names",
-    "worker_threads",
-    "ledger_signatures.tx_count",
-    "ledger_signatures.delay",
-    "logging.format",
-    "logging.host_level",
-    "output_files.rpc_addresses_file",
-    "attestation.snp_endorsements_servers[].type",
-    "attestation.snp_endorsements_servers[].url",
-    "attestation.snp_security_policy_file",
-    "attestation.snp_uvm_endorsements_file",
     "command.type",
     "command.service_certificate_file",
     "command.start.constitution_files",
@@ -159,11 +148,39 @@ SCITT = [
     "command.start.members[].encryption_public_key_file",
     "command.start.cose_signatures.issuer",
     "command.start.cose_signatures.subject",
-    "command.recover.initial_service_certificate_validity_days",
-    "command.recover.previous_service_identity_file",
-]
-"""What microsoft/scitt-ccf-ledger sets, on CCF 7.0.10: `docker/dev-config.tmpl.json`, `test/infra/cchost.py` and the
-attestation that `DEVELOPMENT.md` shows, at commit 44a1ec35."""
+)
+_SCITT_ATTESTATION = (
+    "attestation.snp_endorsements_servers[].type",
+    "attestation.snp_endorsements_servers[].url",
+    "attestation.snp_security_policy_file",
+    "attestation.snp_uvm_endorsements_file",
+)
+SCITT = {
+    "docker/dev-config.tmpl.json": (
+        *_SCITT_NODE,
+        "network.rpc_interfaces.*.published_address",
+        "worker_threads",
+        "ledger_signatures.tx_count",
+        "ledger_signatures.delay",
+    ),
+    "test/infra/cchost.py": (
+        *_SCITT_NODE,
+        "logging.format",
+        "logging.host_level",
+        "output_files.rpc_addresses_file",
+        "command.recover.initial_service_certificate_validity_days",
+        "command.recover.previous_service_identity_file",
+    ),
+    "DEVELOPMENT.md": _SCITT_ATTESTATION,
+    "demo/azure-confidential-containers/README.md": (*_SCITT_ATTESTATION, "attestation.snp_endorsements_file"),
+    "docs/configuration.md": (
+        "historical_cache_soft_limit",
+        "command.start.cose_signatures.issuer",
+        "command.start.cose_signatures.subject",
+    ),
+}
+"""The keys that microsoft/scitt-ccf-ledger sets, on CCF 7.0.10, by every file of it that has a node's configuration or
+a part of one, at commit 44a1ec35faee8e1665c76a65ca92f20ba4e11bc4."""
 
 WITHOUT_FIELD = {
     "network.node_to_node_interface.bind_address",
@@ -178,9 +195,35 @@ WITHOUT_FIELD = {
 
 
 def test_the_main_open_application_can_be_configured() -> None:
-    assert set(SCITT) <= keys_of(CCFVersion.parse("7.0.10"))
-    assert {key for key in SCITT if origin(key) is not Origin.SPEC} == WITHOUT_FIELD
+    keys = {key for of_file in SCITT.values() for key in of_file}
+    assert keys <= keys_of(CCFVersion.parse("7.0.10"))
+    assert {key for key in keys if origin(key) is not Origin.SPEC} == WITHOUT_FIELD
     assert all(why_owned(key) for key in WITHOUT_FIELD)
+
+    # Values of the forms that it uses: a host with its port, variables that CCF expands, the unspecified address.
+    server = {"type": "THIM", "url": "$Fabric_NodeIPOrFQDN:2377"}
+    fields = all_fields("7.0.10") | {
+        "attestation": {**SPEC["attestation"], "snpEndorsementsServers": [server]},
+        "certificates": {"subjectAltNames": ["iPAddress:0.0.0.0", "dNSName:localhost"], "serviceValidityDays": 1},
+        "coseSignatures": {"issuer": "127.0.0.1:8000", "subject": "scitt.ccf.signature.v1"},
+        "ledgerSignatures": {"txCount": 5000, "delay": "100ms"},
+    }
+    start, recover = (rendered(command, "7.0.10", **fields) for command in (Command.START, Command.RECOVER))
+    assert keys - WITHOUT_FIELD <= {*keys_in(start), *keys_in(recover)}
+    assert start["attestation"]["snp_endorsements_servers"] == [server]
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_nothing_is_left_to_a_default_that_versions_treat_differently(release: str) -> None:
+    configurations = {command: rendered(command, release) for command in Command}
+    # Only of a joiner that may fetch does a primary demand its newest snapshot (#7844), and only such a one asks again
+    # after `StartupSeqnoIsOld` (#7630). So no version of the operator's joiners retries that answer.
+    assert configurations[Command.JOIN]["command"]["join"]["fetch_recent_snapshot"] is False
+    for configuration in configurations.values():
+        assert configuration["output_files"]["pid_file"].endswith("/node.pid")
+        assert "read_only_directory" not in configuration["snapshots"]
+        interfaces = configuration["network"]["rpc_interfaces"].values()
+        assert {it["endorsement"]["authority"] for it in interfaces} == {"Service", "Node"}
 
 
 @pytest.mark.parametrize("release", RELEASES)

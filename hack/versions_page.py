@@ -91,6 +91,23 @@ requests of [microsoft/CCF](https://github.com/microsoft/CCF) (#), its changelog
 |---|---|---|---|
 """
 
+_FAULTS = """
+## Faults that no release is known to mend
+
+| fault | source | what the operator does |
+|---|---|---|
+| A damaged ledger on its volume ends a joiner. | #6612 | `stage` verifies what a node starts from. |
+| A joiner takes a snapshot of an earlier service from its volume unchecked, and cannot fetch one. | #8043 | `stage` \
+puts it there, and the ledger's signatures must prove it. |
+| A snapshot that is made during a rekey may not decrypt. | #3796, which is open though #3797 was to mend it | \
+It holds no ledger secret, and cannot tell. A candidate that fails with a snapshot is tried without; a joiner is not. |
+| `trigger_snapshot` may fail before the service is open. | #6469 | It proposes that to open services alone. |
+| The search for a chunk may be redirected to a node that is gone (*inferred*). | #7550 | It follows no redirect to \
+another node, and asks each itself. |
+| Nodes do not sync their ledger to the disk (*inferred* for releases). | CCF facts §0 | Nothing: what a machine loses \
+with its power, only other volumes have. |
+"""
+
 _FEATURES = """
 ## Features of interfaces
 
@@ -119,7 +136,7 @@ def page() -> str:
         [
             *(_INTRODUCTION, *_lines(), _AFTER_LINES),
             *(_UPGRADES, *(f"| `{refusal.value}` | {' | '.join(_REFUSALS[refusal])} |\n" for refusal in Refusal)),
-            *(_CAPABILITIES, *_capabilities()),
+            *(_CAPABILITIES, *_capabilities(), _FAULTS),
             *(_FEATURES, *(f"| `{feature.value}` | {_first(it)} |\n" for feature, it in PARSED.items())),
             *(_KEYS, *_keys()),
         ]

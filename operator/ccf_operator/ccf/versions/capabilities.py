@@ -31,16 +31,22 @@ class Capability(StrEnum):
     IPV6 = "IPv6"
     MISSING_FILES_NAMED = "MissingFilesNamed"
     EXTRA_WORKER_THREAD = "ExtraWorkerThread"
+    MORE_ENDORSEMENT_RETRIES = "MoreEndorsementRetries"
     ATTESTATION_LOGGED = "AttestationLogged"
 
     OPERATOR_FEATURES = "OperatorFeatures"
     SNAPSHOT_CREATION = "SnapshotCreation"
     LEDGER_CHUNKS = "LedgerChunks"
+    COMMITTED_PREFIXES = "CommittedPrefixes"
     INCLUSIVE_SNAPSHOT_SEARCH = "InclusiveSnapshotSearch"
     STANDARD_RANGES = "StandardRanges"
+    SUFFIX_RANGES_CLAMPED = "SuffixRangesClamped"
     FEATURE_OFF_EXPLAINED = "FeatureOffExplained"
     MEMORY_USAGE = "MemoryUsage"
     FORWARDING_TIMEOUT_ANSWER = "ForwardingTimeoutAnswer"
+    COSE_RECEIPTS = "COSEReceipts"
+    HYBRID_KEY_EXCHANGE = "HybridKeyExchange"
+    UNSECURED_SESSION_LIMIT = "UnsecuredSessionLimit"
 
     BACKUP_SNAPSHOT_FETCH = "BackupSnapshotFetch"
     TIMED_SNAPSHOTS = "TimedSnapshots"
@@ -51,6 +57,8 @@ class Capability(StrEnum):
     SKIPS_BROKEN_SNAPSHOTS = "SkipsBrokenSnapshots"
     SNAPSHOTS_OF_EARLIER_SERVICES = "SnapshotsOfEarlierServices"
     SNAPSHOTS_BEYOND_LEDGER = "SnapshotsBeyondLedger"
+    IDENTITY_HISTORY_GIVEN_UP = "IdentityHistoryGivenUp"
+    IDENTITY_HISTORY_AFTER_STALE_SNAPSHOT = "IdentityHistoryAfterStaleSnapshot"
 
     FETCHES_SNAPSHOT_WHEN_REFUSED = "FetchesSnapshotWhenRefused"
     DEMANDS_NEWEST_SNAPSHOT = "DemandsNewestSnapshot"
@@ -68,6 +76,7 @@ class Capability(StrEnum):
 
     COSE_ONLY_LEDGERS = "COSEOnlyLedgers"
     EQUAL_CHUNKS = "EqualChunks"
+    CHUNKS_CLOSED_BEFORE_RENAMING = "ChunksClosedBeforeRenaming"
     TRANSACTION_SIZE_LIMIT = "TransactionSizeLimit"
     START_CHECKS_READ_ONLY_LEDGERS = "StartChecksReadOnlyLedgers"
 
@@ -76,6 +85,7 @@ class Capability(StrEnum):
     UNFINISHED_CHUNKS_NOT_REUSED = "UnfinishedChunksNotReused"
     UNSAFE_ACTIONS_REFUSED_WHILE_RECOVERING = "UnsafeActionsRefusedWhileRecovering"
     SEALING_RECOVERY = "SealingRecovery"
+    UVM_MINIMUM_KEPT = "UVMMinimumKept"
     TCB_MINIMUM_KEPT = "TCBMinimumKept"
 
     GOVERNANCE_WITHOUT_API_VERSION = "GovernanceWithoutAPIVersion"
@@ -84,6 +94,8 @@ class Capability(StrEnum):
     STRICT_MEMBER_KEYS = "StrictMemberKeys"
     BALLOTS_BOUNDED = "BallotsBounded"
     STATE_DIGEST_ON_UPDATE = "StateDigestOnUpdate"
+    DETACHED_PROPOSALS_IN_HISTORY = "DetachedProposalsInHistory"
+    FULLY_SPECIFIED_ALGORITHMS = "FullySpecifiedAlgorithms"
 
 
 @dataclass(frozen=True)
@@ -124,6 +136,13 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
         "A node runs one worker thread more than `workerThreads` says, two in all by default: it may use more CPU.",
         "#8404, #8411",
     ),
+    Capability.MORE_ENDORSEMENT_RETRIES: Row(
+        since("7.0.7"),
+        "A server of endorsements is asked again ten times unless `maxRetriesCount` is given. Before, three times. It "
+        "may have come with an earlier release.",
+        "schema of 7.0.7",
+        Evidence.INFERRED,
+    ),
     Capability.ATTESTATION_LOGGED: Row(
         since("7.0.0-dev3"),
         "A node logs what it attests as it starts. So members are told the values to allow for one that is refused.",
@@ -147,6 +166,13 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
         "was called `/node/ledger-chunk`.",
         "#7550, #7650; changelog of 7.0.0-dev13",
     ),
+    Capability.COMMITTED_PREFIXES: Row(
+        since("7.0.20"),
+        "On request, the committed part of the open chunk is served as a `.committed_prefix` file. Nothing may be "
+        "recovered from one: the operator asks for none, and takes none for a file of the ledger.",
+        "#8214; PyPI `ccf` 7.0.22",
+        Evidence.INFERRED,
+    ),
     Capability.INCLUSIVE_SNAPSHOT_SEARCH: Row(
         since("7.0.0-rc0"),
         "`/node/snapshot?since=N` also finds a snapshot at N. Before, only later ones.",
@@ -157,6 +183,12 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
         "`Content-Range` of a snapshot ends with its last byte. Before, with the one after it.",
         "#7650",
         Evidence.INFERRED,
+    ),
+    Capability.SUFFIX_RANGES_CLAMPED: Row(
+        since("7.0.14"),
+        "A range of the last bytes may be longer than the file, and an empty one is answered with 400. The operator "
+        "asks for neither.",
+        "#8299",
     ),
     Capability.FEATURE_OFF_EXPLAINED: Row(
         since("7.0.18"),
@@ -173,6 +205,21 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
         "A backup answers 504 `ForwardingTimeout` when the primary does not answer it. Such a request may have been "
         "done.",
         "#8518",
+    ),
+    Capability.COSE_RECEIPTS: Row(
+        since("7.0.0-rc2"),
+        "`/node/receipt/cose` proves a transaction by COSE. The operator does not ask.",
+        "#7772",
+    ),
+    Capability.HYBRID_KEY_EXCHANGE: Row(
+        since("7.0.11"),
+        "TLS prefers key exchanges with ML-KEM. Clients without it still get the curves of before.",
+        "#8107",
+    ),
+    Capability.UNSECURED_SESSION_LIMIT: Row(
+        since("7.0.15"),
+        "A node survives too many sessions at an interface without TLS. The operator's nodes have no such interface.",
+        "#8331",
     ),
     # Snapshots.
     Capability.BACKUP_SNAPSHOT_FETCH: Row(
@@ -199,7 +246,8 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
     ),
     Capability.SKIPS_UNVERIFIED_SNAPSHOTS: Row(
         since("7.0.0-dev11"),
-        "A snapshot on the volume that does not verify is passed over. Before, it ends the node.",
+        "A snapshot on the volume that does not verify is passed over. Before, it ends the node. So a node that was "
+        "to recover would do so once more if it were restarted: the operator's pods never are.",
         "#7630",
     ),
     Capability.SKIPS_BROKEN_SNAPSHOTS: Row(
@@ -216,11 +264,23 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
         "gap stays.",
         "#7901",
     ),
+    Capability.IDENTITY_HISTORY_GIVEN_UP: Row(
+        since("7.0.4"),
+        "A node stops looking for the identities of earlier services after `identity_history_fetch`, and then gives "
+        "no receipts of theirs. One that is backfilled is told to look on.",
+        "#7922",
+    ),
+    Capability.IDENTITY_HISTORY_AFTER_STALE_SNAPSHOT: Row(
+        since("7.0.8"),
+        "A node that has started from a stale snapshot tries again to find those identities.",
+        "#8042",
+    ),
     # Joins.
     Capability.FETCHES_SNAPSHOT_WHEN_REFUSED: Row(
         since("7.0.0-dev11"),
-        "With `fetch_recent_snapshot`, a joiner fetches a snapshot only when it is refused with `StartupSeqnoIsOld`. "
-        "Before, whenever it starts.",
+        "With `fetch_recent_snapshot`, a joiner fetches a snapshot only when it is refused with `StartupSeqnoIsOld`, "
+        "and asks again. Before, whenever it starts, and that answer ends it. The operator's joiners do not fetch, so "
+        "it ends them in every version: they are given a snapshot that the primary admits.",
         "#7630",
     ),
     Capability.DEMANDS_NEWEST_SNAPSHOT: Row(
@@ -284,13 +344,20 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
     # Ledgers.
     Capability.COSE_ONLY_LEDGERS: Row(
         since("7.0.0-rc2"),
-        "An application may sign its ledger with COSE alone: there is no `public:ccf.internal.signatures`.",
+        "An application may sign its ledger with COSE alone: there is no `public:ccf.internal.signatures`. Its "
+        "nodes refuse a joiner that signs both ways, unless they are built with `CoseAllowDualJoin`.",
         "#7772",
     ),
     Capability.EQUAL_CHUNKS: Row(
         since("7.0.14"),
         "Nodes divide the ledger into the same files, also after elections. Before, they can differ.",
         "#8243 to #8246",
+    ),
+    Capability.CHUNKS_CLOSED_BEFORE_RENAMING: Row(
+        since("7.0.10"),
+        "A file of a recovery is closed before it loses `.recovery`, which volumes on SMB need. Files are named as "
+        "before.",
+        "#8072",
     ),
     Capability.TRANSACTION_SIZE_LIMIT: Row(
         since("7.0.13"),
@@ -330,6 +397,12 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
         "that off: it chooses by the ledgers.",
         "#7679",
     ),
+    Capability.UVM_MINIMUM_KEPT: Row(
+        since("6.0.24", "7.0.0-dev12"),
+        "On AMD SEV-SNP, a recovery keeps the lower of two security versions of the utility VM: the former service's, "
+        "and its own node's.",
+        "#7716",
+    ),
     Capability.TCB_MINIMUM_KEPT: Row(
         since("7.0.18"),
         "On AMD SEV-SNP, a recovery keeps the least firmware version that nodes must have, if its own node has it.",
@@ -362,6 +435,17 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
         since("7.0.17"),
         "A member has a state digest to acknowledge only once it has asked for one (`:update`).",
         "#8407",
+    ),
+    Capability.DETACHED_PROPOSALS_IN_HISTORY: Row(
+        since("7.0.17"),
+        "`cose_history` holds proposals without their payload. The operator does not read that table.",
+        "#8424",
+    ),
+    Capability.FULLY_SPECIFIED_ALGORITHMS: Row(
+        since("7.0.14"),
+        "Members may also sign with ESP256, ESP384 and ESP512. The operator and `kubectl ccf` keep to what every "
+        "version takes.",
+        "#8267",
     ),
 }
 """By capability, in the order of the reference page."""

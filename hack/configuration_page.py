@@ -9,9 +9,10 @@ import sys
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
+from ccf_operator.api.owned_keys import why_owned
 from ccf_operator.ccf.versions.configuration_keys import CHANGES, COMMON, releases_of
 from ccf_operator.ccf.versions.releases import ALL, LINES, Releases
-from ccf_operator.ccf.versions.settings import FIELDS, Origin, origin, why_owned
+from ccf_operator.ccf.versions.settings import FIELDS, Origin, origin
 from hack.written_page import write_page
 
 _INTRODUCTION = """\
@@ -34,7 +35,9 @@ Which version knows which key is on [the page on versions](versions.md#keys-of-t
 _OWNED = """
 ## The operator's own
 
-It sets them by itself, or leaves them out.
+It sets them by itself, or leaves them out. The API server refuses a spec that has one, in camelCase, and says why;
+those of an interface also in `clientInterface`. Keys in `command` it refuses as unknown fields, without the reason:
+`spec.command` is the command of the container, a list.
 
 | keys | why |
 |---|---|

@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 from pydantic import BaseModel
 
+from ccf_operator.api import owned_keys
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.kube.gateway import Gateway
@@ -145,14 +146,6 @@ REFUSED: dict[str, tuple[dict[str, Any], str]] = {
         minimal(pods={"topologySpreadConstraints": [{"topologyKey": "rack"}, {"topologyKey": "rack", "maxSkew": 2}]}),
         "Duplicate value",
     ),
-    "recoveries that nodes decide on": (
-        minimal(sealingRecovery={"location": {"name": "a", "address": "a:8080"}}),
-        "the operator chooses by the ledgers of a majority",
-    ),
-    "addresses": (minimal(network={"rpcInterfaces": {}}), "names and ports that the operator makes"),
-    "output files": (minimal(outputFiles={"pidFile": "/tmp/pid"}), "leave outputFiles out"),
-    "a directory of the ledger": (minimal(ledger={"readOnlyDirectories": ["/old"]}), "a generation of its own"),
-    "a directory of snapshots": (minimal(snapshots={"directory": "/snapshots"}), "a generation of its own"),
     "root": (minimal(pods={"runAsUser": 0}), "greater than or equal to 1"),
     "a field that does not exist": (minimal(node=5), 'unknown field "spec.node"'),
     "a toleration's field that does not exist": (
@@ -169,6 +162,20 @@ def test_a_wrong_manifest_is_refused_with_what_to_write(
     done = control_plane.kubectl("create", "--dry-run=server", "-f", "-", stdin=json.dumps(manifest))
     assert done.returncode != 0
     assert says in done.stderr
+
+
+def test_every_key_that_the_operator_owns_is_refused_with_the_reason(control_plane: ControlPlane) -> None:
+    values = {"object": {"some": {"thing": 1}}, "array": ["/old"], "string": "/new", "integer": 1}
+    manifest, reasons = minimal(), []
+    for key, kind in owned_keys.REFUSED.items():
+        *parents, name = owned_keys.field_of(key).split(".")
+        place = manifest["spec"]
+        for parent in parents:
+            place = place.setdefault(parent, {})
+        place[name] = values[kind]
+        reasons.append(f"leave {name} out: {owned_keys.why_owned(key)}")
+    done = control_plane.kubectl("create", "--dry-run=server", "-f", "-", stdin=json.dumps(manifest))
+    assert [reason for reason in reasons if reason not in done.stderr] == []
 
 
 @pytest.mark.parametrize("field", ["image", "members", "constitution"])

@@ -136,7 +136,8 @@ spec:
                   required:
                   - name
               command:
-                description: The CCF binary in the image, and arguments; the operator adds --config and --log-level.
+                description: 'The CCF binary in the image, and arguments; the operator adds --config and --log-level. Not
+                  the `command` of CCF''s configuration: whether a node starts, joins or recovers is for the operator to say.'
                 type: array
                 minItems: 1
                 maxItems: 64
@@ -183,6 +184,17 @@ spec:
                     - SNP
                     - Virtual
                     default: Virtual
+                  file:
+                    description: 'Refused: the operator owns it.'
+                    type: string
+                  type:
+                    description: 'Refused: the operator owns it.'
+                    type: string
+                x-kubernetes-validations:
+                - rule: '!has(self.file)'
+                  message: 'leave file out: the application is an argument of `command`: `--enclave-file`'
+                - rule: '!has(self.type)'
+                  message: 'leave type out: it is always Release'
               members:
                 description: The members the service starts with. Governance changes them later.
                 type: array
@@ -864,23 +876,19 @@ spec:
                     - rule: self.matches(r'^[1-9][0-9]*(B|KB|MB|GB)$')
                       message: write a whole number with its unit, B, KB, MB or GB, for example 5MB
                   directory:
-                    description: 'Refused: the operator gives each node directories of its own on its volume. See `storage`.'
+                    description: 'Refused: the operator owns it.'
                     type: string
-                    minLength: 1
-                    maxLength: 4096
                   readOnlyDirectories:
-                    description: 'Refused: the operator gives each node directories of its own on its volume. See `storage`.'
+                    description: 'Refused: the operator owns it.'
                     type: array
-                    maxItems: 64
                     items:
                       type: string
-                      minLength: 1
-                      maxLength: 4096
                     x-kubernetes-list-type: atomic
                 x-kubernetes-validations:
-                - rule: '!has(self.directory) && !has(self.readOnlyDirectories)'
-                  message: 'leave directory and readOnlyDirectories out: each node writes a generation of its own on its volume,
-                    which storage describes'
+                - rule: '!has(self.directory)'
+                  message: 'leave directory out: each node writes a generation of its own'
+                - rule: '!has(self.readOnlyDirectories)'
+                  message: 'leave readOnlyDirectories out: each node writes a generation of its own'
               snapshots:
                 description: Snapshots of the service's state.
                 type: object
@@ -914,13 +922,30 @@ spec:
                     format: int32
                     default: 3
                   directory:
-                    description: 'Refused: the operator gives each node directories of its own on its volume. See `storage`.'
+                    description: 'Refused: the operator owns it.'
                     type: string
-                    minLength: 1
-                    maxLength: 4096
+                  readOnlyDirectory:
+                    description: 'Refused: the operator owns it.'
+                    type: string
+                  minTxCount:
+                    description: 'Refused: the operator owns it.'
+                    type: integer
+                  backupFetch:
+                    description: 'Refused: the operator owns it.'
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
                 x-kubernetes-validations:
                 - rule: '!has(self.directory)'
-                  message: 'leave directory out: each node writes a generation of its own on its volume, which storage describes'
+                  message: 'leave directory out: each node writes a generation of its own, and backups fetch the primary''s
+                    snapshots'
+                - rule: '!has(self.readOnlyDirectory)'
+                  message: 'leave readOnlyDirectory out: each node writes a generation of its own, and backups fetch the primary''s
+                    snapshots'
+                - rule: '!has(self.minTxCount)'
+                  message: 'leave minTxCount out: when snapshots are made is said by `snapshots.txCount` and `snapshots.timeInterval`'
+                - rule: '!has(self.backupFetch)'
+                  message: 'leave backupFetch out: each node writes a generation of its own, and backups fetch the primary''s
+                    snapshots'
               ledgerSignatures:
                 description: When the ledger is signed.
                 type: object
@@ -999,11 +1024,76 @@ spec:
                         x-kubernetes-validations:
                         - rule: self.matches(r'^[1-9][0-9]*(B|KB|MB|GB)$')
                           message: write a whole number with its unit, B, KB, MB or GB, for example 5MB
+                      maxConcurrentStreamsCount:
+                        description: 'Refused: the operator owns it.'
+                        type: integer
+                      initialWindowSize:
+                        description: 'Refused: the operator owns it.'
+                        type: string
+                      maxFrameSize:
+                        description: 'Refused: the operator owns it.'
+                        type: string
+                    x-kubernetes-validations:
+                    - rule: '!has(self.maxConcurrentStreamsCount)'
+                      message: 'leave maxConcurrentStreamsCount out: it is of HTTP/2, and the interfaces speak HTTP/1.1'
+                    - rule: '!has(self.initialWindowSize)'
+                      message: 'leave initialWindowSize out: it is of HTTP/2, and the interfaces speak HTTP/1.1'
+                    - rule: '!has(self.maxFrameSize)'
+                      message: 'leave maxFrameSize out: it is of HTTP/2, and the interfaces speak HTTP/1.1'
+                  bindAddress:
+                    description: 'Refused: the operator owns it.'
+                    type: string
+                  publishedAddress:
+                    description: 'Refused: the operator owns it.'
+                    type: string
+                  protocol:
+                    description: 'Refused: the operator owns it.'
+                    type: string
+                  appProtocol:
+                    description: 'Refused: the operator owns it.'
+                    type: string
+                  endorsement:
+                    description: 'Refused: the operator owns it.'
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  acceptedEndpoints:
+                    description: 'Refused: the operator owns it.'
+                    type: array
+                    items:
+                      type: string
+                    x-kubernetes-list-type: atomic
+                  enabledOperatorFeatures:
+                    description: 'Refused: the operator owns it.'
+                    type: array
+                    items:
+                      type: string
+                    x-kubernetes-list-type: atomic
+                  redirections:
+                    description: 'Refused: the operator owns it.'
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
                 x-kubernetes-validations:
                 - rule: '(has(self.maxOpenSessionsHard) ? self.maxOpenSessionsHard : 1010) > (has(self.maxOpenSessionsSoft)
                     ? self.maxOpenSessionsSoft : 1000)'
                   message: 'maxOpenSessionsHard must be greater than maxOpenSessionsSoft, or CCF does not start: write both,
                     for example maxOpenSessionsSoft: 2000, maxOpenSessionsHard: 2010'
+                - rule: '!has(self.bindAddress)'
+                  message: 'leave bindAddress out: clients, members, joiners and the operator all rely on them'
+                - rule: '!has(self.publishedAddress)'
+                  message: 'leave publishedAddress out: clients, members, joiners and the operator all rely on them'
+                - rule: '!has(self.protocol)'
+                  message: 'leave protocol out: clients, members, joiners and the operator all rely on them'
+                - rule: '!has(self.appProtocol)'
+                  message: 'leave appProtocol out: clients, members, joiners and the operator all rely on them'
+                - rule: '!has(self.endorsement)'
+                  message: 'leave endorsement out: clients, members, joiners and the operator all rely on them'
+                - rule: '!has(self.acceptedEndpoints)'
+                  message: 'leave acceptedEndpoints out: clients, members, joiners and the operator all rely on them'
+                - rule: '!has(self.enabledOperatorFeatures)'
+                  message: 'leave enabledOperatorFeatures out: clients, members, joiners and the operator all rely on them'
+                - rule: '!has(self.redirections)'
+                  message: 'leave redirections out: whoever asks any node gets an answer: backups pass on what only the primary
+                    can do'
               networkPolicy:
                 description: Who may reach the nodes over the network.
                 type: object
@@ -1137,19 +1227,6 @@ spec:
                     type: string
                     minLength: 1
                     maxLength: 4096
-              sealingRecovery:
-                description: 'Refused: nodes that choose by themselves what is recovered can choose a ledger that lacks what
-                  others have committed. The operator chooses.'
-                type: object
-                x-kubernetes-preserve-unknown-fields: true
-              network:
-                description: 'Refused: the operator gives nodes their addresses. See `clientInterface`.'
-                type: object
-                x-kubernetes-preserve-unknown-fields: true
-              outputFiles:
-                description: 'Refused: the operator says where a node writes what.'
-                type: object
-                x-kubernetes-preserve-unknown-fields: true
               jwt:
                 description: Issuers of JSON Web Tokens.
                 type: object
@@ -1481,6 +1558,35 @@ spec:
                 - Text
                 - Json
                 default: Text
+              network:
+                description: 'Refused: the operator owns it.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+              sealingRecovery:
+                description: 'Refused: the operator owns it.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+              nodeDataJsonFile:
+                description: 'Refused: the operator owns it.'
+                type: string
+              nodeClientInterface:
+                description: 'Refused: the operator owns it.'
+                type: string
+              pendingNodeTimeout:
+                description: 'Refused: the operator owns it.'
+                type: string
+              filesCleanup:
+                description: 'Refused: the operator owns it.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+              outputFiles:
+                description: 'Refused: the operator owns it.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+              logging:
+                description: 'Refused: the operator owns it.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
             required:
             - constitution
             - image
@@ -1503,14 +1609,25 @@ spec:
                 || self.certificates.serviceValidityDays <= self.serviceConfiguration.maximumServiceCertificateValidityDays'
               message: 'certificates.serviceValidityDays is more than serviceConfiguration.maximumServiceCertificateValidityDays
                 allows: lower it, or allow more'
-            - rule: '!has(self.sealingRecovery)'
-              message: 'leave sealingRecovery out: nodes that choose by themselves what is recovered can choose a ledger that
-                lacks what others have committed, and the operator chooses by the ledgers of a majority'
             - rule: '!has(self.network)'
               message: 'leave network out: nodes find each other by names and ports that the operator makes; limits of the
-                clients'' interface are in clientInterface'
+                clients'' interface are in `clientInterface`'
+            - rule: '!has(self.sealingRecovery)'
+              message: 'leave sealingRecovery out: the operator chooses what is recovered: nodes that choose by themselves
+                can choose a ledger that lacks what others have committed'
+            - rule: '!has(self.nodeDataJsonFile)'
+              message: 'leave nodeDataJsonFile out: it names the pod'
+            - rule: '!has(self.nodeClientInterface)'
+              message: 'leave nodeClientInterface out: a pod has one network interface'
+            - rule: '!has(self.pendingNodeTimeout)'
+              message: 'leave pendingNodeTimeout out: nodes that wait for the members ask on, which keeps their place'
+            - rule: '!has(self.filesCleanup)'
+              message: 'leave filesCleanup out: what no recovery needs is removed once the ledger is verified: `storage.retention`,
+                `snapshots.keep`'
             - rule: '!has(self.outputFiles)'
-              message: 'leave outputFiles out: they are on the node''s volume, where they keep it from being started twice'
+              message: 'leave outputFiles out: they are on the volume, or not needed'
+            - rule: '!has(self.logging)'
+              message: 'leave logging out: the level is an argument, `logLevel`; the format is `logFormat`'
           status:
             description: The status of a CCFNetwork.
             type: object

@@ -18,8 +18,6 @@ DataSize = Annotated[str, StringConstraints(pattern=DATA_SIZE_PATTERN, max_lengt
 FilePath = Annotated[str, StringConstraints(min_length=1, max_length=4096)]
 """A path in a node's container."""
 
-_OWN_DIRECTORY = "Refused: the operator gives each node directories of its own on its volume. See `storage`."
-
 
 class LogLevel(StrEnum):
     """How much a CCF node logs, in CCF's words."""
@@ -184,8 +182,6 @@ class Ledger(ApiModel):
         default=None,
         description="Size of one transaction, below `memory.maxMsgSize`; CCF's default is 32MB. From CCF 7.0.13 on.",
     )
-    directory: FilePath | None = Field(default=None, description=_OWN_DIRECTORY)
-    read_only_directories: list[FilePath] | None = Field(default=None, max_length=64, description=_OWN_DIRECTORY)
 
 
 class Snapshots(ApiModel):
@@ -211,7 +207,6 @@ class Snapshots(ApiModel):
         description="How many of a node's snapshots stay; older ones go when it is scrubbed. So all stay with "
         "`storage.scrubInterval: 0s`, and on `ReadWriteOncePod` volumes.",
     )
-    directory: FilePath | None = Field(default=None, description=_OWN_DIRECTORY)
 
 
 class LedgerSignatures(ApiModel):

@@ -30,7 +30,6 @@ class Rule:
 
 _HOLDS_A_SHARE = "has(m.encryptionPublicKey) && (!has(m.recoveryRole) || m.recoveryRole == 'Participant')"
 _IS_OWNER = "has(m.encryptionPublicKey) && has(m.recoveryRole) && m.recoveryRole == 'Owner'"
-_OWN_GENERATION = "each node writes a generation of its own on its volume, which storage describes"
 
 
 _MADE = "has(oldSelf.status) && has(oldSelf.status.service) && has(oldSelf.status.service.publicKey)"
@@ -156,20 +155,6 @@ RULES: dict[str, tuple[Rule, ...]] = {
                 ("serviceValidityDays", "maximumServiceCertificateValidityDays"),
             )
         ),
-        Rule(
-            "!has(self.sealingRecovery)",
-            "leave sealingRecovery out: nodes that choose by themselves what is recovered can choose a ledger that "
-            "lacks what others have committed, and the operator chooses by the ledgers of a majority",
-        ),
-        Rule(
-            "!has(self.network)",
-            "leave network out: nodes find each other by names and ports that the operator makes; limits of the "
-            "clients' interface are in clientInterface",
-        ),
-        Rule(
-            "!has(self.outputFiles)",
-            "leave outputFiles out: they are on the node's volume, where they keep it from being started twice",
-        ),
     ),
     ".spec.members[]": (
         Rule(
@@ -203,13 +188,6 @@ RULES: dict[str, tuple[Rule, ...]] = {
             "ReadWriteOncePod: write retention: KeepAll, or have the volumes scrubbed",
         ),
     ),
-    ".spec.ledger": (
-        Rule(
-            "!has(self.directory) && !has(self.readOnlyDirectories)",
-            f"leave directory and readOnlyDirectories out: {_OWN_GENERATION}",
-        ),
-    ),
-    ".spec.snapshots": (Rule("!has(self.directory)", f"leave directory out: {_OWN_GENERATION}"),),
     ".spec.pods": (
         Rule(
             "!has(self.labels) || !self.labels.exists(k, k.startsWith('ccf.dev/') || k == 'app.kubernetes.io/name' || "

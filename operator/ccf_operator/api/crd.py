@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from copy import deepcopy
 from typing import Any
 
 from pydantic import BaseModel
@@ -15,6 +16,7 @@ from ccf_operator.api.backup_schedule import CCFBackupScheduleSpec, CCFBackupSch
 from ccf_operator.api.cel_rules import RULES, Rule, matching
 from ccf_operator.api.decision import CCFRecoveryDecisionSpec, CCFRecoveryDecisionStatus
 from ccf_operator.api.decision_cel_rules import DECISION_RULES
+from ccf_operator.api.owned_keys import REFUSED, field_of, why_owned
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.model import labels
@@ -184,6 +186,25 @@ def _structural(node: Schema, definitions: Schema, path: str, places: Mapping[st
     return schema
 
 
+def _with_owned_keys(spec: Schema) -> Schema:
+    """The schema of a spec with a field for each key that the operator owns, and the rule that refuses it."""
+    spec = deepcopy(spec)
+    contents: dict[str, Schema] = {
+        "object": {"x-kubernetes-preserve-unknown-fields": True},
+        "array": {"items": {"type": "string"}, "x-kubernetes-list-type": "atomic"},
+    }
+    for key, kind in REFUSED.items():
+        *parents, name = field_of(key).split(".")
+        parent = spec
+        for outer in parents:
+            parent = parent["properties"][outer]
+        field = {"description": "Refused: the operator owns it.", "type": kind, **deepcopy(contents.get(kind, {}))}
+        parent["properties"][name] = field
+        rule = Rule(f"!has(self.{name})", f"leave {name} out: {why_owned(key)}")
+        parent.setdefault("x-kubernetes-validations", []).append(rule.to_schema())
+    return spec
+
+
 def definition() -> Schema:
     """The CustomResourceDefinition of CCFNetwork."""
     return _definition(
@@ -195,7 +216,7 @@ def definition() -> Schema:
             "description": "A CCF network: one CCF service over its whole life, disaster recoveries included.",
             **_object(
                 labels.KIND,
-                structural(CCFNetworkSpec, ".spec"),
+                _with_owned_keys(structural(CCFNetworkSpec, ".spec")),
                 {**without_defaults(structural(NetworkStatus, ".status")), **_ONE_OWNER, "default": UNSEEN_STATUS},
             ),
             "x-kubernetes-validations": [rule.to_schema() for rule in RULES[""]],

@@ -384,7 +384,8 @@ class CCFNetworkSpec(ApiModel):
         default_factory=lambda: ["/opt/ccf/bin/js_generic"],
         min_length=1,
         max_length=64,
-        description="The CCF binary in the image, and arguments; the operator adds --config and --log-level.",
+        description="The CCF binary in the image, and arguments; the operator adds --config and --log-level. Not the "
+        "`command` of CCF's configuration: whether a node starts, joins or recovers is for the operator to say.",
     )
     env: list[EnvironmentVariable] = Field(
         default_factory=list,
@@ -457,17 +458,6 @@ class CCFNetworkSpec(ApiModel):
     )
     attestation: Attestation = Field(
         default_factory=Attestation, description="What a node needs to attest itself on AMD SEV-SNP."
-    )
-    sealing_recovery: dict[str, Any] | None = Field(
-        default=None,
-        description="Refused: nodes that choose by themselves what is recovered can choose a ledger that lacks what "
-        "others have committed. The operator chooses.",
-    )
-    network: dict[str, Any] | None = Field(
-        default=None, description="Refused: the operator gives nodes their addresses. See `clientInterface`."
-    )
-    output_files: dict[str, Any] | None = Field(
-        default=None, description="Refused: the operator says where a node writes what."
     )
     jwt: Jwt = Field(default_factory=Jwt, description="Issuers of JSON Web Tokens.")
     worker_threads: int | None = Field(

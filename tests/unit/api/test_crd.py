@@ -8,6 +8,9 @@ import pytest
 from pydantic import BaseModel, Field
 
 from ccf_operator.api import cel_rules, crd, decision_cel_rules
+from ccf_operator.api.owned_keys import field_of
+from ccf_operator.ccf.versions.configuration_keys import CHANGES, COMMON
+from ccf_operator.ccf.versions.settings import Origin, origin
 from hack import crds
 
 REPOSITORY = Path(__file__).resolve().parents[3]
@@ -71,6 +74,21 @@ def test_every_text_and_list_that_a_rule_reads_is_bounded(definition: Callable[[
         )
     ]
     assert unbounded == []
+
+
+def test_every_key_that_the_operator_owns_is_refused_with_a_reason() -> None:
+    """But for those in `command`, where a spec has a list."""
+    refused = {
+        f"{path}.{name}"
+        for path, field in _fields(_schema())
+        for name in field.get("properties", {})
+        for rule in field.get("x-kubernetes-validations", [])
+        if rule["rule"] == f"!has(self.{name})" and rule["message"].startswith(f"leave {name} out: ")
+    }
+    keys = (*COMMON, *(key for change in CHANGES for key in change.keys))
+    owned = [field_of(key) for key in keys if origin(key) is Origin.OPERATOR]
+    unexplained = [field for field in owned if not any(f".spec.{field}.".startswith(f"{it}.") for it in refused)]
+    assert unexplained == [field for field in owned if field.startswith("command.")]
 
 
 def test_status_is_filled_in_by_the_operator_only() -> None:

@@ -13,10 +13,11 @@ import pytest
 
 from ccf_operator.api import crd
 from ccf_operator.api.node_status import Command
+from ccf_operator.api.owned_keys import why_owned
 from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.configuration_keys import CHANGES, COMMON, keys_in, keys_of, unknown_keys
 from ccf_operator.ccf.versions.releases import ASSUMED, LINES
-from ccf_operator.ccf.versions.settings import FIELDS, Origin, origin, unsupported_settings, why_owned
+from ccf_operator.ccf.versions.settings import FIELDS, Origin, origin, unsupported_settings
 from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.render.ccf_config import config_json, share_snapshots
 from ccf_operator.render.config_map import config_map

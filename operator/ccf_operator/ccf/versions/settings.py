@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any, Final
 
+from ccf_operator.api.owned_keys import why_owned
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.configuration_keys import releases_of
@@ -86,34 +87,6 @@ FIELDS: Final[Mapping[str, str]] = {
 }
 """By key of the configuration, the field of the spec that sets it."""
 
-OWNED: Final[Mapping[str, str]] = {
-    "network.node_to_node_interface": "nodes find each other by names that the operator makes",
-    "network.node_to_node_tls_interface": "no release of CCF uses it yet",
-    "network.acme": "CCF 7 has left it out: have an ingress get such certificates",
-    f"{_INTERFACE}.endorsement.acme_configuration": "CCF 7 has left it out: have an ingress get such certificates",
-    _HTTP: "it is of HTTP/2, and the interfaces speak HTTP/1.1",
-    _INTERFACE: "clients, members, joiners and the operator all rely on them",
-    f"{_INTERFACE}.redirections": "whoever asks any node gets an answer: backups pass on what only the primary can do",
-    "command.type": "what a node is for changes over its network's life",
-    "command.service_certificate_file": "it is on the volume, or names the service that is joined",
-    "command.join": "what a joiner starts from is laid out for it, with all that came before, so that each volume can "
-    "be recovered alone",
-    "command.recover": "the operator chooses what is recovered",
-    "sealing_recovery": "the operator chooses what is recovered: nodes that choose by themselves can choose a ledger "
-    "that lacks what others have committed",
-    "enclave": "the application is an argument of `command`: `--enclave-file`",
-    "node_data_json_file": "it names the pod",
-    "node_client_interface": "a pod has one network interface",
-    "pending_node_timeout": "nodes that wait for the members ask on, which keeps their place",
-    "ledger": "each node writes a generation of its own",
-    "snapshots": "each node writes a generation of its own, and backups fetch the primary's snapshots",
-    "files_cleanup": "what no recovery needs is removed once the ledger is verified: `storage.retention`, "
-    "`snapshots.keep`",
-    "output_files": "they are on the volume, or not needed",
-    "logging.host_level": "it is an argument: `logLevel`",
-}
-"""Keys, or objects with all that is in them and in no field, that the operator sets, or leaves out, by itself."""
-
 
 class Origin(StrEnum):
     """Who decides the value of a key."""
@@ -128,20 +101,6 @@ def origin(key: str) -> Origin:
         return Origin.SPEC
     why_owned(key)
     return Origin.OPERATOR
-
-
-def why_owned(key: str) -> str:
-    """Why the operator sets a key by itself, or leaves it out. Raises KeyError."""
-    for place in _places(key):
-        if place in OWNED:
-            return OWNED[place]
-    raise KeyError(key)
-
-
-def _places(key: str) -> list[str]:
-    """The key, and each object that it is in, from the inside out."""
-    parts = key.split(".")
-    return [".".join(parts[:length]) for length in range(len(parts), 0, -1)]
 
 
 class Objection(StrEnum):

@@ -1855,6 +1855,16 @@ spec:
                 description: Disaster recoveries this network has come through.
                 type: integer
                 format: int64
+              ccf:
+                description: The CCF that it runs; absent while nobody knows which.
+                type: object
+                properties:
+                  version:
+                    description: 'Such as 7.0.22: the oldest that a node tells which has not ended; while none does, that
+                      of the image which new nodes are made of. Of each node: `nodes[].ccfVersion`.'
+                    type: string
+                required:
+                - version
               service:
                 description: The CCF service.
                 type: object

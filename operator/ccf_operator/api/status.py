@@ -138,6 +138,15 @@ class Counters(StatusModel):
     next_attempt: int = Field(default=1, description="Number of the next attempt.")
 
 
+class CCFStatus(StatusModel):
+    """The CCF that a network runs, for people: nothing is decided by it."""
+
+    version: str = Field(
+        description="Such as 7.0.22: the oldest that a node tells which has not ended; while none does, that of the "
+        "image which new nodes are made of. Of each node: `nodes[].ccfVersion`."
+    )
+
+
 class NetworkStatus(StatusModel):
     """The status of a CCFNetwork."""
 
@@ -172,6 +181,7 @@ class NetworkStatus(StatusModel):
     ready_nodes: str = Field(default="", description="Nodes that serve clients / nodes wanted.")
     selector: str = Field(default="", description="Label selector of the network's pods (for the scale subresource).")
     recoveries: int = Field(default=0, description="Disaster recoveries this network has come through.")
+    ccf: CCFStatus | None = Field(default=None, description="The CCF that it runs; absent while nobody knows which.")
     service: ServiceStatus = Field(default_factory=ServiceStatus, description="The CCF service.")
     quorum: QuorumStatus = Field(default_factory=QuorumStatus, description="The verdict about quorum.")
     governance: GovernanceStatus | None = Field(

@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import count
 
 from ccf_operator.api.reasons import Reason
-from ccf_operator.api.status import Phase
+from ccf_operator.api.status import CCFStatus, Phase
 from unit.simulation.history import History
 from unit.simulation.kubernetes_model import IMAGES
 from unit.simulation.scenarios import check_whole, ends_whole, kill, opened, reconcile_until
@@ -18,6 +18,7 @@ def open_and_check(history: History) -> None:
     history.see_to_the_end()
     check_whole(history)
     assert {record.image_version for record in history.status.nodes} == {"7.0.0-dev5"}
+    assert history.status.ccf == CCFStatus(version="7.0.0-dev5")
     assert [(one.image, one.version) for one in history.status.images] == [("ccf:7", "7.0.0-dev5")]
 
 

@@ -1,4 +1,4 @@
-"""What people are told of an image whose nodes are not started: its version is awaited, or it is refused."""
+"""What people are told of versions of CCF: which one runs, and why nodes of an image are not started."""
 
 from __future__ import annotations
 
@@ -6,9 +6,10 @@ from dataclasses import replace
 
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
-from ccf_operator.api.status import Phase
+from ccf_operator.api.status import CCFStatus, Phase
 from ccf_operator.ccf.versions.releases import NEWEST
 from ccf_operator.ccf.versions.upgrades import Action, Refusal, Refused, Step
+from ccf_operator.ccf.versions.version import version_or_none
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.image_versions import record_of
 from ccf_operator.domain.nodes.image_probe import describe_probe, is_awaited
@@ -28,6 +29,13 @@ _WORDS = {
     Refusal.TOO_OLD_TO_UPGRADE: "it does not take over from versions as old as those of the network",
     Refusal.NEEDS_SNAPSHOT: "it needs a snapshot that nodes of the last version before have made",
 }
+
+
+def summarize_ccf(context: ReadOnlyContext) -> CCFStatus | None:
+    """The CCF that the network runs; None if nobody knows its version."""
+    told = (found for record in context.live_nodes() if (found := version_or_none(record.ccf_version)) is not None)
+    version = min(told, default=None) or context.version_of(context.node_spec)
+    return CCFStatus(version=str(version)) if version is not None else None
 
 
 def summarize_image(context: ReadOnlyContext) -> PhaseSummary | None:

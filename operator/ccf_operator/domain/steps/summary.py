@@ -12,7 +12,7 @@ from ccf_operator.domain.nodes.records import (
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.plan import Plan
 from ccf_operator.domain.presentation.conditions import updated_conditions
-from ccf_operator.domain.presentation.image_summary import add_fallback, add_image_refusal
+from ccf_operator.domain.presentation.image_summary import add_fallback, add_image_refusal, summarize_ccf
 from ccf_operator.domain.presentation.obstacles import (
     add_obstacles,
     add_obstacles_to_attempt,
@@ -69,5 +69,6 @@ def complete_plan(context: Context, wake_after: float) -> Plan:
     status.observed_generation = context.generation
     status.nodes_total = sum(record.stop is None for record in context.live_nodes())
     status.ready_nodes = f"{sum(receives_traffic(context, record) for record in status.nodes)}/{context.spec.nodes}"
+    status.ccf = summarize_ccf(context)
     status.selector = labels.selector_of(context.name)
     return Plan(status, tuple(context.effects), wake_after)

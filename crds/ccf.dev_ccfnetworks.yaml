@@ -2819,6 +2819,19 @@ spec:
                       description: When that was found out; without `version`, since when it is asked for.
                       type: string
                       format: date-time
+                    otherDigests:
+                      description: Other digests that pods of nodes have shown, and for which it was asked again.
+                      type: array
+                      items:
+                        type: string
+                      x-kubernetes-list-type: atomic
+                    askedAgainAt:
+                      description: Since when it is asked again, for its tag may have moved; `version` holds meanwhile.
+                      type: string
+                      format: date-time
+                    previousVersion:
+                      description: What it held before its tag moved, until all nodes of it tell what it holds now.
+                      type: string
                     problem:
                       description: 'Why it could not be found out. NotStarted: the pod that asks the image does not start;
                         NotRead: what it said could not be read; SaysNothing: it does not say.'

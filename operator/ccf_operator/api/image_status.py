@@ -27,6 +27,16 @@ class ImageRecord(StatusModel):
     digest: str | None = Field(default=None, description="Digest of the image that was asked, where it is known.")
     version: str | None = Field(default=None, description="The version of CCF that it holds, such as 7.0.22.")
     at: Moment = Field(description="When that was found out; without `version`, since when it is asked for.")
+    other_digests: list[str] = Field(
+        default_factory=list,
+        description="Other digests that pods of nodes have shown, and for which it was asked again.",
+    )
+    asked_again_at: Moment | None = Field(
+        default=None, description="Since when it is asked again, for its tag may have moved; `version` holds meanwhile."
+    )
+    previous_version: str | None = Field(
+        default=None, description="What it held before its tag moved, until all nodes of it tell what it holds now."
+    )
     problem: ImageProblem | None = Field(
         default=None,
         description="Why it could not be found out. NotStarted: the pod that asks the image does not start; NotRead: "

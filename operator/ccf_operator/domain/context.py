@@ -158,8 +158,15 @@ class ReadOnlyContext:
         """The version by which a spec's image is judged, and for which its nodes are made; None if nobody knows it.
 
         What a node of it has said counts before the spec: a word there that nobody has kept right stops no recovery.
+        What a moved tag has answered counts before both, but not in a recovery: the machines of the volumes may well
+        have the image of before.
         """
         node = self.newest_with_version().get(spec.image)
+        known = next((one for one in self.status.images if one.image == spec.image), None)
+        if known is not None and known.previous_version is not None and spec.ccf_version is None:
+            if self.status.attempt is None:
+                return version_or_none(known.version)
+            return version_or_none(node.ccf_version if node is not None else known.previous_version)
         return version_or_none(node.ccf_version) if node is not None else version_of_image(spec, self.status.images)
 
     def live_nodes(self) -> Iterator[NodeRecord]:

@@ -1,6 +1,8 @@
 """Finding out which version of CCF an image holds: a node that has run it tells, else the image is asked itself.
 
-Asked is only an image that no node on record has run: what a network has run is never waited for.
+An image that a node on record has run is asked only where its tag may have moved: the pod of a node shows a digest that
+is not on record. No recovery waits for that. Digests also differ by architecture and by runtime, and the pod that asks
+may get yet another, so each is asked for once, whatever comes of it.
 """
 
 from __future__ import annotations
@@ -28,6 +30,15 @@ KILLED = frozenset({137, 143})
 PAUSE = timedelta(seconds=10)
 """Least time between two pods that ask the same image, and how long a log may be unreadable before that is a reason."""
 
+ASKED_AGAIN_WITHIN = timedelta(minutes=2)
+"""How long joiners wait for the answer of an image whose version was known; then they go by that."""
+
+MOVED_TAG_INTERVAL = timedelta(minutes=5)
+"""How often a moved tag is asked while no node tells its version: if that is refused, no pod shows it moved back."""
+
+KEPT_DIGESTS = 8
+"""How many digests stay on record that no pod shows any more."""
+
 LONGEST_DETAIL = 300
 """Characters of what an image, or whoever runs it, is quoted with."""
 
@@ -50,6 +61,8 @@ def updated_images(context: ReadOnlyContext) -> list[ImageRecord]:
 def probed_images(context: ReadOnlyContext) -> list[ImageRecord]:
     """The record of images, with what the spec's has answered where it is asked."""
     images, image = context.status.images, context.spec.image
+    if (tag := _known_tag(context)) is not None:
+        return _with_record(images, _judge_again(context, tag) if tag.asked_again_at else _doubted(context, tag))
     if not (is_asked(context) and _is_time(context)):
         return images
     known = record_of(images, image) or ImageRecord(image=image, at=context.now)
@@ -62,6 +75,8 @@ def image_events(before: list[ImageRecord], after: list[ImageRecord]) -> Iterato
         known = next((one for one in before if one.image == found.image), None)
         if found.version is not None and (known is None or known.version != found.version):
             version = CCFVersion.parse(found.version)
+            if known is not None and known.version is not None:
+                yield Event("ImageChanged", f"{found.image} holds CCF {version} by now, and held {known.version}")
             if support(version) is Support.NEWER:
                 newer = f"{found.image} holds CCF {version}, which came after this operator"
                 yield Event("NewerVersion", f"{newer}: it is treated as {counterpart(version)}")
@@ -83,11 +98,61 @@ def probe_changes(context: ReadOnlyContext, another: ProbeImage | None = None) -
 
 
 def is_asked(context: ReadOnlyContext) -> bool:
-    """Whether the spec's image is to be asked for its version: nobody knows it, and it has not answered in vain."""
+    """Whether the spec's image is to be asked for its version: nobody knows it, and it has not answered in vain; or
+    its tag may have moved."""
+    if (tag := _known_tag(context)) is not None:
+        return tag.asked_again_at is not None
     if version_of_image(context.spec, context.status.images) is not None or has_run(context):
         return False
     known = record_of(context.status.images, context.spec.image)
     return known is None or known.problem is not ImageProblem.SAYS_NOTHING
+
+
+def _known_tag(context: ReadOnlyContext) -> ImageRecord | None:
+    """The record of the spec's image, where nodes go by a version in it that a moved tag would make wrong."""
+    spec = context.spec
+    if "@" in spec.image or spec.ccf_version is not None or context.status.attempt is not None:
+        return None
+    known = record_of(context.status.images, spec.image)
+    return known if known is not None and known.version is not None else None
+
+
+def _told_versions(context: ReadOnlyContext, image: str) -> set[str]:
+    nodes = (record for record in context.status.nodes if context.image_of(record) == image)
+    return {str(version) for record in nodes if (version := version_or_none(record.ccf_version)) is not None}
+
+
+def _shown_digests(context: ReadOnlyContext, image: str, version: str | None) -> set[str]:
+    """Digests on the pods of those nodes of an image that have told this version; with None, that have told none."""
+    nodes = (record for record in context.status.nodes if context.image_of(record) == image)
+    pods = (context.pod(record) for record in nodes if version_or_none(record.ccf_version) == version_or_none(version))
+    return {pod.image_digest for pod in pods if pod is not None and pod.image_digest is not None}
+
+
+def _doubted(context: ReadOnlyContext, known: ImageRecord) -> ImageRecord:
+    """The record of a tag, marked to be asked again if there is a reason to."""
+    explained = {known.digest, *known.other_digests, *_shown_digests(context, known.image, known.version)} - {None}
+    shown = _shown_digests(context, known.image, None)
+    is_untried = known.previous_version is not None and known.version not in _told_versions(context, known.image)
+    is_due = is_untried and context.now - known.at >= MOVED_TAG_INTERVAL
+    if not (is_due or (explained and shown - explained)):
+        return known
+    kept = [digest for digest in known.other_digests if digest not in shown][-KEPT_DIGESTS:]
+    return known.model_copy(update={"asked_again_at": context.now, "other_digests": [*kept, *sorted(shown)]})
+
+
+def _judge_again(context: ReadOnlyContext, known: ImageRecord) -> ImageRecord:
+    """What is known of a tag that is asked again; without an answer, what was known before."""
+    assert known.asked_again_at is not None
+    found = _judge(context, ImageRecord(image=known.image, at=known.asked_again_at), _probe(context))
+    if found.version is None and found.problem is None and context.now - found.at <= ASKED_AGAIN_WITHIN:
+        return known
+    if found.version in (None, known.version):
+        at = context.now if known.previous_version is not None else known.at
+        return known.model_copy(update={"asked_again_at": None, "at": at})
+    before, shown = known.previous_version or known.version, sorted(_shown_digests(context, known.image, None))
+    previous = before if before != found.version else None
+    return found.model_copy(update={"previous_version": previous, "other_digests": shown})
 
 
 def _is_time(context: ReadOnlyContext) -> bool:
@@ -116,6 +181,8 @@ def _told_by_node(context: ReadOnlyContext, image: str, record: NodeRecord) -> I
     version, pod = version_or_none(record.ccf_version), context.pod(record)
     known = next((one for one in context.status.images if one.image == image), None)
     is_news = known is None or known.version is None or record.planned_at >= known.at
+    if known is not None and known.previous_version is not None and _told_versions(context, image) == {known.version}:
+        return known.model_copy(update={"previous_version": None})
     if not is_news or version is None or (known is not None and known.version == str(version)):
         return None
     digest = pod.image_digest if pod is not None else None

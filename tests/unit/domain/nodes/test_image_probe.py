@@ -10,11 +10,25 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import Context
 from ccf_operator.domain.effects import DeletePod, ProbeImage
 from ccf_operator.domain.nodes.image_probe import is_awaited, probe_changes
+from ccf_operator.domain.nodes.image_refusals import may_start_candidate, may_start_joiner
 from ccf_operator.domain.observation import ContainerView, PodView, ProbeOutput
 from ccf_operator.domain.spec_digests import probe_digest
 from ccf_operator.domain.steps.records import update_image_records
 from ccf_operator.model import labels, names
-from unit.domain.given import START, at, context, ended_container, inputs, pod, record, service, spec, status
+from unit.domain.given import (
+    START,
+    at,
+    attempt,
+    candidate,
+    context,
+    ended_container,
+    inputs,
+    pod,
+    record,
+    service,
+    spec,
+    status,
+)
 
 ASKS = spec(ccfVersion=None)
 NAME = names.image_probe("bank", probe_digest(ASKS))
@@ -188,3 +202,86 @@ def test_a_pinned_image_is_known_under_each_of_its_names() -> None:
 def test_a_version_that_came_after_the_operator_is_said_to_be() -> None:
     ctx = after_pass(unborn(asked()), probe(ended_container(0)), ProbeOutput("ccf-7.9.0"))
     assert [(e.reason, "treated as 7.0.22" in e.message) for e in ctx.status.pending_events] == [("NewerVersion", True)]
+
+
+def with_joiner() -> NetworkStatus:
+    """Node a has told what the image has answered; b has told nothing."""
+    nodes = record("a", image="ccf:7", ccf_version="7.0.22"), record("b", image="ccf:7", planned_at=at(5))
+    known = asked(digest="sha256:old", version="7.0.22", at=at(1))
+    written = {"oldest": "7.0.22", "newest": "7.0.22", "running": "7.0.22"}
+    return status(*nodes, images=[known], service=service(versions=written))
+
+
+def showing(digest: str | None, of: NetworkStatus, after: float, answer: str | None = None, **fields: Any) -> Context:
+    """A pass in which the pod of b shows a digest, and a probe, with yet another, may have answered."""
+    pods = {"a": pod("a", image_digest="sha256:of-a"), "b": pod("b", image_digest=digest)}
+    if answer is None:
+        return after_pass(of, pods=pods, after=after, **fields)
+    ended = probe(ended_container(0), image_digest="sha256:of-probe")
+    return after_pass(of, ended, ProbeOutput(answer), pods={**pods, NAME: ended}, after=after, **fields)
+
+
+def moved_to(answer: str) -> Context:
+    return showing("sha256:new", showing("sha256:new", with_joiner(), 10).status, 12, answer)
+
+
+@pytest.mark.parametrize(
+    ("digest", "given", "is_asked_again"),
+    [
+        ("sha256:new", ASKS, True),
+        ("sha256:old", ASKS, False),
+        ("sha256:of-a", ASKS, False),
+        (None, ASKS, False),
+        ("sha256:new", spec(ccfVersion="7.0.22"), False),
+    ],
+)
+def test_joiners_wait_for_a_new_answer_where_a_pod_shows_an_unknown_digest(
+    digest: str | None, given: Any, is_asked_again: bool
+) -> None:
+    ctx = showing(digest, with_joiner(), 10, spec=given)
+    assert list(probe_changes(ctx)) == ([ProbeImage(NAME)] if is_asked_again else [])
+    assert may_start_joiner(ctx) is not is_asked_again
+
+
+def test_joiners_are_made_for_what_a_moved_tag_holds_though_older_nodes_tell_otherwise() -> None:
+    ctx = moved_to("ccf-7.0.3")
+    assert [event.reason for event in ctx.status.pending_events] == ["ImageChanged"]
+    later = showing("sha256:new", ctx.status, 20)
+    assert (str(later.version_of(ASKS)), may_start_joiner(later), list(probe_changes(later))) == ("7.0.3", True, [])
+    later.status.nodes[1].ccf_version = "ccf-7.0.3"
+    confirmed = showing("sha256:new", later.status, 9000)
+    assert (str(confirmed.version_of(ASKS)), list(probe_changes(confirmed))) == ("7.0.3", [])
+    older, newer = confirmed.status.nodes
+    assert str(showing(None, confirmed.status.model_copy(update={"nodes": [older]}), 9001).version_of(ASKS)) == "7.0.3"
+    replaced = showing(None, confirmed.status.model_copy(update={"nodes": [newer]}), 9001)
+    assert [one.previous_version for one in replaced.status.images] == [None]
+
+
+@pytest.mark.parametrize(("answer", "after"), [("ccf-7.0.22", 12), ("bank 1.2.3", 12), (None, 131)])
+def test_a_digest_is_asked_for_once_whatever_comes_of_it(answer: str | None, after: float) -> None:
+    asking = showing("sha256:new", showing("sha256:new", with_joiner(), 10).status, 11)
+    assert is_awaited(asking)
+    later = showing("sha256:new", showing("sha256:new", asking.status, after, answer).status, 9000)
+    assert (str(later.version_of(ASKS)), may_start_joiner(later), list(probe_changes(later))) == ("7.0.22", True, [])
+
+
+def test_a_recovery_that_names_the_digest_of_a_moved_tag_is_made_for_what_that_holds() -> None:
+    ctx = moved_to("ccf-7.0.3")
+    ctx.status.attempt = attempt(candidate("a"), members=("a",), phase="Fencing")
+    assert str(ctx.version_of(spec(image="ccf@sha256:of-probe", ccfVersion=None))) == "7.0.3"
+
+
+def test_a_tag_that_has_moved_to_what_is_refused_is_heard_when_it_has_moved_back() -> None:
+    refused = showing(None, moved_to("ccf-6.0.28").status, 311)
+    assert (may_start_joiner(refused), list(probe_changes(refused))) == (False, [])
+    still = showing(None, showing(None, refused.status, 312).status, 314, "ccf-6.0.28")
+    assert list(probe_changes(showing(None, still.status, 320))) == []
+    assert may_start_joiner(showing(None, showing(None, still.status, 614).status, 616, "ccf-7.0.22"))
+
+
+@pytest.mark.parametrize("answer", [None, "ccf-6.0.28"], ids=["being asked", "refused"])
+def test_a_moved_tag_holds_up_no_recovery(answer: str | None) -> None:
+    known = showing("sha256:new", showing("sha256:new", with_joiner(), 10).status, 12, answer).status
+    known.attempt = attempt(candidate("a"), members=("a",), phase="Fencing")
+    ctx = showing("sha256:newer", known, 13)
+    assert (str(ctx.version_of(ASKS)), may_start_candidate(ctx), list(probe_changes(ctx))) == ("7.0.22", True, [])

@@ -1907,7 +1907,7 @@ spec:
                         description: The oldest.
                         type: string
                       newest:
-                        description: 'The newest: no node of an older one goes on with the ledger.'
+                        description: 'The newest: no node of an older major version recovers the ledger.'
                         type: string
                       running:
                         description: The oldest of the trusted nodes that answered last.

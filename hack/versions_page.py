@@ -7,13 +7,20 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator
+from datetime import timedelta
 
 from ccf_operator.ccf.versions.capabilities import CAPABILITIES, Evidence
 from ccf_operator.ccf.versions.configuration_keys import CHANGES
 from ccf_operator.ccf.versions.operator_features import PARSED
 from ccf_operator.ccf.versions.releases import ASSUMED, LINES, Releases
 from ccf_operator.ccf.versions.upgrades import UPGRADABLE_SINCE, Refusal
+from ccf_operator.domain.nodes.image_probe import ASKED_AGAIN_WITHIN, MOVED_TAG_INTERVAL
 from hack.written_page import write_page
+
+
+def _minutes(duration: timedelta) -> int:
+    return duration // timedelta(minutes=1)
+
 
 _INTRODUCTION = """\
 # Versions of CCF
@@ -29,6 +36,22 @@ Before the operator makes a node of an image that the network has not run, it as
 short-lived pod runs the node's command with `--version`, and `status.images` has the answer. `spec.ccfVersion` names
 the version where the image does not tell it. Nodes of an image that the network has run, and whose version nobody has
 heard, are configured as {ASSUMED}, which later releases of 7.0 understand.
+
+`status.ccf.version` is the oldest version that a node runs, or that of the image while no node tells one. Each node's
+own is in `status.nodes[].ccfVersion`.
+
+## Tags that move
+
+An answer is kept with the digest that the kubelet reports. When the pod of a node shows another one, and the node has
+not told its version, the image is asked again. Further joiners wait for that, {_minutes(ASKED_AGAIN_WITHIN)} minutes
+at most, and are then configured, or refused, by the answer. Until a node tells the new version, the image is asked
+every {_minutes(MOVED_TAG_INTERVAL)} minutes: the tag may be moved back.
+
+- A move shows only on a node's pod, so the first node after it is configured for the version of before, and may fail.
+- Digests also differ by architecture and by runtime. Each is asked for once, and the answer is that of the image which
+  the asking pod's machine has under the tag.
+- A recovery asks no tag again, and goes by what nodes have told: their machines may well have the image of before.
+- Nothing is asked with `spec.ccfVersion`. An image that is named by its digest has none of these doubts.
 """
 
 _UPGRADES = f"""
@@ -39,7 +62,13 @@ The newest of its line. CCF's own faults that an operator cannot make up for are
 
 ## Upgrades
 
-Any releases of one major version work together. From 6.0 to 7.0 (CCF's own guide):
+An older release of the ledger's major version is not refused. CCF's release policy ("Operations compatibility") has all
+releases of one major version run side by side and read each other's ledgers, whichever is newer; and a rollout that has
+failed could not be taken back otherwise. Refused are an older major version, and an older build before a release, of
+which CCF promises nothing. A candidate is compared with the newest version that has written the ledger, a joiner with
+the nodes that run: while these are all of 6.0, one of 6.0 may join, though one of 7.0 has come and gone.
+
+From 6.0 to 7.0 (CCF's own guide):
 
 1. Have all nodes at {UPGRADABLE_SINCE[6]} or later.
 2. Have them make a new snapshot: by the governance action `trigger_snapshot`, or by waiting for the next one.
@@ -81,6 +110,17 @@ _REFUSALS = {
 }
 
 _CAPABILITIES = """
+## Planned stops
+
+A node that goes for an upgrade, a scale down or a drained machine is retired before it is stopped, and a primary names
+its successor as it retires (CCF facts §7.2). That takes no signal. `ignore_first_sigterm` helps only where the pod of a
+primary is evicted or deleted before that, and is [asked for](../how-to/drain-machines.md) by `spec.ignoreFirstSigterm`.
+It is not the default:
+
+- As process 1, CCF then ignores every further SIGTERM, the kubelet's too, and ends at SIGHUP (§10). It takes a shell in
+  the image to send that. Without one each node needs its whole grace period to end, and a recovery waits for that.
+- A node that has no consensus yet, as a joiner that waits to be trusted, crashes at the first SIGTERM (§14.6).
+
 ## What versions do
 
 The first release of each line that has it, and what that means to networks that the operator runs. Sources are pull

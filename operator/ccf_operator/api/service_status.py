@@ -44,7 +44,7 @@ class LedgerVersions(StatusModel):
     """The versions of CCF that are known to have written a ledger, such as 7.0.22."""
 
     oldest: str = Field(description="The oldest.")
-    newest: str = Field(description="The newest: no node of an older one goes on with the ledger.")
+    newest: str = Field(description="The newest: no node of an older major version recovers the ledger.")
     running: str = Field(description="The oldest of the trusted nodes that answered last.")
     running_since: int = Field(default=0, description="Seqno after which no older one has written.")
 

@@ -688,7 +688,7 @@ class Kubernetes:
                 name,
                 claim.uid,
                 "Lost" if claim.lost else "Bound" if claim.machine else "Pending",
-                claim.waits_for or claim.volume or f"pv-{name}",
+                claim.waits_for or (claim.volume or f"pv-{name}" if claim.machine or claim.lost else None),
                 {labels.NETWORK_UID: claim.network_uid},
                 dict(claim.annotations),
                 deleting=claim.deleting,

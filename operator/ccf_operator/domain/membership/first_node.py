@@ -87,6 +87,9 @@ def retry_first_node(context: ReadOnlyContext) -> list[Change]:
         return [Stop(last, StopReason.REPLACED), _plan_start(context, volume)]
     if not _never_starts(context, last):
         return []
+    if last.ended is None and last.state is PodState.UNSCHEDULED and not _has_lost_its_volume(context, last):
+        # Its end is proven as soon as its pod is deleted, and then the next can have its volume.
+        return [Stop(last, StopReason.NOT_STARTED)]
     why = describe_state(last.state) if last.ended is None else last.ended.reason or last.ended.evidence.value
     return [
         Stop(last, StopReason.NOT_STARTED),
@@ -138,7 +141,8 @@ def _reusable_volume(context: ReadOnlyContext, last: NodeRecord) -> VolumeRecord
     if volume is None or ended is None or ended.evidence is not EndEvidence.NEVER_STARTED:
         return None
     seldom = (last.tries + 1).bit_count() == 1  # for it may not be the volumes
-    if ended.never_ran is NeverRan.STAGE_FAILED and seldom:
+    may_keep_it_unplaced = ended.never_ran is NeverRan.NEVER_BOUND and not is_claim_unbound(context, volume.name)
+    if (ended.never_ran is NeverRan.STAGE_FAILED or may_keep_it_unplaced) and seldom:
         return None
     if volume.storage not in (None, storage_digest(context.spec)):
         return None

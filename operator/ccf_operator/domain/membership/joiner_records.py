@@ -58,7 +58,7 @@ def stop_failed_joiners(
                 context.status.join_failures = count_failure(context, record, failure)
                 words = f"{record.name} did not join: {failure}; another takes its place"
                 context.apply(Event("JoinFailed", words, warning=True))
-            elif state is JoinerState.OUTDATED:
+            elif state in (JoinerState.OUTDATED, JoinerState.UNSCHEDULED):
                 context.apply(Event("NodeReplaced", f"{record.name} had not started and {why}: it is made anew"))
             if what.sets_volume_aside and (volume := context.status.volume(record.volume)) is not None:
                 _set_volume_aside(volume, record)

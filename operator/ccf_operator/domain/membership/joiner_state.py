@@ -11,6 +11,7 @@ from datetime import timedelta
 from enum import Enum, auto
 
 from ccf_operator.api.node_status import NodeRecord, PodState, StopReason
+from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.status import JoinFailures
 from ccf_operator.ccf.failure_log import refused_attestation
 from ccf_operator.ccf.states import StartupState
@@ -76,6 +77,10 @@ class JoinerState(Enum):
     """It runs, or nobody says that it does not."""
     NO_PLACE = auto()
     """No machine takes it, for the sake of its volume: the one that has it may be full, or gone."""
+    UNSCHEDULED_IN_ROLLOUT = auto()
+    """No machine takes it, though its volume is not made yet, and a rollout waits for it: the spec may be at fault."""
+    UNSCHEDULED = auto()
+    """The same where no rollout waits. That is no failure, for the next must be there at once when a machine is."""
     NOT_STARTED = auto()
     """It has not started, for longer than is waited for."""
     POD_DELETED = auto()
@@ -118,6 +123,8 @@ CONSEQUENCES: Mapping[JoinerState, Consequence] = {
     JoinerState.NO_PLACE: Consequence(
         StopReason.NOT_STARTED, "no machine could take it on {volume}", sets_volume_aside=True
     ),
+    JoinerState.UNSCHEDULED_IN_ROLLOUT: Consequence(StopReason.NOT_STARTED, "{why}"),
+    JoinerState.UNSCHEDULED: Consequence(StopReason.NOT_STARTED),
     JoinerState.NOT_STARTED: Consequence(
         StopReason.NOT_STARTED,
         "it did not start on {volume} ({why})",
@@ -159,10 +166,20 @@ def judge_joiner(
     if _finds_no_place(context, record):
         return JoinerState.NO_PLACE, ""
     if has_waited_too_long(record, context.spec.recovery, context.now):
-        return JoinerState.NOT_STARTED, describe_state(record.state)
+        return _judge_overdue(context, record), describe_state(record.state)
     if pod is not None and pod.deleting:
         return JoinerState.POD_DELETED, "somebody deletes its pod"
     return JoinerState.STARTING, ""
+
+
+def _judge_overdue(context: ReadOnlyContext, record: NodeRecord) -> JoinerState:
+    """The state of a joiner that has not started by its deadline."""
+    if record.state is not PodState.UNSCHEDULED:
+        return JoinerState.NOT_STARTED
+    rollout = context.status.rollout
+    if context.status.attempt is None and rollout is not None and rollout.phase is not RolloutPhase.COMPLETE:
+        return JoinerState.UNSCHEDULED_IN_ROLLOUT
+    return JoinerState.UNSCHEDULED
 
 
 def _judge_hopeless(context: ReadOnlyContext, record: NodeRecord) -> tuple[JoinerState, str] | None:
@@ -228,8 +245,8 @@ def _finds_no_place(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Whether a joiner gets no machine for the sake of its volume.
 
     Where there is another place for it, it is not waited for long: it has no machine, so it never ran, and once its pod
-    is deleted it never will. A volume that is not made yet is made wherever a machine is found, so there waiting is
-    right.
+    is deleted it never will. A volume that is not made yet is made wherever a machine is found, so it is never the
+    cause.
     """
     if record.state is not PodState.UNSCHEDULED or is_claim_unbound(context, record.volume):
         return False

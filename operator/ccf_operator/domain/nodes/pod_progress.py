@@ -28,11 +28,10 @@ PROGRESS_INTERVAL = timedelta(seconds=5)
 """Least time between two notes of progress: what grows all the time is not written at every pass."""
 
 UNTIL_IT_RUNS = frozenset({PodState.ATTACHING, PodState.PULLING, PodState.CREATING, PodState.STAGING, PodState.STAGED})
-"""States of a pod that has its machine and whose node has not started: what keeps it there is on that machine.
+"""States of a pod that has its machine and whose node has not started: what keeps it there is on that machine."""
 
-One that is not created waits for the API server, one that is not placed for the scheduler: another pod would wait for
-the same. They are not ended here for having waited.
-"""
+WITH_DEADLINE = UNTIL_IT_RUNS | {PodState.UNSCHEDULED}
+"""States in which a pod is not waited for for ever. One that is not created is asked for again at every pass."""
 
 _IN_WORDS = {
     PodState.NOT_CREATED: "its pod is not created",
@@ -140,7 +139,7 @@ def update_read_progress(
 
 def has_waited_too_long(record: NodeRecord, recovery: Recovery, now: datetime) -> bool:
     """Whether a node that has not started is not waited for any longer in the state it is in."""
-    if record.state not in UNTIL_IT_RUNS or record.state_since is None:
+    if record.state not in WITH_DEADLINE or record.state_since is None:
         return False
     since, limit = record.state_since, recovery.start_deadline
     if record.state is PodState.STAGING:

@@ -138,6 +138,11 @@ def is_spent(candidate: Candidate) -> bool:
     return candidate.tries >= TRIES
 
 
+def is_next_node_awaited(candidate: Candidate) -> bool:
+    """Whether the others wait for a candidate once more: not after a node that never started, nor once it is spent."""
+    return candidate.unstarted == 0 and not is_spent(candidate)
+
+
 def not_its_claim(context: ReadOnlyContext, candidate: Candidate) -> str | None:
     """Why a candidate's claim is not the one whose ledger was to be recovered; None: it is."""
     claim = context.observation.claims.get(candidate.volume)
@@ -174,7 +179,7 @@ def _plan_candidate(context: ReadOnlyContext, candidate: Mutable[Candidate]) -> 
     candidate.created_at, candidate.retry_at = context.now, None
     candidate.stage, candidate.read = CandidateStage.NOT_CREATED, None
     candidate.spec_digest, record.tries = record.spec_digest, candidate.unstarted
-    if candidate.unstarted == 0 and not is_spent(candidate):  # else the others do not wait for it once more
+    if is_next_node_awaited(candidate):
         candidate.result, candidate.detail = None, None
     return [PlannedNode(record, volume)]
 

@@ -18,7 +18,7 @@ from ccf_operator.api.reasons import Reason
 from ccf_operator.api.spec import RecoveryMode
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.recovery.data_loss import assess_data_loss, assess_ledgers, committed_beside, shows_opening
-from ccf_operator.domain.recovery.fencing import is_spent
+from ccf_operator.domain.recovery.fencing import is_next_node_awaited
 from ccf_operator.domain.recovery.loss_assessment import LossAssessment
 from ccf_operator.domain.recovery.ranking import best_candidate, surpassed_candidates
 from ccf_operator.domain.recovery.tokens import choice_token
@@ -77,7 +77,7 @@ def choose(context: ReadOnlyContext, assessment: LossAssessment) -> Choice:
     """
     attempt = context.attempt
     best = best_candidate(attempt)
-    waiting = [c.volume for c in attempt.candidates if c.retry_at is not None and not is_spent(c)]
+    waiting = [c.volume for c in attempt.candidates if c.retry_at is not None and is_next_node_awaited(c)]
     approval = attempt.approval if _is_approved(context, assessment) else None
     if assessment.loss_possible and waiting and approval is None:
         return AttemptState(AttemptPhase.RECOVERING, Reason.TRYING_AGAIN, f"{', '.join(waiting)} will be tried again")

@@ -180,7 +180,9 @@ def test_one_whose_pod_never_becomes_makes_way_for_another_on_a_volume_of_its_ow
     assert second.volume != first.volume, "it has not ended yet"
 
 
-def test_one_without_a_place_waits_unless_its_volume_is_gone_or_on_a_machine_that_does_not_work() -> None:
+def test_one_without_a_place_has_a_successor_at_once_where_its_volume_or_that_machine_is_gone() -> (
+    None
+):
     unplaced = pod("bank-0f1e2-0", uid="u", machine=None, ccf=ContainerView(), stage=ContainerView())
 
     def replaced(bound: ClaimView | None, on: str | None = None) -> bool:
@@ -196,6 +198,23 @@ def test_one_without_a_place_waits_unless_its_volume_is_gone_or_on_a_machine_tha
     assert not replaced(claim("x"), on="m1")
     assert replaced(claim("x"), on="m2")
     assert replaced(None)
+
+
+def test_one_without_a_place_is_stopped_at_its_deadline() -> None:
+    unplaced = pod("bank-0f1e2-0", uid="u", machine=None, ccf=ContainerView(), stage=ContainerView())
+    of = starting(state=PodState.UNSCHEDULED, state_since=at(0))
+    assert [one.stop for one in tries(of, pods={unplaced.name: unplaced}, after=600)] == [None]
+    assert [one.stop for one in tries(of, pods={unplaced.name: unplaced}, after=601)] == ["NotStarted"]
+
+
+@pytest.mark.parametrize(("phase", "before", "same"), [("Pending", 0, True), ("Bound", 0, False), ("Bound", 2, True)])
+def test_the_next_takes_its_volume_unless_that_may_have_kept_it_unplaced(phase: str, before: int, same: bool) -> None:
+    of = starting(ended=NEVER.model_copy(update={"never_ran": NeverRan.NEVER_BOUND}), tries=before)
+    name = of.volumes[0].name
+    of.volumes[0].uid = f"uid-{name}"
+    claims = {name: claim(name, phase=phase, volume_name="pv" if phase == "Bound" else None)}
+    first, second = tries(of, claims=claims, after=300)
+    assert (first.volume == second.volume) is same
 
 
 def test_one_that_runs_is_left_alone() -> None:

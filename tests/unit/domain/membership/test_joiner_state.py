@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.node_status import Command, Ended, EndEvidence, NeverRan, NodeRecord, PodState
+from ccf_operator.api.rollout_status import Revision, RolloutPhase, RolloutStatus
 from ccf_operator.api.service_status import Configuration, Verdict
 from ccf_operator.api.status import JoinFailures, NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
@@ -162,7 +163,7 @@ def left_waiting(of: NodeRecord, *, after: float, view: PodView = UNSCHEDULED, *
     return stopped(of, pods={"a": pod("a"), "j": view}, after=after, **observed)
 
 
-def test_one_that_finds_no_place_for_its_volume_gets_another_and_without_a_volume_waiting_is_right() -> None:
+def test_one_that_finds_no_place_for_its_volume_gets_another() -> None:
     unplaced = waiting(PodState.UNSCHEDULED, generation=2)
     assert left_waiting(unplaced, after=599).status.nodes[1].stop is None
     ctx = left_waiting(unplaced, after=601)
@@ -171,7 +172,22 @@ def test_one_that_finds_no_place_for_its_volume_gets_another_and_without_a_volum
     assert used is not None
     assert used.set_aside is not None
     assert left_waiting(waiting(PodState.UNSCHEDULED), after=601).status.nodes[1].stop == "NotStarted"
-    assert left_waiting(waiting(PodState.UNSCHEDULED), after=10**6, claims=UNBOUND).status.nodes[1].stop is None
+
+
+def test_one_that_finds_no_machine_and_has_no_volume_yet_is_made_anew_and_nothing_is_blamed() -> None:
+    assert left_waiting(waiting(PodState.UNSCHEDULED), after=600, claims=UNBOUND).status.nodes[1].stop is None
+    after = left_waiting(waiting(PodState.UNSCHEDULED), after=601, claims=UNBOUND).status
+    assert (after.nodes[1].stop, after.join_failures, after.volumes[1].set_aside) == ("NotStarted", None, None)
+
+
+@pytest.mark.parametrize(("phase", "counts"), [(RolloutPhase.STARTING_NODE, True), (RolloutPhase.COMPLETE, False)])
+def test_it_counts_against_a_rollout_that_waits_for_it(phase: RolloutPhase, counts: bool) -> None:
+    made_of = Revision(image="ccf:7")
+    rollout = RolloutStatus(previous=made_of, to=made_of, total=3, phase=phase, started_at=at(0))
+    of = status(A, waiting(PodState.UNSCHEDULED), rollout=rollout)
+    ctx = context(of, pods={"a": pod("a"), "j": UNSCHEDULED}, claims=UNBOUND, after=601)
+    stop_failed_joiners(ctx, ctx.status.nodes[1:], LED, set())
+    assert (ctx.status.join_failures is not None, ctx.status.volumes[1].set_aside) == (counts, None)
 
 
 @pytest.mark.parametrize("state", sorted(UNTIL_IT_RUNS - {PodState.STAGING}))

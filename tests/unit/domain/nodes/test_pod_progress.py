@@ -130,15 +130,15 @@ def too_long(of: NodeRecord, after: float) -> bool:
     return has_waited_too_long(of, RECOVERY, at(after))
 
 
-@pytest.mark.parametrize("state", sorted(UNTIL_IT_RUNS - {PodState.STAGING}))
+@pytest.mark.parametrize("state", [PodState.UNSCHEDULED, *sorted(UNTIL_IT_RUNS - {PodState.STAGING})])
 def test_each_state_before_the_start_has_a_deadline_of_its_own(state: PodState) -> None:
     of = record("n", state=state, state_since=at(1000))
     assert not too_long(of, 1600)
     assert too_long(of, 1601)
 
 
-@pytest.mark.parametrize("state", sorted(frozenset(PodState) - UNTIL_IT_RUNS))
-def test_where_another_pod_would_wait_for_the_same_or_the_node_has_started_nothing_is_ended(state: PodState) -> None:
+@pytest.mark.parametrize("state", sorted(frozenset(PodState) - UNTIL_IT_RUNS - {PodState.UNSCHEDULED}))
+def test_where_there_is_no_pod_yet_or_the_node_has_started_nothing_is_ended(state: PodState) -> None:
     assert not too_long(record("n", state=state, state_since=at(0)), 10**9)
 
 

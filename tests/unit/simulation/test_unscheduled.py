@@ -1,0 +1,66 @@
+"""No machine takes a pod: it is made anew after each deadline, and all goes on once one does."""
+
+from __future__ import annotations
+
+from ccf_operator.api.attempt_status import AttemptPhase
+from unit.simulation.history import History
+from unit.simulation.scenarios import ends_whole, kill, names, opened
+
+
+def cordon_all_but(history: History, *machines: str | None) -> None:
+    for machine in history.cluster.machines.values():
+        machine.cordoned = machine.name not in machines
+
+
+def unscheduled(history: History) -> set[str]:
+    return {pod.name for pod in history.cluster.pods.values() if pod.machine is None}
+
+
+def miss_deadline(history: History) -> None:
+    history.pass_time(3601)
+    history.settle()
+    history.pass_time(300)
+    history.settle()
+
+
+def test_a_first_node_is_made_anew_on_the_same_claim() -> None:
+    history = History(3)
+    cordon_all_but(history)
+    history.settle()
+    made = unscheduled(history)
+    for _ in range(7):
+        miss_deadline(history)
+        made |= unscheduled(history)
+    assert (len(made), len(unscheduled(history))) == (8, 1)
+    assert len(history.cluster.claims) == 1
+    ends_whole(history)
+
+
+def test_a_joiner_is_made_anew_and_claims_do_not_pile_up() -> None:
+    history = History(3, machines=2)
+    history.settle()
+    made = unscheduled(history)
+    for _ in range(5):
+        miss_deadline(history)
+        made |= unscheduled(history)
+    assert (len(made), len(unscheduled(history)), history.status.join_failures) == (6, 1, None)
+    assert len(history.cluster.claims) <= 4
+
+
+def test_a_candidate_is_made_anew_while_the_same_is_asked_of_a_person() -> None:
+    history = opened()
+    cordon_all_but(history, history.cluster.pods[names(history)[0]].machine)
+    history.settle()
+    kill(history)
+    history.settle()
+    before = unscheduled(history)
+    miss_deadline(history)
+    assert history.status.attempt is not None
+    asked = AttemptPhase.AWAITING_APPROVAL, history.status.attempt.token
+    history.pass_time(3601)
+    before |= unscheduled(history)
+    for _ in range(8):
+        history.reconcile()
+        assert (history.status.attempt.phase, history.status.attempt.token) == asked
+    assert len(unscheduled(history) - before) == 2
+    ends_whole(history)

@@ -2421,6 +2421,10 @@ spec:
                         message:
                           description: The end of what the container said.
                           type: string
+                        disruption:
+                          description: 'Why Kubernetes has ended its pod: the reason of the pod''s condition `DisruptionTarget`,
+                            such as `EvictionByEvictionAPI` or `PreemptionByScheduler`.'
+                          type: string
                         diskKept:
                           description: Whether the machine was seen to go on running (same boot id) when the process had ended,
                             so that what the process had written is on the disk.

@@ -124,6 +124,11 @@ class Ended(StatusModel):
         default=None, description="Why the node never ran, where the operator has found that out by itself."
     )
     message: str | None = Field(default=None, description="The end of what the container said.")
+    disruption: str | None = Field(
+        default=None,
+        description="Why Kubernetes has ended its pod: the reason of the pod's condition `DisruptionTarget`, such as "
+        "`EvictionByEvictionAPI` or `PreemptionByScheduler`.",
+    )
     disk_kept: bool = Field(
         default=False,
         description="Whether the machine was seen to go on running (same boot id) when the process had ended, "

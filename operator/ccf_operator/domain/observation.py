@@ -104,6 +104,9 @@ class PodView:
     """Why it is in its phase, in the kubelet's or a controller's word (`NodeAffinity`, `Evicted`); mostly empty."""
     message: str = ""
     """The same in their sentence."""
+    disruption: str | None = None
+    """Why Kubernetes is about to end it: the reason of its condition `DisruptionTarget`, such as
+    `PreemptionByScheduler`. It proves no end: the pod may run on, and the condition may be taken back."""
     images: Mapping[str, str] = field(default_factory=dict)
     """Image of each container, init containers too, by the containers' names."""
     spec_digest: str | None = None

@@ -100,6 +100,7 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
     unschedulable = None
     if scheduled.get("status") == "False" and not spec.get("nodeName"):
         unschedulable = scheduled.get("message") or scheduled.get("reason") or "Unschedulable"
+    target = _condition(status, "DisruptionTarget")
     return PodView(
         name=metadata["name"],
         uid=metadata["uid"],
@@ -118,6 +119,7 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
         scanner=_scanner(status),
         reason=status.get("reason") or "",
         message=status.get("message") or "",
+        disruption=(target.get("reason") or "DisruptionTarget") if target.get("status") == "True" else None,
         others=_others(status),
         spec_digest=spec_digest(raw),
         join_target=(metadata.get("annotations") or {}).get(labels.JOIN_TARGET),

@@ -44,6 +44,12 @@ def test_a_pod_that_reads_a_volume_is_known_by_its_earlier_name_too(name: str) -
     assert view.scanner.terminated.message == "{}"
 
 
+@pytest.mark.parametrize(("holds", "why"), [("True", "PreemptionByScheduler"), ("False", None)])
+def test_a_pod_that_kubernetes_is_about_to_end_says_why(holds: str, why: str | None) -> None:
+    target = {"type": "DisruptionTarget", "status": holds, "reason": "PreemptionByScheduler"}
+    assert pod_view(raw(conditions=[target])).disruption == why
+
+
 def test_a_pod_that_nobody_has_spoken_of_has_no_reason() -> None:
     view = pod_view(raw())
     assert (view.phase, view.reason, view.message) == ("Pending", "", "")

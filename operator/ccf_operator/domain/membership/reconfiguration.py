@@ -26,7 +26,7 @@ class Membership:
 
     `trusted` is the one configuration in force, `ended` those who have provably ended, `following` those who are seen
     to follow `primary`, itself included. Of these, `behind` lack some of what is committed. The volumes of
-    those `incomplete` lack some of the ledger.
+    those `incomplete` lack some of the ledger. Those `disrupted` are about to be ended by Kubernetes.
     """
 
     trusted: Set[str]
@@ -35,6 +35,7 @@ class Membership:
     primary: str
     behind: Set[str] = frozenset()
     incomplete: Set[str] = frozenset()
+    disrupted: Set[str] = frozenset()
 
 
 @dataclass(frozen=True)
@@ -57,7 +58,7 @@ def next_replacement(now: Membership, joiners: Sequence[str], of: Replacement, w
     have not fallen behind since are a quorum without the new node. It comes as an old one goes, in one proposal, so
     that the quorum is no greater for a node that has nothing yet. It comes first, and an old one goes once it has
     caught up, where those who stay would be no quorum by themselves, and where the old node is whom it joins through: a
-    joiner asks no other.
+    joiner asks no other. For that reason none comes first beside a primary that is about to end.
     """
     old = [node for node in of.old if node in now.trusted]
     settled = now.trusted <= now.following - now.ended and now.trusted <= of.caught_up
@@ -70,13 +71,13 @@ def next_replacement(now: Membership, joiners: Sequence[str], of: Replacement, w
     new = joiners[0]
     leaving = next((node for node in old if node != of.joins_through.get(new)), None)
     if leaving is None or wanted - 1 < majority(wanted):
-        return NodeChange() if now.behind else NodeChange(trust=(new,))
+        return NodeChange() if now.behind or now.primary in now.disrupted else NodeChange(trust=(new,))
     return NodeChange((leaving,), (new,)) if _can_do_without(now, leaving, wanted) else NodeChange()
 
 
 def _can_do_without(now: Membership, leaving: str, size: int) -> bool:
     """Whether those who stay and have all that is committed are a quorum of so many nodes, one with a whole ledger."""
-    staying = (now.following & now.trusted) - now.behind - {leaving}
+    staying = (now.following & now.trusted) - now.behind - now.disrupted - {leaving}
     return len(staying) >= majority(size) and bool(staying - now.incomplete)
 
 

@@ -20,6 +20,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import DeleteRetiredNode
 from ccf_operator.domain.membership.joiner_planning import WantedJoiners, service_joiners
 from ccf_operator.domain.membership.reconfiguration import Membership, Replacement
+from ccf_operator.domain.nodes.disruptions import disruption_of
 from ccf_operator.domain.nodes.scrubbing import damaged_volumes
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.service import ServiceView, terminated_nodes
@@ -189,6 +190,7 @@ def current_membership(context: ReadOnlyContext, observed: ServiceView) -> Membe
         primary=leader.node_id,
         behind=frozenset(node for node in trusted if _is_behind(context, leader, node)),
         incomplete=_incomplete(context, trusted),
+        disrupted=frozenset(node for node in trusted if (r := context.by_node_id(node)) and disruption_of(context, r)),
     )
 
 

@@ -33,6 +33,7 @@ from ccf_operator.domain.effects import (
     LabelPod,
     ReleasePod,
 )
+from ccf_operator.domain.nodes.disruptions import describe_disruption, disruption_of
 from ccf_operator.domain.nodes.liveness import is_selected_by_service
 from ccf_operator.domain.nodes.machines import machine_of_live_node, machine_of_pod
 from ccf_operator.domain.nodes.pod_progress import pod_state, update_progress
@@ -68,7 +69,7 @@ def update_state(context: ReadOnlyContext, record: Mutable[NodeRecord]) -> list[
     if record.ended is None:
         read = context.observation.read.get(record.name)
         update_progress(record, context.pod(record), read, context.spec.recovery, context.now)
-    record.note = record.note or describe_unreported(context, record)
+    record.note = record.note or describe_unreported(context, record) or describe_disruption(context, record)
     record.released = record.ended is not None and context.pod(record) is None
     return events
 
@@ -149,6 +150,7 @@ def _update_end(context: ReadOnlyContext, record: Mutable[NodeRecord]) -> list[E
         return []
     if ended is None or (heard and by_word) or (before is not None and ended.evidence is before.evidence):
         return []  # nothing is proven, or no more than before
+    ended = ended.model_copy(update={"disruption": disruption_of(context, record)})
     record.ended, record.serving = ended, False
     return [Event("NodeEnded", f"{record.name} has ended ({describe_termination(ended)})", warning=record.stop is None)]
 

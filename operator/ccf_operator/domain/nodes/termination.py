@@ -130,6 +130,8 @@ def describe_termination(ended: Ended) -> str:
         said.append(f"exit code {ended.exit_code}{describe_last_message(of_stage)}")
     elif ended.reason is not None:
         said.append(ended.reason + describe_last_message(ended.message))
+    if ended.disruption is not None:
+        said.append(ended.disruption)
     return ", ".join(said)
 
 

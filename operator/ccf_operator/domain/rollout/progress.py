@@ -18,6 +18,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import service_joiners
 from ccf_operator.domain.membership.reconfiguration import Replacement, next_replacement
 from ccf_operator.domain.membership.scaling import MembershipChanges, coming_joiners, current_membership
+from ccf_operator.domain.nodes.disruptions import describe_disruption
 from ccf_operator.domain.nodes.image_probe import is_awaited
 from ccf_operator.domain.nodes.image_refusals import joiner_refusal
 from ccf_operator.domain.nodes.unreported import unreported_end
@@ -175,7 +176,8 @@ def updated_rollout(context: ReadOnlyContext, observed: ServiceView, left: Nodes
             update={"drained_machines": drained}
         )
         unhealthy = "".join(f"; {r.name} is unhealthy: {r.unhealthy.reason}" for r in old if r.unhealthy is not None)
-        words = f"{len(old)} nodes are replaced, one at a time: {describe_revisions(rollout)}{unhealthy}"
+        disrupted = "".join(f"; {r.name}: {why}" for r in old if (why := describe_disruption(context, r)) is not None)
+        words = f"{len(old)} nodes are replaced, one at a time: {describe_revisions(rollout)}{unhealthy}{disrupted}"
         events.append(Event("RolloutStarted", words))
     if _is_resumed(context, rollout):
         rollout.failure, rollout.started_at = None, context.now
@@ -339,6 +341,9 @@ def _progress(
     now = current_membership(context, observed)
     if changes.waiting and now is not None and now.behind:
         return RolloutPhase.CATCHING_UP, f"{', '.join(map(context.node_title, sorted(now.behind)))} has fallen behind"
+    if changes.waiting and now is not None and now.disrupted:
+        ending = ", ".join(map(context.node_title, sorted(now.disrupted)))
+        return RolloutPhase.WAITING, f"Kubernetes is about to end {ending}"
     if (why := describe_obstructed_drain(context)) is not None:
         return RolloutPhase.WAITING, why
     coming = ", ".join(r.name for r in coming_joiners(service_joiners(context), observed.configs[-1].nodes))

@@ -1,7 +1,7 @@
 """Which nodes are to be replaced though they run.
 
 They are made of something older than the spec, are named by a person, are unhealthy, have a volume of another storage
-class, or run on a machine that is being drained.
+class, run on a machine that is being drained, or are about to be ended by Kubernetes.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from ccf_operator.ccf.governance.equivalence import canonical
 from ccf_operator.domain.cluster.expansion import is_of_another_class
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.scaling import proposed_by_operator_member
+from ccf_operator.domain.nodes.disruptions import disruption_of
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.rollout.drained_machines import drained_machine
 from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long, is_worth_replacing
@@ -89,19 +90,22 @@ def nodes_to_replace(
     observed: ServiceView,
     goes: Callable[[ReadOnlyContext, NodeRecord], bool] = is_to_be_replaced,
 ) -> list[NodeRecord]:
-    """Those of the service's nodes that go, in this order: the unhealthy, for no other can be spared before; those
-    whose machines are being drained, for somebody waits for them; the primary last, so that it changes once.
+    """Those of the service's nodes that go, in this order: the unhealthy and the disrupted, for no other can be spared
+    before; those whose machines are being drained, for somebody waits for them; the primary last, so that it changes
+    once. A primary does not go for being disrupted: its successor would join through it, and ask no other.
 
     One whose removal the operator's member has proposed stays the first, so that members' ballots are not lost.
     """
     trusted = observed.trusted
     proposed = proposed_by_operator_member(context)
-    found = [r for r in context.live_nodes() if r.node_id in trusted and goes(context, r)]
+    disrupted = {r.name for r in context.live_nodes() if disruption_of(context, r) and r.name != observed.primary}
+    found = [r for r in context.live_nodes() if r.node_id in trusted and (r.name in disrupted or goes(context, r))]
 
     def place(record: NodeRecord) -> tuple[bool, bool, bool, bool, str, str]:
         is_proposed = canonical(remove_node(record.node_id or "")) in proposed
         stays = drained_machine(context, record) is None
-        is_well, leads = not is_unhealthy_for_long(context, record), record.name == observed.primary
+        is_well = record.name not in disrupted and not is_unhealthy_for_long(context, record)
+        leads = record.name == observed.primary
         return not is_proposed, is_well, stays, leads, record.planned_at.isoformat(), record.name
 
     return sorted(found, key=place)

@@ -180,9 +180,7 @@ def test_one_whose_pod_never_becomes_makes_way_for_another_on_a_volume_of_its_ow
     assert second.volume != first.volume, "it has not ended yet"
 
 
-def test_one_without_a_place_has_a_successor_at_once_where_its_volume_or_that_machine_is_gone() -> (
-    None
-):
+def test_one_without_a_place_has_a_successor_at_once_where_its_volume_or_that_machine_is_gone() -> None:
     unplaced = pod("bank-0f1e2-0", uid="u", machine=None, ccf=ContainerView(), stage=ContainerView())
 
     def replaced(bound: ClaimView | None, on: str | None = None) -> bool:

@@ -136,13 +136,14 @@ def replaced(
     behind: str = "",
     silent: str = "",
     late: str = "",
+    disrupted: str = "",
     wanted: int = 3,
 ) -> tuple[str, str]:
     """Whom to remove and whom to trust, each node a letter; `a` leads.
 
     Those `behind` have never caught up, those that are `late` have fallen behind since.
     """
-    now = Membership(set(trusted), set(), set(trusted) - set(silent), "a", set(late))
+    now = Membership(set(trusted), set(), set(trusted) - set(silent), "a", set(late), disrupted=set(disrupted))
     of = Replacement(tuple(old), set(trusted) - set(behind), dict.fromkeys(waits, through))
     change = next_replacement(now, list(waits), of, wanted)
     return "".join(change.remove), "".join(change.trust)
@@ -167,6 +168,10 @@ def replaced(
         (replaced("abcde", "bca", late="c", wanted=5), ("b", "n"), "three others are a quorum of five"),
         (replaced("abcn", "ca", waits="", late="bn"), ("", ""), "two who stay are late"),
         (replaced("ab", "ba", late="b", wanted=2), ("", ""), "two of three would have to have all"),
+        (replaced("abc", "bca", disrupted="c"), ("", ""), "one who would stay is about to end"),
+        (replaced("abc", "cba", disrupted="c"), ("c", "n"), "the one who is about to end goes"),
+        (replaced("abc", "a", disrupted="a"), ("", ""), "the new one might never hear of its trust"),
+        (replaced("abcn", "a", waits="", disrupted="a"), ("a", ""), "a primary that is about to end may retire"),
         (replaced("abc", ""), ("", ""), "nobody is to be replaced"),
         (replaced("abcde", "bc"), ("", ""), "too many go first"),
     ],

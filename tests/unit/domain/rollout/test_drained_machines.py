@@ -46,9 +46,10 @@ def drain(
     verdict: Verdict = Verdict.HEALTHY,
     before: RolloutStatus | None = None,
     after: float = 0,
+    evicted: str = "",
     **how: Any,
 ) -> tuple[Context, MembershipChanges]:
-    """What is decided while these machines are cordoned."""
+    """What is decided while these machines are cordoned, and the pods of the nodes `evicted` are about to end."""
     known = status(
         *nodes,
         configuration=configuration("a", "b", "c"),
@@ -61,6 +62,7 @@ def drain(
         name: replace(one, machine=None, unschedulable="0/3 nodes") if name in unplaced else one
         for name, one in observation(known).pods.items()
     }
+    pods |= {name: replace(pods[name], disruption="EvictionByEvictionAPI") for name in evicted}
     observed_machines = {f"m-{name}": machine(f"m-{name}", cordoned=f"m-{name}" in machines) for name in "abcn"}
     ctx = context(
         known,
@@ -115,6 +117,21 @@ def test_a_drain_that_is_cancelled_is_taken_back_before_the_successor_is_trusted
     assert (changes.trust, changes.remove) == ((), ())
     assert [one.name for one in ctx.status.nodes if one.stop is not None] == ["n"]
     assert rollout_of(ctx).phase is RolloutPhase.COMPLETE
+
+
+def test_a_backup_that_is_about_to_end_gets_a_successor_at_once_and_goes_before_others() -> None:
+    ctx, _ = drain(evicted="c")
+    assert planned(ctx) == 1
+    assert "EvictionByEvictionAPI" in ctx.status.model_dump_json()
+    _, changes = drain("m-b", nodes=[*ABC, NEW], said=WAITS, evicted="c")
+    assert changes.remove == (node_id("c"),)
+
+
+def test_no_node_is_started_or_trusted_for_the_sake_of_a_primary_that_is_about_to_end() -> None:
+    assert planned(drain(evicted="a")[0]) == 0
+    ctx, changes = drain("m-a", nodes=[*ABC, NEW], said=WAITS, evicted="a")
+    assert (changes.trust, changes.remove, rollout_of(ctx).phase) == ((), (), RolloutPhase.WAITING)
+    assert rollout_of(ctx).message.startswith("Kubernetes is about to end a")
 
 
 UNPLACED = NEW.model_copy(update={"machine": None, "state": PodState.UNSCHEDULED, "state_since": at(0)})

@@ -141,6 +141,15 @@ REFUSED: dict[str, tuple[dict[str, Any], str]] = {
         minimal(pods={"annotations": {"ccf.dev/network-uid": "x"}}),
         "annotations that begin with ccf.dev/ are the operator's",
     ),
+    "a user in the security context": (minimal(pods={"securityContext": {"fsGroup": 0}}), "write it in pods.runAsUser"),
+    "groups in the security context": (
+        minimal(pods={"securityContext": {"supplementalGroups": [109]}}),
+        "beside securityContext",
+    ),
+    "a profile without its name": (
+        minimal(pods={"securityContext": {"seccompProfile": {"type": "Localhost"}}}),
+        "type: Localhost with localhostProfile",
+    ),
     "two ways of spreading over the same": (
         minimal(pods={"topologySpreadConstraints": [{"topologyKey": "rack"}, {"topologyKey": "rack", "maxSkew": 2}]}),
         "Duplicate value",

@@ -1411,6 +1411,90 @@ spec:
                       maximum: 2147483647
                       format: int32
                     x-kubernetes-list-type: atomic
+                  securityContext:
+                    description: Profiles that policies or confidential runtimes ask for, of all pods of the network.
+                    type: object
+                    properties:
+                      seccompProfile:
+                        description: 'Absent: RuntimeDefault.'
+                        type: object
+                        properties:
+                          type:
+                            description: The container runtime's own, or one that is installed on every machine.
+                            type: string
+                            enum: &id001
+                            - RuntimeDefault
+                            - Localhost
+                          localhostProfile:
+                            description: Which one, with type Localhost.
+                            type: string
+                            minLength: 1
+                            maxLength: 4095
+                        required:
+                        - type
+                        x-kubernetes-validations:
+                        - rule: (self.type == 'Localhost') == has(self.localhostProfile)
+                          message: 'write either type: RuntimeDefault alone, or type: Localhost with localhostProfile: <its
+                            name on the machines>'
+                      appArmorProfile:
+                        description: 'Absent: as the machine has it. A machine without AppArmor rejects pods with one.'
+                        type: object
+                        properties:
+                          type:
+                            description: The container runtime's own, or one that is installed on every machine.
+                            type: string
+                            enum: *id001
+                          localhostProfile:
+                            description: Which one, with type Localhost.
+                            type: string
+                            minLength: 1
+                            maxLength: 4095
+                        required:
+                        - type
+                        x-kubernetes-validations:
+                        - rule: (self.type == 'Localhost') == has(self.localhostProfile)
+                          message: 'write either type: RuntimeDefault alone, or type: Localhost with localhostProfile: <its
+                            name on the machines>'
+                      supplementalGroupsPolicy:
+                        description: 'Strict: processes are in no group that only the image''s `/etc/group` names.'
+                        type: string
+                        enum:
+                        - Merge
+                        - Strict
+                      runAsUser:
+                        description: 'Refused: `pods.runAsUser` is the user, the group and the owner of the volumes.'
+                        type: integer
+                        format: int64
+                      runAsGroup:
+                        description: 'Refused: `pods.runAsUser` is the user, the group and the owner of the volumes.'
+                        type: integer
+                        format: int64
+                      fsGroup:
+                        description: 'Refused: `pods.runAsUser` is the user, the group and the owner of the volumes.'
+                        type: integer
+                        format: int64
+                      runAsNonRoot:
+                        description: 'Refused: no pod ever runs as root.'
+                        type: boolean
+                      supplementalGroups:
+                        description: 'Refused: see `pods.supplementalGroups`.'
+                        type: array
+                        maxItems: 64
+                        items:
+                          type: integer
+                          format: int64
+                        x-kubernetes-list-type: atomic
+                      seLinuxOptions:
+                        description: 'Refused: see `pods.seLinuxOptions`.'
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                    x-kubernetes-validations:
+                    - rule: '!has(self.runAsUser) && !has(self.runAsGroup) && !has(self.fsGroup) && !has(self.runAsNonRoot)'
+                      message: 'leave runAsUser, runAsGroup, fsGroup and runAsNonRoot out: every pod must read what the others
+                        have written, so all have one id for user and group, never root''s; write it in pods.runAsUser'
+                    - rule: '!has(self.supplementalGroups) && !has(self.seLinuxOptions)'
+                      message: 'write supplementalGroups and seLinuxOptions beside securityContext: pods.supplementalGroups,
+                        pods.seLinuxOptions'
                   topologySpreadConstraints:
                     description: How nodes are spread, besides hostSpread and zoneSpread.
                     type: array
@@ -1447,14 +1531,14 @@ spec:
                   hostSpread:
                     description: Whether two nodes must be, or only should be, on different machines.
                     type: string
-                    enum: &id001
+                    enum: &id002
                     - Required
                     - Preferred
                     default: Required
                   zoneSpread:
                     description: Whether nodes must be, or only should be, spread over zones.
                     type: string
-                    enum: *id001
+                    enum: *id002
                     default: Preferred
                 x-kubernetes-validations:
                 - rule: '!has(self.labels) || !self.labels.exists(k, k.startsWith(''ccf.dev/'') || k == ''app.kubernetes.io/name''
@@ -1840,7 +1924,7 @@ spec:
                         state:
                           description: How it takes part in the service. Absent where an earlier operator has written this.
                           type: string
-                          enum: &id002
+                          enum: &id003
                           - Primary
                           - Backup
                           - NoPrimary
@@ -3078,7 +3162,7 @@ spec:
                         state:
                           description: How it takes part in the service. Absent where an earlier operator has written this.
                           type: string
-                          enum: *id002
+                          enum: *id003
                         primary:
                           description: CCF node id of the node that it takes for the primary.
                           type: string

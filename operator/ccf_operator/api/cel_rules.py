@@ -79,6 +79,11 @@ LOCATION_CERTIFICATES = Rule(
 LOCATION_PREFIX = Rule("!has(self.volumeSnapshot) || !has(self.prefix)", "a VolumeSnapshot has no prefix: leave it out")
 LOCATION_RULES = (LOCATION, LOCATION_PREFIX, LOCATION_CREDENTIALS, LOCATION_CERTIFICATES)
 
+_PROFILE = Rule(
+    "(self.type == 'Localhost') == has(self.localhostProfile)",
+    "write either type: RuntimeDefault alone, or type: Localhost with localhostProfile: <its name on the machines>",
+)
+
 
 RULES: dict[str, tuple[Rule, ...]] = {
     "": (
@@ -223,6 +228,20 @@ RULES: dict[str, tuple[Rule, ...]] = {
             "example.com/team",
         ),
     ),
+    ".spec.pods.securityContext": (
+        Rule(
+            "!has(self.runAsUser) && !has(self.runAsGroup) && !has(self.fsGroup) && !has(self.runAsNonRoot)",
+            "leave runAsUser, runAsGroup, fsGroup and runAsNonRoot out: every pod must read what the others have "
+            "written, so all have one id for user and group, never root's; write it in pods.runAsUser",
+        ),
+        Rule(
+            "!has(self.supplementalGroups) && !has(self.seLinuxOptions)",
+            "write supplementalGroups and seLinuxOptions beside securityContext: pods.supplementalGroups, "
+            "pods.seLinuxOptions",
+        ),
+    ),
+    ".spec.pods.securityContext.seccompProfile": (_PROFILE,),
+    ".spec.pods.securityContext.appArmorProfile": (_PROFILE,),
     ".spec.consensus": (
         Rule(
             "duration(self.messageTimeout) > duration('0s') && "

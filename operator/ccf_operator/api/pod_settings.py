@@ -68,6 +68,40 @@ class SELinuxOptions(ApiModel):
     )
 
 
+class SecurityProfile(ApiModel):
+    """A profile that confines the processes of a pod. `Unconfined` is none: pods pass PodSecurity `restricted`."""
+
+    type: Literal["RuntimeDefault", "Localhost"] = Field(
+        description="The container runtime's own, or one that is installed on every machine."
+    )
+    localhost_profile: Annotated[str, StringConstraints(min_length=1, max_length=4095)] | None = Field(
+        default=None, description="Which one, with type Localhost."
+    )
+
+
+_IS_RUN_AS_USER = "Refused: `pods.runAsUser` is the user, the group and the owner of the volumes."
+
+
+class SecurityContext(ApiModel):
+    """What is added to the security context of all pods of the network, as in a Pod."""
+
+    seccomp_profile: SecurityProfile | None = Field(default=None, description="Absent: RuntimeDefault.")
+    app_armor_profile: SecurityProfile | None = Field(
+        default=None, description="Absent: as the machine has it. A machine without AppArmor rejects pods with one."
+    )
+    supplemental_groups_policy: Literal["Merge", "Strict"] | None = Field(
+        default=None, description="Strict: processes are in no group that only the image's `/etc/group` names."
+    )
+    run_as_user: int | None = Field(default=None, description=_IS_RUN_AS_USER)
+    run_as_group: int | None = Field(default=None, description=_IS_RUN_AS_USER)
+    fs_group: int | None = Field(default=None, description=_IS_RUN_AS_USER)
+    run_as_non_root: bool | None = Field(default=None, description="Refused: no pod ever runs as root.")
+    supplemental_groups: list[int] | None = Field(
+        default=None, max_length=64, description="Refused: see `pods.supplementalGroups`."
+    )
+    se_linux_options: dict[str, Any] | None = Field(default=None, description="Refused: see `pods.seLinuxOptions`.")
+
+
 class TopologySpread(ApiModel):
     """How evenly nodes are spread over what shares the value of a machine's label."""
 
@@ -140,6 +174,9 @@ class Pods(ApiModel):
         default_factory=list,
         max_length=16,
         description="More groups that CCF runs in, such as the one that may open a machine's attestation device.",
+    )
+    security_context: SecurityContext | None = Field(
+        default=None, description="Profiles that policies or confidential runtimes ask for, of all pods of the network."
     )
     topology_spread_constraints: list[TopologySpread] = Field(
         default_factory=list,

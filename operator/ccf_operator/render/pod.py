@@ -28,6 +28,9 @@ _HAND_OVER = "kill -TERM 1; sleep 0.5; kill -HUP 1"
 """After the first SIGTERM another node leads within 0.1 s; process 1 ignores all further ones, the kubelet's too, and
 ends at SIGHUP (CCF facts §10, §14.6)."""
 
+_MAY_BE_ADDED = {"seccomp_profile", "app_armor_profile", "supplemental_groups_policy"}
+"""Of `spec.pods.securityContext`; its other fields are there to be refused."""
+
 _TOLERATED = ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable")
 _HOST = "kubernetes.io/hostname"
 _ZONE = "topology.kubernetes.io/zone"
@@ -173,7 +176,7 @@ def _log_level_option(order: NodeOrder) -> str:
 
 def pod_security(spec: CCFNetworkSpec) -> dict[str, Any]:
     """The security context of every pod that mounts a volume of the network."""
-    user, selinux = spec.pods.run_as_user, spec.pods.se_linux_options
+    user, selinux, more = spec.pods.run_as_user, spec.pods.se_linux_options, spec.pods.security_context
     return {
         **({"seLinuxOptions": {"level": selinux.level}} if selinux is not None else {}),
         "runAsNonRoot": True,
@@ -184,6 +187,7 @@ def pod_security(spec: CCFNetworkSpec) -> dict[str, Any]:
         "fsGroupChangePolicy": "OnRootMismatch",
         "seccompProfile": {"type": "RuntimeDefault"},
         **({"supplementalGroups": list(spec.pods.supplemental_groups)} if spec.pods.supplemental_groups else {}),
+        **(more.model_dump(include=_MAY_BE_ADDED, by_alias=True, exclude_none=True) if more is not None else {}),
     }
 
 

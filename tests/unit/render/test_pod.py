@@ -187,6 +187,16 @@ def test_what_meshes_runtimes_and_policies_need_is_added_and_takes_nothing_away(
     assert made["spec"]["securityContext"] == {**plain["spec"]["securityContext"], "supplementalGroups": [109]}
 
 
+def test_profiles_are_added_to_the_security_context_and_nothing_else_is() -> None:
+    added = {
+        "seccompProfile": {"type": "Localhost", "localhostProfile": "ccf.json"},
+        "appArmorProfile": {"type": "RuntimeDefault"},
+        "supplementalGroupsPolicy": "Strict",
+    }
+    made = rendered(Command.JOIN, pods={"securityContext": {**added, "runAsUser": 0, "runAsNonRoot": False}})
+    assert made["spec"]["securityContext"] == {**rendered(Command.JOIN)["spec"]["securityContext"], **added}
+
+
 @pytest.mark.parametrize(
     ("command", "given", "expected"),
     [

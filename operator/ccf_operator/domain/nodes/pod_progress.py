@@ -148,9 +148,14 @@ def has_waited_too_long(record: NodeRecord, recovery: Recovery, now: datetime) -
     return now - since > min(doubled, max(limit, LONGEST))
 
 
+def start_deadline_of(pod: PodView, recovery: Recovery) -> datetime:
+    """By when a pod that reads or fills a volume must run."""
+    return pod.created_at + recovery.start_deadline
+
+
 def has_missed_start_deadline(pod: PodView, recovery: Recovery, now: datetime) -> bool:
     """Whether a pod that reads or fills a volume does not run, and is not waited for any longer."""
-    return not pod.scanner.running and now - pod.created_at > recovery.start_deadline
+    return not pod.scanner.running and now > start_deadline_of(pod, recovery)
 
 
 def reads_no_further(since: datetime, read: StageProgress | None, recovery: Recovery, now: datetime) -> bool:

@@ -22,7 +22,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import DeletePod, Effect, ScrubVolume
 from ccf_operator.domain.image_versions import least_snapshot_of_joiners
 from ccf_operator.domain.nodes.clock_skew import clock_skew
-from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES
+from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES, start_deadline_of
 from ccf_operator.domain.nodes.volume_use import has_grown_since, known_ledger_bytes, transactions_left
 from ccf_operator.domain.observation import PodView, is_copier, is_scrubber
 from ccf_operator.domain.pending_events import Event
@@ -256,7 +256,7 @@ def _is_over(context: ReadOnlyContext, pod: PodView) -> bool:
 
 def _given_up_at(context: ReadOnlyContext, pod: PodView) -> datetime:
     """Until when a scrubber is waited for: to start, and once it runs, to have read the ledger."""
-    started_by = pod.created_at + context.spec.recovery.start_deadline
+    started_by = start_deadline_of(pod, context.spec.recovery)
     if not pod.scanner.running:
         return started_by
     size = known_ledger_bytes(context) or to_bytes(context.spec.storage.size) or 0

@@ -17,7 +17,7 @@ from ccf_operator.api.reasons import MemberReason, Reason
 from ccf_operator.api.required_action import Actor
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.status import Condition, Phase
-from ccf_operator.domain.cluster.deletions import find_deletion
+from ccf_operator.domain.cluster.deletions import Deletion
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.governance.certificates import describe_expiry, expiring_certificates, operator_renews
 from ccf_operator.domain.governance.operator_member import member_standing
@@ -173,11 +173,11 @@ class _Desired:
     message: str = ""
 
 
-def updated_conditions(context: ReadOnlyContext) -> list[Condition]:
+def updated_conditions(context: ReadOnlyContext, deletion: Deletion | None) -> list[Condition]:
     """The conditions; a transition time moves only when a condition's status changes."""
     before = {condition.type: condition for condition in context.status.conditions}
     member = _operator_member(context, before.get(ConditionType.OPERATOR_MEMBER_USABLE))
-    found = [_condition(context, before.get(wanted.type), wanted) for wanted in _desired(context)]
+    found = [_condition(context, before.get(wanted.type), wanted) for wanted in _desired(context, deletion)]
     return [*found, member] if member is not None else found
 
 
@@ -193,11 +193,11 @@ def _condition(context: ReadOnlyContext, before: Condition | None, wanted: _Desi
     )
 
 
-def _desired(context: ReadOnlyContext) -> list[_Desired]:
+def _desired(context: ReadOnlyContext, deletion: Deletion | None) -> list[_Desired]:
     return [
         *_for_whoever_waits(context),
         _quorum(context),
-        _recoverable(context),
+        _recoverable(context, deletion),
         _ledgers(context),
         *_for_whoever_acts(context),
         _Desired(ConditionType.VOLUME_FILLING, *summarize_filling(context)),
@@ -340,10 +340,10 @@ def _replace(context: ReadOnlyContext, node: NodeRecord) -> str:
     )
 
 
-def _recoverable(context: ReadOnlyContext) -> _Desired:
+def _recoverable(context: ReadOnlyContext, deletion: Deletion | None) -> _Desired:
     status = context.status
-    if (taken := find_deletion(context)) is not None:
-        return _Desired(ConditionType.RECOVERABLE, False, taken.reason.value, taken.message)
+    if deletion is not None:
+        return _Desired(ConditionType.RECOVERABLE, False, deletion.reason.value, deletion.message)
     if status.service.opened_at is None:
         return _Desired(ConditionType.RECOVERABLE, False, "NotOpenYet", "the service has never been open")
     nodes = status.configuration.nodes if status.configuration is not None else []

@@ -8,9 +8,6 @@ from ccf_operator.domain.context import Context
 from ccf_operator.domain.decisions.apply import apply_decisions
 from ccf_operator.domain.nodes.join_interface import wanted_network_policy
 from ccf_operator.domain.plan import Plan
-from ccf_operator.domain.presentation.phase_summary import (
-    add_deletion_advice,
-)
 from ccf_operator.domain.presentation.restore_summary import summarize_stale_status
 from ccf_operator.domain.restore.orphaned_volumes import (
     scans_of_orphaned_volumes,
@@ -30,7 +27,7 @@ def decide_on_outdated_status(context: Context, outdated: Outdated | None, delet
     if not context.observation.namespace_terminating:
         # What runs tells more than the status, if the operator may ask it: it may be in another namespace by now.
         context.apply(wanted_network_policy(context))
-    return write_summary(context, add_deletion_advice(summarize_stale_status(context), deletion))
+    return write_summary(context, summarize_stale_status(context), deletion)
 
 
 def apply_decisions_of_people(context: Context) -> None:

@@ -25,7 +25,7 @@ def terminate_deleted_network(context: Context, deletion: Deletion | None) -> Pl
         return None
     terminate_network(context, deletion)
     context.status.message = add_obstacles(context.status.message, context.status.obstacles)
-    return complete_plan(context, BUSY)
+    return complete_plan(context, deletion, BUSY)
 
 
 def terminate_network(context: Context, deletion: Deletion | None) -> None:

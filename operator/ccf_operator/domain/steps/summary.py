@@ -37,15 +37,15 @@ def summarize_for_people(
 ) -> Plan:
     """Phase, reason, next step and conditions; those of the last pass where nothing can be said anew."""
     if stands_by_last_summary(context):
-        return complete_plan(context, requeue_after(context))
+        return complete_plan(context, deletion, requeue_after(context))
     summary = summarize(context, service, outcome.recovering, outcome.decisions)
     summary = add_fallback(context, add_image_refusal(context, summary))
-    return write_summary(context, add_deletion_advice(summary, deletion))
+    return write_summary(context, summary, deletion)
 
 
-def write_summary(context: Context, summary: PhaseSummary) -> Plan:
+def write_summary(context: Context, summary: PhaseSummary, deletion: Deletion | None) -> Plan:
     """Phase, next step and attempt with what is in the way; then the plan is complete."""
-    status = context.status
+    status, summary = context.status, add_deletion_advice(summary, deletion)
     if status.phase is not summary.phase or status.phase_since is None:
         status.phase_since = context.now
         if summary.phase in (Phase.AWAITING_OPEN, Phase.RUNNING, Phase.DEGRADED, Phase.BLOCKED):
@@ -58,13 +58,13 @@ def write_summary(context: Context, summary: PhaseSummary) -> Plan:
     status.required_action = step.required if step is not None else None
     if status.attempt is not None and status.outdated is None:
         add_obstacles_to_attempt(status.attempt, status.obstacles)
-    return complete_plan(context, requeue_after(context))
+    return complete_plan(context, deletion, requeue_after(context))
 
 
-def complete_plan(context: Context, wake_after: float) -> Plan:
+def complete_plan(context: Context, deletion: Deletion | None, wake_after: float) -> Plan:
     """Conditions and counts say in short what all the rest says."""
     status = context.status
-    status.conditions = updated_conditions(context)
+    status.conditions = updated_conditions(context, deletion)
     status.unused_claims = find_unused_claims(context)
     status.observed_generation = context.generation
     status.nodes_total = sum(record.stop is None for record in context.live_nodes())

@@ -151,7 +151,7 @@ def test_words_tell_what_has_ended_from_what_will() -> None:
 )
 def test_the_condition(left: int, status: str, reason: str) -> None:
     ctx = context(open_until(START + left * DAY))
-    found = next(c for c in updated_conditions(ctx) if c.type == "CertificatesExpiring")
+    found = next(c for c in updated_conditions(ctx, None) if c.type == "CertificatesExpiring")
     assert (found.status, found.reason) == (status, reason)
 
 
@@ -177,5 +177,7 @@ def test_the_operators_member_renews_after_two_thirds_of_their_life(left: int, d
 
 
 def test_members_read_the_command_that_renews_them() -> None:
-    found = next(c for c in updated_conditions(context(open_until(START + DAY))) if c.type == "CertificatesExpiring")
+    found = next(
+        c for c in updated_conditions(context(open_until(START + DAY)), None) if c.type == "CertificatesExpiring"
+    )
     assert "kubectl ccf renew bank -n default" in found.message

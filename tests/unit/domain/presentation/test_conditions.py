@@ -8,6 +8,7 @@ from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
 from ccf_operator.api.service_status import Configuration, QuorumStatus, ServiceStatus, Verdict
 from ccf_operator.api.status import Condition, NetworkStatus, Phase
 from ccf_operator.api.volume_status import LedgerCheck
+from ccf_operator.domain.cluster.deletions import find_deletion
 from ccf_operator.domain.presentation.conditions import updated_conditions
 from unit.domain.given import (
     at,
@@ -24,7 +25,8 @@ from unit.domain.given import (
 
 
 def conditions(of: NetworkStatus, *, after: float = 0, **observed: Any) -> dict[str, Condition]:
-    return {c.type: c for c in updated_conditions(context(of, after=after, **observed))}
+    ctx = context(of, after=after, **observed)
+    return {c.type: c for c in updated_conditions(ctx, find_deletion(ctx))}
 
 
 def running(*, serving: int = 3, **fields: Any) -> NetworkStatus:
@@ -163,10 +165,10 @@ def test_a_changed_identity_and_a_recovery_under_way_show() -> None:
 
 def test_a_condition_moves_only_when_its_status_does() -> None:
     first = running()
-    first.conditions = updated_conditions(context(first))
-    later = updated_conditions(context(first.model_copy(update={"message": "another word"}), after=60))
+    first.conditions = updated_conditions(context(first), None)
+    later = updated_conditions(context(first.model_copy(update={"message": "another word"}), after=60), None)
     assert {c.last_transition_time for c in later} == {at(0)}
-    changed = updated_conditions(context(first.model_copy(update={"phase": Phase.DEGRADED}), after=60))
+    changed = updated_conditions(context(first.model_copy(update={"phase": Phase.DEGRADED}), after=60), None)
     assert {c.type for c in changed if c.last_transition_time == at(60)} == {
         "Ready",
         "Reconciling",

@@ -1831,7 +1831,7 @@ spec:
                     description: What it rests on.
                     type: array
                     items:
-                      description: What was seen of one node of the configuration.
+                      description: What was observed of one node of the configuration.
                       type: object
                       properties:
                         node:
@@ -1853,7 +1853,7 @@ spec:
                         primary:
                           description: CCF node id of the node that it takes for the primary.
                           type: string
-                        seen:
+                        observation:
                           description: The same in words, with what is known of it.
                           type: string
                         at:
@@ -1863,10 +1863,12 @@ spec:
                         detail:
                           description: What else is known, where it does not answer.
                           type: string
+                        seen:
+                          description: 'Earlier name of `observation`: it is read, and never written.'
+                          type: string
                       required:
                       - at
                       - node
-                      - seen
                     x-kubernetes-list-type: atomic
               governance:
                 description: What the members have done; only while something is awaited of them.
@@ -2494,7 +2496,7 @@ spec:
                       description: The generation the next node on this volume writes.
                       type: integer
                       format: int64
-                    doubtful:
+                    possiblyOpened:
                       description: Generations of failed attempts whose service members may have opened without having been
                         asked.
                       type: array
@@ -2667,6 +2669,13 @@ spec:
                       description: Since when it is seen, of a claim that is being deleted, that its volume will stay.
                       type: string
                       format: date-time
+                    doubtful:
+                      description: 'Earlier name of `possiblyOpened`: it is read, and never written.'
+                      type: array
+                      items:
+                        type: integer
+                        format: int64
+                      x-kubernetes-list-type: atomic
                   required:
                   - name
               images:
@@ -2822,7 +2831,7 @@ spec:
                             type: integer
                             format: int64
                           x-kubernetes-list-type: atomic
-                        doubtful:
+                        possiblyOpened:
                           description: Generations of failed attempts that are looked at, for they may hold a service that
                             was opened.
                           type: array
@@ -2982,16 +2991,28 @@ spec:
                               description: Whether the ledger shows that its service was open, so that clients may have used
                                 it.
                               type: boolean
-                            openedLater:
+                            laterServices:
                               description: Public keys of later services that generations beside the ledger show to have been
                                 opened.
                               type: array
                               items:
                                 type: string
                               x-kubernetes-list-type: atomic
-                            doubts:
+                            possibleLaterServices:
                               description: Generations beside the ledger that may hold a later service that was opened; one
                                 sentence each.
+                              type: array
+                              items:
+                                type: string
+                              x-kubernetes-list-type: atomic
+                            openedLater:
+                              description: 'Earlier name of `laterServices`: it is read, and never written.'
+                              type: array
+                              items:
+                                type: string
+                              x-kubernetes-list-type: atomic
+                            doubts:
+                              description: 'Earlier name of `possibleLaterServices`: it is read, and never written.'
                               type: array
                               items:
                                 type: string
@@ -3034,6 +3055,13 @@ spec:
                         madeOf:
                           description: 'Earlier name of `specDigest`: it is read, and never written.'
                           type: string
+                        doubtful:
+                          description: 'Earlier name of `possiblyOpened`: it is read, and never written.'
+                          type: array
+                          items:
+                            type: integer
+                            format: int64
+                          x-kubernetes-list-type: atomic
                       required:
                       - lineage
                       - volume
@@ -3065,7 +3093,7 @@ spec:
                     description: The proof of the loss.
                     type: array
                     items:
-                      description: What was seen of one node of the configuration.
+                      description: What was observed of one node of the configuration.
                       type: object
                       properties:
                         node:
@@ -3078,7 +3106,7 @@ spec:
                         primary:
                           description: CCF node id of the node that it takes for the primary.
                           type: string
-                        seen:
+                        observation:
                           description: The same in words, with what is known of it.
                           type: string
                         at:
@@ -3088,10 +3116,12 @@ spec:
                         detail:
                           description: What else is known, where it does not answer.
                           type: string
+                        seen:
+                          description: 'Earlier name of `observation`: it is read, and never written.'
+                          type: string
                       required:
                       - at
                       - node
-                      - seen
                     x-kubernetes-list-type: atomic
                   possibleLoss:
                     description: What may be missing, where it cannot be excluded; one sentence each.

@@ -96,7 +96,7 @@ def _begun(attempt: Attempt) -> Iterator[StatusChange]:
     number = len(attempt.candidates)
     yield StatusChange(f"attempt {attempt.number} begins, on this proof:")
     for evidence in attempt.evidence:
-        yield StatusChange(f"  {evidence.node}: {evidence.seen}")
+        yield StatusChange(f"  {evidence.node}: {evidence.observation}")
     yield StatusChange(f"one candidate on each of {number} surviving volumes; what they held is only read")
 
 

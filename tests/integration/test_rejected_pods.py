@@ -39,7 +39,7 @@ async def test_rejected_nodes_that_do_not_answer_are_suspected_and_nothing_is_st
         await world.watch.until("a suspicion", lambda s: s.status["quorum"]["verdict"] == "Suspected")
         await world.watch.until(
             "what is seen of them",
-            lambda s: sum("NodeAffinity" in one["seen"] for one in s.status["quorum"]["evidence"]) == len(lost),
+            lambda s: sum("NodeAffinity" in one["observation"] for one in s.status["quorum"]["evidence"]) == len(lost),
         )
         assert not world.watch.attempt
         for pod in lost:

@@ -64,7 +64,7 @@ class CCFRecoveryDecisionSpec(ApiModel):
         "says (in mode Manual also where nothing is). Abort: end the attempt, remove all that it made and begin no "
         "other before a Resume; or call off a Start before nodes are ended. Exclude: leave a volume out of this "
         "attempt. Pin: choose this volume's ledger, if it recovers. Adopt: recover the network whose volumes were "
-        "found. Ignore, or by its earlier name Disown: leave the volumes that were found alone for ever and start a "
+        "found. Ignore, or by its earlier name Disown: leave the orphaned volumes alone for ever and start a "
         "new service. Start: recover the service now, once, in any mode; where its quorum is not lost for good, all "
         "its nodes are ended first.",
     )

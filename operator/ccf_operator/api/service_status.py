@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from enum import StrEnum
+from typing import ClassVar
 
 from pydantic import Field
 
@@ -111,14 +112,17 @@ class Configuration(StatusModel):
 
 
 class QuorumEvidence(StatusModel):
-    """What was seen of one node of the configuration."""
+    """What was observed of one node of the configuration."""
+
+    earlier_names: ClassVar = {"seen": "observation"}
 
     node: str = Field(description="Name of the node, or its CCF node id where the name is not known.")
     state: Participation | None = Field(
         default=None, description="How it takes part in the service. Absent where an earlier operator has written this."
     )
     primary: str | None = Field(default=None, description="CCF node id of the node that it takes for the primary.")
-    seen: str = Field(description="The same in words, with what is known of it.")
+    # Not required: the API server would refuse what an earlier operator writes until that is replaced.
+    observation: str = Field(default="", description="The same in words, with what is known of it.")
     at: Moment = Field(description="Since when.")
     detail: str = Field(default="", description="What else is known, where it does not answer.")
 

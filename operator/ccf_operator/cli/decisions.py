@@ -118,7 +118,7 @@ def adopt_decision(network: Network, volume: str | None, reason: str | None) -> 
 
 
 def ignore_decision(network: Network, reason: str | None) -> Decision:
-    """Leave the volumes that were found alone, and start a new service. Raises Failure (NOT_NOW)."""
+    """Leave the orphaned volumes alone, and start a new service. Raises Failure (NOT_NOW)."""
     return Decision(Action.IGNORE, _orphaned_volumes_token(network), reason=reason)
 
 

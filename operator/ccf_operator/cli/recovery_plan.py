@@ -148,7 +148,7 @@ def _about_orphaned_volumes(found: OrphanedVolumes, command: Callable[..., str])
 
 def _reasons(attempt: Attempt) -> tuple[str, ...]:
     count = len(attempt.configuration)
-    reasons = [*_seen(attempt.evidence)]
+    reasons = [*_observations(attempt.evidence)]
     need = deciding_minority(count)
     reasons.append(f"nothing committed is missing if {need} of the {count} nodes' ledgers are whole")
     if attempt.base_high_water_mark:
@@ -160,9 +160,9 @@ def _reasons(attempt: Attempt) -> tuple[str, ...]:
     return tuple([*reasons, *(f"fork: {fork}" for fork in attempt.forks)])
 
 
-def _seen(evidence: Sequence[QuorumEvidence]) -> tuple[str, ...]:
+def _observations(evidence: Sequence[QuorumEvidence]) -> tuple[str, ...]:
     return tuple(
-        f"{one.node}: {one.detail or one.seen}" for one in sorted(evidence, key=lambda one: by_number(one.node))
+        f"{one.node}: {one.detail or one.observation}" for one in sorted(evidence, key=lambda one: by_number(one.node))
     )
 
 
@@ -182,7 +182,7 @@ def _started(network: Network, start: Start, abort: str) -> RecoveryPlan:
 
 def _without_attempt(network: Network, start: str, flags: Sequence[str]) -> RecoveryPlan:
     status = network.status
-    evidence = _seen(status.quorum.evidence)
+    evidence = _observations(status.quorum.evidence)
     mode = (network.spec.get("recovery") or {}).get("mode", RecoveryMode.AUTOMATIC)
     if status.service.opened_at is None:
         return RecoveryPlan("Nothing: the service has never been open, so there is nothing to recover.", evidence)

@@ -93,9 +93,9 @@ def _quorum(network: Network, now: datetime) -> RenderableType:
         (f" for {age}" if age else "", "dim"),
         f"  {shorten(quorum.message)}" if quorum.message not in ("", network.status.message) else "",
     )
-    rows = Rows("node", "seen", "ago", network=network.name)
+    rows = Rows("node", "observation", "ago", network=network.name)
     for evidence in sorted(quorum.evidence, key=lambda one: by_number(one.node)):
-        rows.add(shorten(evidence.node), shorten(evidence.detail or evidence.seen), since(evidence.at, now))
+        rows.add(shorten(evidence.node), shorten(evidence.detail or evidence.observation), since(evidence.at, now))
     shown = bool(quorum.evidence) and quorum.verdict is not Verdict.HEALTHY and not chosen
     return titled("Quorum before the recovery" if chosen else "Quorum", verdict, *([rows] if shown else []))
 

@@ -35,7 +35,7 @@ class ScanReport:
     def to_json(self) -> dict[str, Any]:
         """The whole report."""
         annotation = json.loads(write_annotation(self.annotation)) if self.annotation is not None else None
-        return {"facts": annotation, "manifests": asdict(self.manifests), "problems": list(self.problems)}
+        return {"annotation": annotation, "manifests": asdict(self.manifests), "problems": list(self.problems)}
 
 
 def dump_report(report: ScanReport) -> str:
@@ -50,8 +50,9 @@ def parse_report(text: str) -> ScanReport | None:
         found = json.loads(text)
         said = found.get("manifests") or {}  # earlier operators' pods did not say it
         manifests = {key: tuple(said.get(key) or ()) for key in ("networks", "volumes", "generations")}
+        annotation = found["annotation" if "annotation" in found else "facts"]  # the name in their reports
         return ScanReport(
-            annotation=read_annotation(json.dumps(found["facts"])),
+            annotation=read_annotation(json.dumps(annotation)),
             manifests=ManifestSummary(**manifests),
             problems=tuple(found["problems"]),
         )

@@ -21,6 +21,7 @@ from ccf_operator.contract.volume_annotation import VolumeAnnotation, read_annot
 from ccf_operator.domain.effects import Effect, PublishEvent
 from ccf_operator.domain.service_identity import IdentityView
 from ccf_operator.model.labels import READERS, ROLE, SCANNERS, VOLUME, VOLUME_ANNOTATION, Role
+from ccf_operator.model.names import earlier_volume_scanner, volume_scanner
 
 
 @dataclass(frozen=True)
@@ -427,8 +428,14 @@ def annotation_on(claim: ClaimView) -> VolumeAnnotation | None:
     return _read_annotation(claim.annotations.get(VOLUME_ANNOTATION))
 
 
+def scanner_name(observation: Observation, claim_uid: str) -> str:
+    """Name of the pod that scans a claim's volume. One that an earlier operator has made serves while it is there."""
+    earlier = earlier_volume_scanner(observation.name, claim_uid)
+    return earlier if earlier in observation.pods else volume_scanner(observation.name, claim_uid)
+
+
 def is_volume_scanner(pod: PodView) -> bool:
-    """Whether a pod reads a volume that was found."""
+    """Whether a pod reads an orphaned volume."""
     return pod.labels.get(ROLE) in SCANNERS
 
 

@@ -39,7 +39,7 @@ STEPS: tuple[Callable[..., object], ...] = (
     decisions.decide_on_outdated_status,
     # What people decide may forbid what would be done next.
     decisions.apply_decisions_of_people,
-    # People may just have decided that the network goes on from volumes that were found: then no service is made.
+    # People may just have decided that the network goes on from orphaned volumes: then no service is made.
     nodes.ensure_first_node,
     # The service is viewed once its nodes and its identity are settled: all that follows rests on the same answers.
     service.view_open_service,

@@ -64,7 +64,12 @@ def _counter(name: str, prefix: str) -> int | None:
 
 
 def volume_scanner(network: str, claim_uid: str) -> str:
-    """The pod that reads what a claim's volume shows by itself. Earlier operators gave it the same name."""
+    """The pod that reads what a claim's volume shows by itself."""
+    return f"{network}-scan-{hashlib.sha256(claim_uid.encode()).hexdigest()[:8]}"
+
+
+def earlier_volume_scanner(network: str, claim_uid: str) -> str:
+    """The name that earlier operators gave that pod."""
     return f"{network}-explore-{hashlib.sha256(claim_uid.encode()).hexdigest()[:8]}"
 
 

@@ -36,7 +36,7 @@ def attempt(*candidates: Candidate, **more: Any) -> Attempt:
         base_certificate="PEM",
         base_recovery_count=0,
         configuration=["n1", "n2"],
-        evidence=[QuorumEvidence(node="bank-0", seen="ended", at=NOON)],
+        evidence=[QuorumEvidence(node="bank-0", observation="ended", at=NOON)],
         candidates=list(candidates),
         **more,
     )

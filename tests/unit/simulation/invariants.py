@@ -471,7 +471,7 @@ class Invariants:
             return
         key = before.winner.public_key
         if history.status.service.public_key == key:
-            return  # the status was out of date: it is open by now, and taken up as it is
+            return  # the status was out of date: it is open by now, and the status is rebuilt from it
         mine = _fellows(history, key, self._said_gone)
         dead_end = any(p.decrypted for p in mine) and any(status_of(p.log) == WAITING for p in mine)
         if mine and _could_go_on(history, key, self._said_gone) and not dead_end:

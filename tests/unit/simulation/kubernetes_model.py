@@ -351,7 +351,7 @@ class Kubernetes:
             else:
                 scanner.found = json.dumps(
                     {
-                        "facts": _shown_by(claim),
+                        "annotation": _shown_by(claim),
                         "manifests": {
                             "networks": [claim.network_uid],
                             "volumes": [scanner.volume],
@@ -832,4 +832,4 @@ def _later_services(claim: Claim, pod: Pod) -> dict[str, list[str]]:
             log = read_lineage(claim.generations[n] for n in ancestors)
             if log and has_opened(log) and recoveries_in(log) > pod.recoveries:
                 opened.append(service_of(log) or "")
-    return {"doubts": [f"service {key[:8]} was opened" for key in opened], "openedLater": opened}
+    return {"possibleLaterServices": [f"service {key[:8]} was opened" for key in opened], "laterServices": opened}

@@ -1280,7 +1280,7 @@ def recovered_once() -> tuple[History, NetworkStatus]:
 
 
 def an_old_status_is_put_back_and_a_recovery_started() -> None:
-    """The nodes serve: they are taken up as they are, and the word that was given for the old status is not good."""
+    """The nodes serve: they are kept as they are, and the word that was given for the old status is not good."""
     history, before = recovered_once()
     running = set(names(history))
     history.put_back_this(before)

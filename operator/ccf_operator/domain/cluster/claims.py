@@ -15,9 +15,8 @@ from ccf_operator.domain.cluster.deletions import volume_on_record
 from ccf_operator.domain.cluster.pod_release import outlives_its_claim
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import Effect, RecreateClaim, ScanVolume
-from ccf_operator.domain.observation import ClaimView
+from ccf_operator.domain.observation import ClaimView, scanner_name
 from ccf_operator.domain.pending_events import Event
-from ccf_operator.model import names
 
 
 def update_binding(context: ReadOnlyContext, volume: Mutable[VolumeRecord]) -> None:
@@ -51,14 +50,14 @@ def claim_changes(context: ReadOnlyContext) -> Iterator[Effect]:
             access_modes=found.access_modes,
         )
     for volume, claim in claims_put_back(context):
-        is_scanned = _scanner_name(context, claim) in context.observation.pods
+        is_scanned = scanner_name(context.observation, claim.uid) in context.observation.pods
         if not is_scanned and _why_not_read(context, volume, claim) is None:
             yield ScanVolume(volume=claim.name, claim_uid=claim.uid)
 
 
 def claim_scanners(context: ReadOnlyContext) -> set[str]:
     """Names of the pods that read claims which were put back."""
-    return {_scanner_name(context, claim) for _, claim in claims_put_back(context)}
+    return {scanner_name(context.observation, claim.uid) for _, claim in claims_put_back(context)}
 
 
 def claims_put_back(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, ClaimView]]:
@@ -90,7 +89,7 @@ def why_not_accepted(context: ReadOnlyContext, volume: VolumeRecord, claim: Clai
     """Why a claim that was put back does not stand for the one on record; None: it does."""
     if (why := _why_not_read(context, volume, claim)) is not None:
         return why
-    pod = context.observation.pods.get(_scanner_name(context, claim))
+    pod = context.observation.pods.get(scanner_name(context.observation, claim.uid))
     ended = pod.scanner.terminated if pod is not None and pod.owner_uid == context.uid else None
     if ended is None:
         return "the claim that was put back is being read"
@@ -113,7 +112,3 @@ def accept_claim(volume: Mutable[VolumeRecord], claim: ClaimView) -> Event:
     """Let a claim that was put back stand for the one on record."""
     volume.uid = claim.uid
     return Event("ClaimAccepted", f"{volume.name} has its claim again: the volume shows that it is the one")
-
-
-def _scanner_name(context: ReadOnlyContext, claim: ClaimView) -> str:
-    return names.volume_scanner(context.name, claim.uid)

@@ -17,9 +17,8 @@ from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.cluster.pod_release import RETAIN, hinders_recreation, outlives_its_claim, pods_holding_claims
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.observation import ClaimView, PersistentVolumeView
+from ccf_operator.domain.observation import ClaimView, PersistentVolumeView, scanner_name
 from ccf_operator.domain.pending_events import Event
-from ccf_operator.model import names
 
 LOST = "Lost"
 """Kubernetes' phase of a claim whose PersistentVolume does not exist any more."""
@@ -97,7 +96,7 @@ def _comes_again(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
         return False
     if claim is None or claim.uid == volume.uid:
         return True
-    reader = context.observation.pods.get(names.volume_scanner(context.name, claim.uid))
+    reader = context.observation.pods.get(scanner_name(context.observation, claim.uid))
     is_read = reader is not None and reader.scanner.terminated is not None
     return claim.volume_name == volume.persistent_volume and not is_read
 

@@ -9,8 +9,7 @@ from __future__ import annotations
 
 from datetime import timedelta
 
-from ccf_operator.domain.observation import ClaimView, Observation, PersistentVolumeView, PodView
-from ccf_operator.model import names
+from ccf_operator.domain.observation import ClaimView, Observation, PersistentVolumeView, PodView, scanner_name
 
 TOLD = timedelta(seconds=5)
 """How long ago the reclaim policy must have become Retain: the controller that deletes volumes goes by what it has
@@ -62,6 +61,6 @@ def _claim_of(observation: Observation, pod: PodView) -> ClaimView | None:
     if claim is not None:
         return claim
     return next(
-        (one for one in observation.claims.values() if names.volume_scanner(observation.name, one.uid) == pod.name),
+        (one for one in observation.claims.values() if scanner_name(observation, one.uid) == pod.name),
         None,
     )

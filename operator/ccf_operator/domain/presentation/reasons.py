@@ -314,7 +314,7 @@ MEANINGS: tuple[Meaning, ...] = (
         Health.PERSON,
         "Volumes, claims or running pods show that the status is not the newest there was: an older one was put back, "
         "or it was edited. Nothing is decided from it; the message says what was found where.",
-        "put the newest status back that there is; nodes that serve are taken up by themselves; else decide: adopt "
+        "put the newest status back that there is; it is rebuilt from nodes that serve; else decide: adopt "
         "what the volumes hold, by the command in `nextStep`",
     ),
     Meaning(

@@ -12,6 +12,7 @@ from ccf_operator.api.restore_status import OrphanedVolumes
 from ccf_operator.api.status import Phase
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES
+from ccf_operator.domain.observation import scanner_name
 from ccf_operator.domain.presentation.commands import decision_command
 from ccf_operator.domain.presentation.next_step import NextStep, for_decision, for_person
 from ccf_operator.domain.presentation.obstacles import obstacles_of
@@ -69,8 +70,8 @@ def summarize_orphaned_volumes(context: ReadOnlyContext, found: OrphanedVolumes)
         )
     if runs_without_status(context):
         what = (
-            "the status of this network is gone while nodes of it run. They are left alone, and taken up again by "
-            "themselves once they show one service that is open on a quorum, and no other"
+            "the status of this network is gone while nodes of it run. They are left alone, and it is rebuilt from "
+            "them once they show one service that is open on a quorum, and no other"
         )
     return PhaseSummary(
         Phase.BLOCKED, Reason.VOLUMES_FOUND, f"{what}. {shown}", _about_orphaned_volumes(context, found)
@@ -90,7 +91,7 @@ def _end_what_runs(context: ReadOnlyContext, running: list[str]) -> NextStep:
     end = " ; ".join([*ends, *(_let_go_by_hand(context, name) for name in unreported)])
     if runs_without_status(context) or context.status.outdated is not None:
         end = (
-            "wait, or have the members open the service if it is not: nodes that serve are taken up by themselves; "
+            "wait, or have the members open the service if it is not: the status is rebuilt from nodes that serve; "
             f"else {end}"
         )
     return for_person(f"{end} ; then the volumes are read", ActionKind.END_NODES, running, delete)
@@ -114,12 +115,12 @@ def _let_go_by_hand(context: ReadOnlyContext, name: str) -> str:
 def _keeps_from_reading(context: ReadOnlyContext, found: OrphanedVolumes) -> list[Obstacle]:
     """What is in the way of the pods that read these volumes."""
     unread = [volume for volume in found.volumes if volume.being_read]
-    readers = {names.volume_scanner(context.name, volume.uid) for volume in unread}
+    readers = {scanner_name(context.observation, volume.uid) for volume in unread}
     return obstacles_of(context.status.obstacles, readers | {volume.name for volume in unread})
 
 
 def _about_orphaned_volumes(context: ReadOnlyContext, found: OrphanedVolumes) -> NextStep | None:
-    """What to do about volumes that were found: a decision has to wait until they have been read."""
+    """What to do about orphaned volumes: a decision has to wait until they have been read."""
     if running := pods_possibly_running(context):
         return _end_what_runs(context, running)
     if found.token is None:

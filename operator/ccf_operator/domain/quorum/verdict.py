@@ -95,7 +95,7 @@ def _evidence(context: ReadOnlyContext, observed: ServiceView) -> Iterator[Quoru
             node=context.node_title(node),
             state=state,
             primary=_primary_of(context, observed, node),
-            seen=words,
+            observation=words,
             at=context.now,
             detail=_detail(context, observed, node),
         )
@@ -144,10 +144,12 @@ def _with_earlier_times(before: Iterable[QuorumEvidence], after: Iterable[Quorum
     known = [one for one in before if one.state is not None]
     since: dict[object, datetime] = {(one.node, one.state, one.primary): one.at for one in known}
     # An earlier version of the operator has only words for it.
-    said = {(one.node, one.seen): one.at for one in before if one.state is None}
+    said = {(one.node, one.observation): one.at for one in before if one.state is None}
     return [
         one.model_copy(
-            update={"at": since.get((one.node, one.state, one.primary)) or said.get((one.node, one.seen), one.at)}
+            update={
+                "at": since.get((one.node, one.state, one.primary)) or said.get((one.node, one.observation), one.at)
+            }
         )
         for one in after
     ]

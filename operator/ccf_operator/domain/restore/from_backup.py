@@ -1,7 +1,7 @@
 """A new network that is to go on from a backup: the backup is put on a volume, which is then shown like one of an
 earlier network.
 
-From there on all is as for volumes that were found: a person approves what may be missing, and a recovery follows.
+From there on all is as for orphaned volumes: a person approves what may be missing, and a recovery follows.
 """
 
 from __future__ import annotations

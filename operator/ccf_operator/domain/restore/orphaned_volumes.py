@@ -88,7 +88,7 @@ def service_without_volumes(context: ReadOnlyContext) -> str | None:
 
 
 def scans_of_orphaned_volumes(context: ReadOnlyContext) -> Iterator[Effect]:
-    """The found volumes are read, as long as they are to be decided about."""
+    """The orphaned volumes are read, as long as they are to be decided about."""
     claims = orphaned_claims(context) if _is_to_be_decided(context) else []
     return scan_changes(context, claims, claim_scanners(context))
 
@@ -126,7 +126,7 @@ def _readings(found: OrphanedVolumes | None) -> dict[str, OrphanedVolume]:
 
 @dataclass(frozen=True)
 class AdoptVolumes:
-    """Found volumes become the network's own. `newest`: the last that any of them says of the service they show; the
+    """Orphaned volumes become the network's own. `newest`: the last that any of them says of the service they show; the
     other fields are those of the status."""
 
     newest: VolumeAnnotation
@@ -139,14 +139,14 @@ class AdoptVolumes:
 
 @dataclass(frozen=True)
 class IgnoreVolumes:
-    """Found volumes are left alone. `ignored`: what is added to the status's."""
+    """Orphaned volumes are left alone. `ignored`: what is added to the status's."""
 
     ignored: list[str]
     counters: Counters
 
 
 def adopt_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[AdoptVolumes, str]:
-    """Take the found volumes for this network's own: the service they show is lost, and is to be recovered."""
+    """Take the orphaned volumes for this network's own: the service they show is lost, and is to be recovered."""
     _check(context, decision)
     claims = orphaned_claims(context)
     annotated = _annotations_of(claims)
@@ -192,7 +192,7 @@ def annotated_high_water_mark(
 
 
 def ignore_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[IgnoreVolumes, str]:
-    """Leave the found volumes alone for ever: they are none of this network's, and a new service is started."""
+    """Leave the orphaned volumes alone for ever: they are none of this network's, and a new service is started."""
     _check(context, decision)
     known = {volume.name for volume in context.status.volumes}
     claims = [claim for claim in orphaned_claims(context) if claim.name not in known]

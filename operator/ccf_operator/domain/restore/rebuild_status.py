@@ -1,4 +1,4 @@
-"""A network whose status is gone, or is older than what runs: taken up again from what its nodes and claims say.
+"""A network whose status is gone, or is older than what runs: it is rebuilt from what its nodes and claims say.
 
 Only where nothing is in doubt: its own pods show one service, open on a quorum, and no claim or pod hints at a later
 one. Anything else is shown to a person, like the volumes of an earlier network (`domain.restore.orphaned_volumes`).
@@ -257,7 +257,7 @@ def _rebuilt(
         ignored=[*status.ignored, *others] if gone else status.ignored,
         event=Event(
             "StatusResumed",
-            f"{what}; {observed.primary} leads the open service, and the network is taken up again from what its "
+            f"{what}; {observed.primary} leads the open service, and the status is rebuilt from what its "
             "nodes and their claims say",
             warning=True,
         ),

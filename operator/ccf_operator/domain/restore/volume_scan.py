@@ -1,4 +1,4 @@
-"""Reading found volumes of which the claims say nothing, or not the last word: a pod for each.
+"""Reading orphaned volumes of which the claims say nothing, or not the last word: a pod for each.
 
 What it finds is written onto the claim. A claim's word is not the last where the status was lost while nodes ran: a
 later service may have been opened since.
@@ -18,10 +18,16 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import AnnotateClaim, DeletePod, Effect, ScanVolume
 from ccf_operator.domain.nodes.pod_progress import reads_no_further, update_read_progress
 from ccf_operator.domain.nodes.termination import prove_pod_termination
-from ccf_operator.domain.observation import ClaimView, PodView, annotation_on, is_volume_scanner, only_reads
+from ccf_operator.domain.observation import (
+    ClaimView,
+    PodView,
+    annotation_on,
+    is_volume_scanner,
+    only_reads,
+    scanner_name,
+)
 from ccf_operator.domain.restore.given_numbers import GAP
 from ccf_operator.domain.spec_digests import scanner_digest
-from ccf_operator.model import names
 
 UNPLACED = timedelta(seconds=30)
 """How long the scheduler may find no machine for a scanner; the volume may be bound to one that is gone."""
@@ -47,7 +53,7 @@ def scan_changes(context: ReadOnlyContext, claims: list[ClaimView], others: Set[
         if is_scanned(claim) or claim.deleting or pods_possibly_running(context):
             continue
         pod = _scanner(context, claim)
-        wanted.add(names.volume_scanner(context.name, claim.uid))
+        wanted.add(scanner_name(context.observation, claim.uid))
         if pod is not None and _makes_way(context, pod):
             yield DeletePod(pod=pod.name, uid=pod.uid)
         elif pod is None:
@@ -163,7 +169,7 @@ def _nothing_found(scanner: PodView, message: str) -> str:
 
 
 def _scanner(context: ReadOnlyContext, claim: ClaimView) -> PodView | None:
-    pod = context.observation.pods.get(names.volume_scanner(context.name, claim.uid))
+    pod = context.observation.pods.get(scanner_name(context.observation, claim.uid))
     return pod if pod is not None and pod.owner_uid == context.uid and is_volume_scanner(pod) else None
 
 

@@ -27,9 +27,7 @@ def network(primary: str = "n0", **other: Any) -> NetworkStatus:
     status = NetworkStatus(phase=Phase.RUNNING, nodes=[serving(name) for name in NAMES])
     status.volumes = [volume(f"v-{name}") for name in NAMES]
     status.quorum.evidence = [
-        QuorumEvidence(
-            node=name, state=Participation.PRIMARY if name == primary else Participation.BACKUP, seen="", at=START
-        )
+        QuorumEvidence(node=name, state=Participation.PRIMARY if name == primary else Participation.BACKUP, at=START)
         for name in NAMES
     ]
     return status.model_copy(update=other)

@@ -30,7 +30,7 @@ def known(**fields: Any) -> VolumeRecord:
 
 
 def read(shown: object, **fields: Any) -> PodView:
-    message = json.dumps({"facts": None, "manifests": shown, "problems": []})
+    message = json.dumps({"annotation": None, "manifests": shown, "problems": []})
     ended = ContainerView(terminated=Terminated(0, message=message))
     return pod(names.volume_scanner("bank", "uid-new"), **{"scanner": ended, **fields})
 

@@ -116,7 +116,7 @@ def test_a_majority_that_was_rejected_is_suspected_and_nothing_is_begun_nor_ende
     assert not [e for e in plan.effects if isinstance(e, DeletePod | ReleasePod)]
     assert not any(r.ended for r in plan.status.nodes)
     assert plan.status.quorum.verdict is (Verdict.SUSPECTED if seconds else Verdict.UNKNOWN)
-    evidence_of = {evidence.node: evidence.seen for evidence in plan.status.quorum.evidence}
+    evidence_of = {evidence.node: evidence.observation for evidence in plan.status.quorum.evidence}
     assert "NodeAffinity" in evidence_of["a"]
     if seconds:
         assert "kubectl -n default delete pod a b " in plan.status.next_step

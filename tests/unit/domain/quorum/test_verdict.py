@@ -62,7 +62,7 @@ def test_silence_is_announced_after_the_window_and_proves_nothing() -> None:
 def test_a_majority_of_proven_ends_is_a_loss_at_once() -> None:
     ctx = after_pass(status(*TWO_GONE, configuration=ABC), {})
     assert ctx.status.quorum.verdict is Verdict.LOST
-    assert [e.seen for e in ctx.status.quorum.evidence] == [
+    assert [e.observation for e in ctx.status.quorum.evidence] == [
         "ended: ContainerTerminated, exit code 137",
         "ended: MachineOutOfService, exit code 137",
         "no answer",
@@ -105,7 +105,7 @@ def test_a_joiner_that_has_answered_but_is_not_in_yet_is_no_silent_node() -> Non
     said = quorum("a", "b", members="abc")
     said["c"] = NodeAnswers(reached=True, node_id=node_id("c"))
     evidence = after_pass(of, said).status.quorum.evidence
-    assert {e.node: e.seen for e in evidence}["c"] == "answers, takes no part yet"
+    assert {e.node: e.observation for e in evidence}["c"] == "answers, takes no part yet"
 
 
 MUTED = tuple(

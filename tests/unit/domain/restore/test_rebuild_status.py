@@ -1,4 +1,4 @@
-"""A network that lost its status while its nodes run: taken up again only where nothing is in doubt."""
+"""A network that lost its status while its nodes run: it is rebuilt only where nothing is in doubt."""
 
 from __future__ import annotations
 

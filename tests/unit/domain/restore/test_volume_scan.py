@@ -60,7 +60,7 @@ def given_up(scanner: PodView | None, seconds: float, of: ClaimView = CLAIM) -> 
         (scanner(unschedulable="no machine has the volume"), PLACED_AFTER, "no machine has the volume"),
         (scanner(ContainerView(running=True, started_at=at(40))), 1840, "comes no further"),
         (scanner(ContainerView(running=True)), 1800, "comes no further"),
-        (scanner(said({"facts": ANNOTATION, "problems": []})), 280, "onto its claim"),
+        (scanner(said({"annotation": ANNOTATION, "problems": []})), 280, "onto its claim"),
     ],
     ids=[
         "no pod can be made",
@@ -81,7 +81,7 @@ def test_every_wait_ends_with_a_reason(scanner: PodView | None, limit: float, wh
 @pytest.mark.parametrize(
     ("message", "why"),
     [
-        ({"facts": None, "problems": ["no generation of any ledger"]}, "no generation of any ledger"),
+        ({"annotation": None, "problems": ["no generation of any ledger"]}, "no generation of any ledger"),
         ("Traceback: MemoryError", "could not be read: Traceback"),
         ("", "could not be read"),
     ],
@@ -127,7 +127,7 @@ SPEC_DIGEST = scanner_digest(spec(), "operator:1")
         (replace(READS, spec_digest="another"), 10**6, False),
         (scanner(said("Killed")), 280, False),
         (scanner(said("Killed")), 281, True),
-        (scanner(said({"facts": None, "problems": ["none"]})), 10**6, False),
+        (scanner(said({"annotation": None, "problems": ["none"]})), 10**6, False),
     ],
     ids=[
         "starts", "does not start", "waits for a machine", "was made of another spec", "reads already",
@@ -139,11 +139,21 @@ def test_another_pod_reads_in_the_place_of_one_that_did_not_become(of: PodView, 
     assert (DeletePod(pod=of.name, uid=of.uid) in scan_changes(ctx, [CLAIM])) is makes_way
 
 
+def test_a_scanner_of_an_earlier_operator_is_heard_out_and_then_deleted() -> None:
+    name = names.volume_scanner("bank", CLAIM.uid).replace("-scan-", "-explore-")
+    assert list(scan_changes(scanning(replace(READS, name=name), 1), [CLAIM])) == []
+    ended = replace(scanner(said({"facts": ANNOTATION, "problems": []})), name=name)
+    [written] = scan_changes(scanning(ended, 200), [CLAIM])
+    assert isinstance(written, AnnotateClaim)
+    scanned = replace(CLAIM, annotations={VOLUME_ANNOTATION: written.annotation})
+    assert list(scan_changes(scanning(ended, 201), [scanned])) == [DeletePod(pod=name, uid=ended.uid)]
+
+
 @pytest.mark.parametrize(("key", "count"), [("0" * 64, 0), ("f" * 64, 5)], ids=["the same service", "a later one"])
 def test_how_often_a_service_was_recovered_its_ledger_says_and_not_its_claim(key: str, count: int) -> None:
     written = {**ANNOTATION, "serviceKey": key, "recoveryCount": 5, "highWaterMark": "2.9"}
     annotated = replace(CLAIM, annotations={VOLUME_ANNOTATION: json.dumps(written)})
-    ctx = scanning(scanner(said({"facts": ANNOTATION, "problems": []})), 200)
+    ctx = scanning(scanner(said({"annotation": ANNOTATION, "problems": []})), 200)
     changes = scan_changes(ctx, [annotated])
     [known] = [read_annotation(effect.annotation) for effect in changes if isinstance(effect, AnnotateClaim)]
     assert known is not None

@@ -8,7 +8,7 @@ from typing import Any, ClassVar
 
 from pydantic import Field, model_validator
 
-from ccf_operator.api.base import Moment, RecordedTxID, StatusModel
+from ccf_operator.api.base import Moment, RecordedTxID, RenamedStatusModel, StatusModel
 from ccf_operator.api.node_status import StageProgress
 from ccf_operator.api.reasons import KnownReason
 from ccf_operator.api.service_status import (
@@ -66,7 +66,7 @@ class AttemptResult(StrEnum):
     SUPERSEDED = "Superseded"
 
 
-class Survey(StatusModel):
+class Survey(RenamedStatusModel):
     """What the `stage` init container found on a volume, shortened."""
 
     earlier_names: ClassVar = {"openedLater": "laterServices", "doubts": "possibleLaterServices"}
@@ -113,7 +113,7 @@ class VolumeSnapshotRecord(StatusModel):
     problem: str | None = Field(default=None, description="What the API server or the storage driver says against it.")
 
 
-class Candidate(StatusModel):
+class Candidate(RenamedStatusModel):
     """A `Recover` node on a surviving volume."""
 
     earlier_names: ClassVar = {"madeOf": "specDigest", "doubtful": "possiblyOpened"}
@@ -282,7 +282,7 @@ class RecoveryBase(StatusModel):
     candidates: list[Candidate] = Field(default_factory=list, description="One per surviving volume.")
 
 
-class Attempt(RecoveryBase):
+class Attempt(RecoveryBase, RenamedStatusModel):
     """One disaster recovery: everything it has decided."""
 
     earlier_names: ClassVar = {"unsettled": "baseAttempt", "givenUp": "approvedLoss", "membersOf": "nodeVolumes"}
@@ -368,7 +368,7 @@ class Opening(StrEnum):
     """They had not been asked: the service before it is recovered, unless a volume shows that they had."""
 
 
-class PriorNetwork(StatusModel):
+class PriorNetwork(RenamedStatusModel):
     """A recovered network that was lost before it was known whether its members had opened it.
 
     If they had, it is what must be recovered next; if not, nothing of it counts.

@@ -73,7 +73,7 @@ class ApiModel(BaseModel):
 
 def _with_earlier_fields(schema: dict[str, Any], model: type[Any]) -> None:
     """Keep the earlier fields in the schema: an API server drops what its definition does not name, even on reading."""
-    for earlier, name in model.earlier_names.items():
+    for earlier, name in (model.earlier_names if issubclass(model, RenamedStatusModel) else {}).items():
         schema["properties"][earlier] = {
             **schema["properties"][name],
             "description": f"Earlier name of `{name}`: it is read, and never written.",
@@ -90,9 +90,6 @@ class StatusModel(ApiModel):
 
     model_config = ConfigDict(extra="ignore", validate_assignment=True, json_schema_extra=_with_earlier_fields)
 
-    earlier_names: ClassVar[Mapping[str, str]] = {}
-    """Names on the wire that fields had in an earlier version of the operator, with their present ones."""
-
     moved: ClassVar[Mapping[str, str]] = {}
     """Names on the wire of earlier fields that a validator of the model reads, with where their content is by now."""
 
@@ -100,13 +97,33 @@ class StatusModel(ApiModel):
 
         def __setattr__(self, name: str, value: Any) -> None:
             """Validate what changes only: most of what a pass writes is what was there."""
-            if self.__dict__.get(name, self) is not value:
+            known = self.__dict__.get(name, self)
+            if known is value:
+                return
+            is_plain = type(value) in (str, int) or (type(value) is list and not value)
+            if not (is_plain and type(known) is type(value) and known == value):
                 super().__setattr__(name, value)
+
+    def __copy__(self) -> Self:
+        """As pydantic's, in half the time, for there are no extra or private attributes: a pass copies many records."""
+        copy = object.__new__(type(self))
+        object.__setattr__(copy, "__dict__", self.__dict__.copy())
+        object.__setattr__(copy, "__pydantic_fields_set__", self.__pydantic_fields_set__.copy())
+        object.__setattr__(copy, "__pydantic_extra__", None)
+        object.__setattr__(copy, "__pydantic_private__", None)
+        return copy
+
+
+class RenamedStatusModel(StatusModel):
+    """A part of the status of which fields had other names. Only these pay for a validator in Python."""
+
+    earlier_names: ClassVar[Mapping[str, str]]
+    """Names on the wire that fields had in an earlier version of the operator, with their present ones."""
 
     @model_validator(mode="before")
     @classmethod
     def _read_earlier_names(cls, said: Any) -> Any:
-        if not cls.earlier_names or not isinstance(said, dict) or cls.earlier_names.keys().isdisjoint(said):
+        if not isinstance(said, dict) or cls.earlier_names.keys().isdisjoint(said):
             return said
         earlier = {name: said[before] for before, name in cls.earlier_names.items() if before in said}
         return earlier | {name: value for name, value in said.items() if name not in cls.earlier_names}

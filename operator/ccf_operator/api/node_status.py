@@ -7,7 +7,7 @@ from typing import Any, ClassVar, Self
 
 from pydantic import Field, model_validator
 
-from ccf_operator.api.base import Moment, OpenEnum, RecordedTxID, StatusModel
+from ccf_operator.api.base import Moment, OpenEnum, RecordedTxID, RenamedStatusModel, StatusModel
 from ccf_operator.model.node_command import Command as Command
 
 
@@ -236,7 +236,7 @@ class Unhealthy(StatusModel):
     lag: int = Field(default=0, description="How many committed transactions it lacked then.")
 
 
-class NodeRecord(StatusModel):
+class NodeRecord(RenamedStatusModel):
     """One CCF node: one pod, one process, one node id."""
 
     earlier_names: ClassVar = {

@@ -6,7 +6,7 @@ from typing import ClassVar
 
 from pydantic import Field
 
-from ccf_operator.api.base import Moment, StatusModel
+from ccf_operator.api.base import Moment, RenamedStatusModel, StatusModel
 from ccf_operator.api.node_status import StageProgress
 
 
@@ -40,7 +40,7 @@ class OrphanedVolumes(StatusModel):
     )
 
 
-class Adopted(StatusModel):
+class Adopted(RenamedStatusModel):
     """An earlier network that a person has given to this one; forgotten once its service is open again."""
 
     earlier_names: ClassVar = {"mayBeMissing": "possibleLoss", "membersOf": "nodeVolumes"}

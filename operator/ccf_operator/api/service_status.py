@@ -7,7 +7,7 @@ from typing import ClassVar
 
 from pydantic import Field
 
-from ccf_operator.api.base import Moment, OpenEnum, RecordedTxID, StatusModel
+from ccf_operator.api.base import Moment, OpenEnum, RecordedTxID, RenamedStatusModel, StatusModel
 
 
 class Verdict(StrEnum):
@@ -111,7 +111,7 @@ class Configuration(StatusModel):
     seen_at: Moment = Field(description="When this configuration was first seen.")
 
 
-class QuorumEvidence(StatusModel):
+class QuorumEvidence(RenamedStatusModel):
     """What was observed of one node of the configuration."""
 
     earlier_names: ClassVar = {"seen": "observation"}

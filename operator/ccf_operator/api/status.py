@@ -18,7 +18,7 @@ from ccf_operator.api.attempt_status import (
     PriorNetwork,
     Start,
 )
-from ccf_operator.api.base import Moment, OpenEnum, StatusModel
+from ccf_operator.api.base import Moment, OpenEnum, RenamedStatusModel, StatusModel
 from ccf_operator.api.decision import DecisionState
 from ccf_operator.api.deletion_status import ReportedDeletion
 from ccf_operator.api.governance_status import GovernanceStatus
@@ -79,7 +79,7 @@ class RefusedAttestation(OpenEnum):
     OTHER = "Other"
 
 
-class JoinFailures(StatusModel):
+class JoinFailures(RenamedStatusModel):
     """Joiners that ended before they were part of the service, since the last one that became so."""
 
     earlier_names: ClassVar = {"madeOf": "specDigest"}
@@ -138,7 +138,7 @@ class Counters(StatusModel):
     next_attempt: int = Field(default=1, description="Number of the next attempt.")
 
 
-class NetworkStatus(StatusModel):
+class NetworkStatus(RenamedStatusModel):
     """The status of a CCFNetwork."""
 
     earlier_names: ClassVar = {"found": "orphanedVolumes", "disowned": "ignored"}
@@ -267,11 +267,17 @@ class NetworkStatus(StatusModel):
 
     def node(self, name: str) -> NodeRecord | None:
         """The record of the node with this name."""
-        return next((n for n in self.nodes if n.name == name), None)
+        for node in self.nodes:  # not `next`: a pass asks very often
+            if node.name == name:
+                return node
+        return None
 
     def volume(self, name: str) -> VolumeRecord | None:
         """The record of the volume with this name."""
-        return next((v for v in self.volumes if v.name == name), None)
+        for volume in self.volumes:
+            if volume.name == name:
+                return volume
+        return None
 
     def prior_network(self, opening: Opening) -> PriorNetwork | None:
         """The recovered network that was lost and whose opening is as likely as this."""

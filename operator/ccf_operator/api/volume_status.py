@@ -6,7 +6,7 @@ from typing import ClassVar
 
 from pydantic import Field
 
-from ccf_operator.api.base import Moment, OpenEnum, RecordedTxID, StatusModel
+from ccf_operator.api.base import Moment, OpenEnum, RecordedTxID, RenamedStatusModel, StatusModel
 
 
 class ClaimedGeneration(StatusModel):
@@ -83,7 +83,7 @@ class UnusedClaims(StatusModel):
     command: str = Field(description="The command that removes them; the operator never does.")
 
 
-class VolumeRecord(StatusModel):
+class VolumeRecord(RenamedStatusModel):
     """One volume: a claim whose generations hold ledgers."""
 
     earlier_names: ClassVar = {"doubtful": "possiblyOpened"}

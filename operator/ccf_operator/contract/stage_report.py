@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 from dataclasses import dataclass
 from enum import IntEnum, StrEnum
+from functools import lru_cache
 from typing import Any
 
 from ccf_operator.model.txid import TxID
@@ -164,6 +165,7 @@ class Report:
         return {**report, "survey": self.survey.to_json() if self.survey is not None else None}
 
 
+@lru_cache(maxsize=64)  # every pass reads the report of every node
 def parse_report(text: str) -> Report | None:
     """What `termination_message` has made, of an earlier or a later version, too; None for anything else.
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass, field
 from enum import IntEnum
+from functools import lru_cache
 from typing import Final
 
 
@@ -69,6 +70,7 @@ class CCFVersion:
         return f"{self.major}.{self.minor}.{self.patch}{stage}{self.build}"
 
 
+@lru_cache(maxsize=64)  # a pass asks for the same few many times
 def version_or_none(text: str | None) -> CCFVersion | None:
     """The version that a text names; None where there is no text, or it names none."""
     try:

@@ -40,10 +40,9 @@ def retry_if_corrected(context: ReadOnlyContext, candidate: Mutable[Candidate]) 
 def _is_over(context: ReadOnlyContext, candidate: Candidate, record: NodeRecord | None) -> bool:
     """Whether all its nodes so far are over that were made of what has been corrected since, and another may do better:
     none got so far, or the process itself gave up, which it may have done over its image or its command."""
-    if (
-        candidate.spec_digest in (None, pod_spec_digest(context.node_spec))
-        or candidate.result not in _MAY_BE_OF_THE_SPEC
-    ):
+    if candidate.result not in _MAY_BE_OF_THE_SPEC:
+        return False
+    if candidate.spec_digest in (None, pod_spec_digest(context.node_spec)):
         return False
     return record is None or (record.ended is not None and describe_ccf_failure(record.ended) is not None)
 

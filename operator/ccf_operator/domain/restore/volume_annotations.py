@@ -89,7 +89,7 @@ def _known(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeAnnotation |
 
 
 def _without_mark(annotation: VolumeAnnotation) -> str:
-    return write_annotation(annotation.model_copy(update={"high_water_mark": None}))
+    return annotation.model_dump_json(exclude={"high_water_mark"})
 
 
 def _write(context: ReadOnlyContext, volume: VolumeRecord, annotation: VolumeAnnotation) -> Iterator[AnnotateClaim]:

@@ -85,9 +85,9 @@ class BackupSchedules:
             try:
                 pause = await self.reconcile(namespace, name, uid)
             except (KubeError, ValidationError) as error:
-                log.warning("a schedule of backups could not be seen to", error=str(error))
+                log.warning("a schedule of backups could not be reconciled", error=str(error))
             except Exception:
-                log.exception("a schedule of backups could not be seen to")
+                log.exception("a schedule of backups could not be reconciled")
             if pause is None:
                 return
             await interruptible_sleep(wake, pause)

@@ -122,9 +122,9 @@ class Backups:
                     self._verifying.pop(uid, None)
                     return
             except (KubeError, Unreadable, ValidationError) as error:
-                log.warning("a backup could not be seen to", error=str(error))
+                log.warning("a backup could not be reconciled", error=str(error))
             except Exception:
-                log.exception("a backup could not be seen to")
+                log.exception("a backup could not be reconciled")
             await asyncio.sleep(EVERY_SECONDS)
 
     async def _reconcile(self, namespace: str, name: str, uid: str) -> bool:

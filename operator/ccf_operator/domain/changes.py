@@ -1,4 +1,4 @@
-"""What a function that decides gives to the step that writes: `Context.apply` and `Context.take` carry it out."""
+"""What a function that decides returns to have it put on record: `Context` carries it out."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from ccf_operator.domain.effects import Effect
 from ccf_operator.domain.pending_events import Event
 
 _Part = TypeVar("_Part")
+_Value_co = TypeVar("_Value_co", covariant=True)
 
 Mutable = Annotated[_Part, "changed in place"]
 """Marks the one record that a function changes; all else that it is given it only reads."""
@@ -45,8 +46,12 @@ Change = Event | Effect | Stop | PlannedNode
 
 
 @dataclass(frozen=True)
-class Update(Generic[_Part]):
+class Update(Generic[_Value_co]):
     """The value that one part of the status has from now on, and what goes with that."""
 
-    value: _Part
+    value: _Value_co
     changes: Sequence[Change] = ()
+
+
+class FinalUpdate(Update[_Value_co]):
+    """One of a step after which the pass takes no other."""

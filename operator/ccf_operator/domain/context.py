@@ -1,13 +1,14 @@
-"""What the steps of a decision read, and what some write on: the status being decided, and the effects asked for."""
+"""What the steps of a decision read, and where their results are recorded: the status, and the effects asked for."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, TypeVar, TypeVarTuple
 
 from ccf_operator.api.attempt_status import Attempt, Winner
+from ccf_operator.api.base import StatusModel
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.rollout_status import Fallback
 from ccf_operator.api.spec import CCFNetworkSpec
@@ -44,6 +45,14 @@ class ReadOnlyContext:
             self._computed[key] = function(self.observation, *given)
         result: _Result = self._computed[key]
         return result
+
+    def given(self, **fields: object) -> ReadOnlyContext:
+        """The same, were these the values of fields of the status: for what a step derives from its own results."""
+        if all(getattr(self.status, name) is value for name, value in fields.items()):
+            return self
+        other = ReadOnlyContext(self.observation, self.status.model_copy(update=fields))
+        object.__setattr__(other, "_computed", self._computed)
+        return other
 
     @property
     def spec(self) -> CCFNetworkSpec:
@@ -192,7 +201,8 @@ class ReadOnlyContext:
 class Context(ReadOnlyContext):
     """One whose status, a private copy of the persisted one, may be changed, and the effects that this licenses.
 
-    Only the steps have one, and the few modules that write for them (`tests/unit/domain/test_context.py`).
+    The pipeline has one. No step is given it: one that changes records in place makes a `WorkingCopy`, for itself and
+    the few modules that write for it (`tests/unit/domain/test_context.py`).
     """
 
     effects: list[Effect] = field(default_factory=list)
@@ -201,6 +211,12 @@ class Context(ReadOnlyContext):
     def of(cls, observation: Observation) -> Context:
         """A context that starts from what was persisted."""
         return cls(observation, NetworkStatus.model_validate(observation.status.model_dump()))
+
+    def record(self, update: Update[Mapping[str, object]] | Update[NetworkStatus]) -> None:
+        """Put the result of a step on record: fields of the status by their names, or all of it; then its changes."""
+        value = update.value
+        vars(self.status).update(vars(value) if isinstance(value, NetworkStatus) else value)
+        self.apply(*update.changes)
 
     def apply(self, *changes: Change) -> None:
         """Put what was decided on record, and ask for its effects, in this order.
@@ -236,6 +252,55 @@ class Context(ReadOnlyContext):
         volume.next_generation += 1
         status.nodes.append(planned.node)
         status.counters.next_node += 1
+
+
+@dataclass(frozen=True)
+class WorkingCopy(Context):
+    """A step's own copy of the status, where one record after the other is changed and each rests on those before.
+
+    Events and effects are only gathered, in `changes`: the step returns them with what it has made of the status.
+    """
+
+    changes: list[Change] = field(default_factory=list)
+
+    @classmethod
+    def over(cls, context: ReadOnlyContext, result: type = NetworkStatus) -> WorkingCopy:
+        """A copy for a step that returns the fields of `result`, and changes no others."""
+        parts = ((name, getattr(context.status, name)) for name in _COPIES.keys() & result.__annotations__)
+        copies = {name: _COPIES[name](part) for name, part in parts if part is not None}
+        working = cls(context.observation, context.status.model_copy(update=copies))
+        object.__setattr__(working, "_computed", context._computed)
+        return working
+
+    def apply(self, *changes: Change) -> None:
+        """Stop and plan nodes in the copy, and gather all else."""
+        for change in changes:
+            if isinstance(change, Stop | PlannedNode):
+                super().apply(change)
+            else:
+                self.changes.append(change)
+
+
+def _copy_of_records(records: list[StatusModel]) -> list[StatusModel]:
+    return [record.__copy__() for record in records]
+
+
+def _copy_of_attempt(attempt: Attempt) -> Attempt:
+    candidates = [candidate.__copy__() for candidate in attempt.candidates]
+    for candidate in candidates:
+        if candidate.volume_snapshot is not None:
+            candidate.volume_snapshot = candidate.volume_snapshot.model_copy()
+    return attempt.model_copy(
+        update={"candidates": candidates, "timeline": attempt.timeline.model_copy(), "excluded": [*attempt.excluded]}
+    )
+
+
+_COPIES: Mapping[str, Callable[[Any], Any]] = {
+    **dict.fromkeys(("nodes", "volumes", "prior_networks", "decisions"), _copy_of_records),
+    **dict.fromkeys(("counters", "service", "start", "rollout"), StatusModel.__copy__),
+    "attempt": _copy_of_attempt,
+}
+"""How each field of the status is copied that is changed in place; the others are only ever replaced."""
 
 
 def _fallback_spec(

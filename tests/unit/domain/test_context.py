@@ -1,14 +1,19 @@
-"""Who may write the status that a pass decides on: the steps, and a few modules for them. All others say so."""
+"""Who may write a status: the pipeline, and on a copy of their own some steps and a few modules for them."""
 
 from __future__ import annotations
 
 import ast
 from collections.abc import Iterator, Mapping
 from pathlib import Path
+from typing import Any, get_args, get_type_hints, is_typeddict
 
 import pytest
 
 from ccf_operator import domain
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.pipeline import STEPS
+from ccf_operator.domain.steps.summary import update_conditions
 
 WRITERS = {
     "decisions/apply.py",
@@ -16,6 +21,11 @@ WRITERS = {
     "recovery/attempt_steps.py",
     "recovery/lifecycle.py",
     "restore/reset_status.py",
+    "steps/nodes.py",
+    "steps/records.py",
+    "steps/scaling.py",
+    "steps/service.py",
+    "steps/status_repair.py",
 }
 CHANGE = {"append", "clear", "extend", "insert", "pop", "remove", "setdefault", "sort", "update"}
 
@@ -56,9 +66,12 @@ def bindings(function: ast.FunctionDef) -> Iterator[tuple[set[str], ast.expr]]:
 def given_names(function: ast.FunctionDef) -> set[str]:
     """Names of the parameters to be read, and of what is taken out of them, directly or by way of others."""
     names, before = set(types(function)) - set(mutable(function)), set[str]()
+    bound_to = list(bindings(function))
+    copies = {"WorkingCopy"}.union(*(bound for bound, source in bound_to if "WorkingCopy" in mentioned(source)))
+    shared = [(bound, source) for bound, source in bound_to if not mentioned(source) & copies]
     while names != before:
         before = set(names)
-        names.update(*(bound for bound, source in bindings(function) if mentioned(source) & names))
+        names.update(*(bound for bound, source in shared if mentioned(source) & names))
     return names
 
 
@@ -114,10 +127,29 @@ def changes(function: ast.FunctionDef, changers: Mapping[str, ast.FunctionDef]) 
 CHANGERS = {function.name: function for function in functions(*MODULES.values()) if mutable(function)}
 
 
-def test_only_the_steps_and_their_writers_have_a_context_to_write_on() -> None:
+def test_only_the_pipeline_and_the_writers_have_a_context_to_write_on() -> None:
     having = {name for name, tree in MODULES.items() if "Context" in mentioned(tree)}
-    steps = {name for name in MODULES if name.startswith("steps/")} - {"steps/__init__.py"}
-    assert having == steps | WRITERS | {"context.py", "pipeline.py"}
+    assert having == WRITERS | {"context.py", "pipeline.py"}
+
+
+def parts(kind: Any) -> Iterator[Any]:
+    """A type, and all that it is made of."""
+    yield kind
+    for inner in get_args(kind):
+        yield from parts(inner)
+
+
+def test_a_step_reads_what_earlier_ones_have_found_and_returns_fields_that_the_status_has() -> None:
+    """The pipeline records these without validating them."""
+    found: set[Any] = {ReadOnlyContext}
+    fields = get_type_hints(NetworkStatus)
+    for step in (*STEPS, update_conditions):
+        *inputs, output = get_type_hints(step).values()
+        assert set(inputs) <= found, step
+        assert output is not type(None), step
+        found.update(parts(output))
+        for name, kind in (it for part in parts(output) if is_typeddict(part) for it in get_type_hints(part).items()):
+            assert kind in (fields[name], *get_args(fields[name])), (step, name)
 
 
 def test_who_is_given_one_to_read_changes_nothing_but_what_is_marked_so() -> None:

@@ -16,7 +16,7 @@ STUCK = {"ccf": ContainerView(), "stage": ContainerView(waiting_reason="ImagePul
 
 def down(*pods: PodView, **observed: Any) -> Context:
     ctx = context(status(record("a"), record("b", ended=end())), pods={p.name: p for p in pods}, **observed)
-    terminate_network(ctx, find_deletion(ctx))
+    ctx.record(terminate_network(ctx, find_deletion(ctx)))
     return ctx
 
 
@@ -60,19 +60,19 @@ def test_it_is_said_and_nothing_runs_on() -> None:
     assert ctx.status.phase is Phase.DELETING
     assert {r.name: r.stop for r in ctx.status.nodes} == {"a": "Deleted", "b": "Deleted"}
     again = context(ctx.status, pods={"a": pod("a", deleting=True)}, after=60)
-    terminate_network(again, find_deletion(again))
+    again.record(terminate_network(again, find_deletion(again)))
     assert again.status == ctx.status
     assert [event.reason for event in again.status.pending_events] == ["Deleting"]
 
 
 def test_in_the_middle_of_a_recovery_too() -> None:
     ctx = context(status(record("r-a", attempt=1), attempt=attempt(candidate("a"))), pods={"r-a": pod("r-a")})
-    terminate_network(ctx, find_deletion(ctx))
+    ctx.record(terminate_network(ctx, find_deletion(ctx)))
     assert to_pods(ctx) == [DeletePod("r-a", "uid-r-a")]
 
 
 def test_members_are_not_waited_for_any_more() -> None:
     people = MembersStatus(active=1, total=2, not_active=["bob"])
     ctx = context(status(record("a"), governance=GovernanceStatus(service=OLD, members=people)))
-    terminate_network(ctx, find_deletion(ctx))
+    ctx.record(terminate_network(ctx, find_deletion(ctx)))
     assert ctx.status.governance is None

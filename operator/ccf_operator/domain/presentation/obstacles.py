@@ -12,7 +12,6 @@ from datetime import datetime
 from ccf_operator.api.attempt_status import Attempt
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleSource
 from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
-from ccf_operator.domain.changes import Mutable
 from ccf_operator.domain.presentation.next_step import NextStep
 from ccf_operator.domain.presentation.obstacle_advice import advice
 
@@ -83,15 +82,16 @@ def add_obstacles(message: str, obstacles: Collection[Obstacle]) -> str:
     return f"{message}{'. ' if message else ''}In the way: {describe_obstacles(not_quoted)}"
 
 
-def add_obstacles_to_attempt(attempt: Mutable[Attempt], obstacles: Collection[Obstacle]) -> None:
-    """Say in the attempt's message, which is made anew in each pass, and of candidates without a result what is in the
-    way."""
-    attempt.message = add_obstacles(attempt.message, obstacles)
+def attempt_with_obstacles(attempt: Attempt, obstacles: Collection[Obstacle]) -> Attempt:
+    """The attempt, whose message (made anew in each pass) and candidates without a result say what is in the way."""
+    candidates = []
     for candidate in attempt.candidates:
         if candidate.result is None:
-            candidate.detail = (
-                describe_obstacles(obstacles_of(obstacles, {candidate.volume, candidate.node or ""})) or None
-            )
+            detail = describe_obstacles(obstacles_of(obstacles, {candidate.volume, candidate.node or ""})) or None
+            candidates.append(candidate.model_copy(update={"detail": detail}))
+        else:
+            candidates.append(candidate)
+    return attempt.model_copy(update={"message": add_obstacles(attempt.message, obstacles), "candidates": candidates})
 
 
 def advise_on_obstacles(obstacles: Sequence[Obstacle], namespace: str) -> NextStep | None:

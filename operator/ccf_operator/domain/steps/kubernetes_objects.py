@@ -1,17 +1,20 @@
-"""The step that asks for the pods, claims and shared objects that the status calls for."""
+"""The steps that ask for the pods, claims and shared objects that the status calls for."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import TypedDict
 
-from ccf_operator.api.node_status import StopReason
-from ccf_operator.domain.changes import Stop
+from ccf_operator.api.node_status import NodeRecord, StopReason
+from ccf_operator.api.service_status import ServiceStatus
+from ccf_operator.api.status import JoinFailures
+from ccf_operator.domain.changes import Change, Stop, Update
 from ccf_operator.domain.cluster.claims import (
     claim_changes,
 )
 from ccf_operator.domain.cluster.expansion import expansion_changes
 from ccf_operator.domain.cluster.owner_references import missing_owner_references
-from ccf_operator.domain.context import Context, ReadOnlyContext
+from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions import start_recovery
 from ccf_operator.domain.effects import ApplyIdentity, ApplyServices, Effect
 from ccf_operator.domain.membership.backfill import backfill_changes
@@ -42,31 +45,63 @@ from ccf_operator.domain.rollout.host_data import host_data_probe, with_attested
 from ccf_operator.domain.steps.nodes import NodesOutcome
 
 
-def ensure_kubernetes_objects(context: Context, service: ServiceView, outcome: NodesOutcome) -> None:
-    """Ask for the objects that the records need, and drop the records that nothing needs any more."""
-    status, observation = context.status, context.observation
-    status.service.previous_certificate = previous_certificate(status.service, service)
-    status.service.overlap_ended = is_overlap_over(context)
-    status.recovery_token = start_recovery.next_recovery_token(context)
-    status.join_failures = with_attested_code(context)
-    context.apply(*missing_owner_references(context))
-    if not observation.namespace_terminating:
-        context.apply(*restore_changes(context))
-    if not observation.name_taken or status.service.opened_at is not None:
-        context.apply(*pod_changes(context))
-        context.apply(*backfill_changes(context))
-        context.apply(*sender_changes(context))
-        context.apply(*scrub_changes(context))
-        context.apply(*probe_changes(context, host_data_probe(context)))
-        context.apply(*(Stop(record, StopReason.REPLACED) for record in joiners_without_spec(context)))
-        context.apply(*claim_changes(context))
-        context.apply(*expansion_changes(context))
-        if status.nodes and not observation.namespace_terminating:
-            context.apply(*_shared_objects(context))
-    context.apply(*label_changes(context))
-    context.apply(*releases_of_adopted_pods(context))
-    context.apply(*annotation_changes(context))
-    status.nodes = needed_records(context, led=(outcome.recovering or service).primary is not None)
+class Announcements(TypedDict):
+    """What clients are to trust, what a person must name to start a recovery, which code members are to allow."""
+
+    service: ServiceStatus
+    recovery_token: str | None
+    join_failures: JoinFailures | None
+
+
+class NodeRecords(TypedDict):
+    """The nodes that stay on record."""
+
+    nodes: list[NodeRecord]
+
+
+def update_announcements(context: ReadOnlyContext, service: ServiceView) -> Update[Announcements]:
+    """Record what clients, people and members need to know of the service as it is by now."""
+    before = context.status.service
+    known = before.model_copy(update={"previous_certificate": previous_certificate(before, service)})
+    known.overlap_ended = is_overlap_over(context.given(service=known))
+    token = start_recovery.next_recovery_token(context)
+    return Update(Announcements(service=known, recovery_token=token, join_failures=with_attested_code(context)))
+
+
+def ensure_pods(context: ReadOnlyContext) -> list[Change]:
+    """Ask for the pods that the records need, and stop the joiners of which none can be made."""
+    changes: list[Change] = [*missing_owner_references(context)]
+    if not context.observation.namespace_terminating:
+        changes += restore_changes(context)
+    if _may_have_objects(context):
+        changes += pod_changes(context)
+        changes += backfill_changes(context)
+        changes += sender_changes(context)
+        changes += scrub_changes(context)
+        changes += probe_changes(context, host_data_probe(context))
+        changes += (Stop(record, StopReason.REPLACED) for record in joiners_without_spec(context))
+    return changes
+
+
+def ensure_other_objects(context: ReadOnlyContext) -> list[Effect]:
+    """Ask for the claims and the shared objects that the records need, and for labels and annotations."""
+    effects: list[Effect] = []
+    if _may_have_objects(context):
+        effects += claim_changes(context)
+        effects += expansion_changes(context)
+        if context.status.nodes and not context.observation.namespace_terminating:
+            effects += _shared_objects(context)
+    return [*effects, *label_changes(context), *releases_of_adopted_pods(context), *annotation_changes(context)]
+
+
+def drop_unneeded_records(context: ReadOnlyContext, service: ServiceView, outcome: NodesOutcome) -> Update[NodeRecords]:
+    """Keep only the records of nodes that something still needs."""
+    return Update(NodeRecords(nodes=needed_records(context, led=(outcome.recovering or service).primary is not None)))
+
+
+def _may_have_objects(context: ReadOnlyContext) -> bool:
+    """Not while the name is another network's, unless this one has a service to keep."""
+    return not context.observation.name_taken or context.status.service.opened_at is not None
 
 
 def _shared_objects(context: ReadOnlyContext) -> Iterator[Effect]:

@@ -7,8 +7,9 @@ from dataclasses import dataclass, field
 from ccf_operator.api.attempt_status import Start
 from ccf_operator.api.decision import DecisionState
 from ccf_operator.api.node_status import StopReason
-from ccf_operator.domain.changes import Stop
-from ccf_operator.domain.context import Context
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.domain.changes import Change, Stop, Update
+from ccf_operator.domain.context import Context, ReadOnlyContext, WorkingCopy
 from ccf_operator.domain.decisions import start_recovery
 from ccf_operator.domain.membership.first_node import plan_first_node, retry_first_node
 from ccf_operator.domain.membership.joiner_planning import service_joiners
@@ -47,22 +48,27 @@ class NodesOutcome:
     decisions: MembershipChanges = field(default_factory=MembershipChanges)
 
 
-def ensure_first_node(context: Context) -> None:
+def ensure_first_node(context: ReadOnlyContext) -> list[Change]:
     """A network that has no service yet gets the node that makes one, unless something speaks against it."""
     observation = context.observation
     if has_begun(context):
-        if not observation.name_taken:
-            context.apply(*retry_first_node(context))
-        return
+        return [] if observation.name_taken else retry_first_node(context)
     blocked = observation.name_taken or observation.inputs.problems or observation.namespace_terminating
     waits = blocked or context.status.orphaned_volumes or awaits_backup(context)
-    if not waits and may_start_first_node(context):
-        context.apply(*plan_first_node(context))
+    return plan_first_node(context) if not waits and may_start_first_node(context) else []
 
 
-def reconcile_nodes(context: Context, service: ServiceView, loss: QuorumLoss) -> NodesOutcome:
+def reconcile_nodes(
+    context: ReadOnlyContext, service: ServiceView, loss: QuorumLoss
+) -> tuple[Update[NetworkStatus], NodesOutcome]:
     """Have an attempt, a recovery that a person has started, or scaling take care of the nodes; with scaling, a rollout
-    replaces them."""
+    replaces them. An attempt that succeeds changes nearly all of the status."""
+    copy = WorkingCopy.over(context)
+    outcome = _take_care_of_nodes(copy, service, loss)
+    return Update(copy.status, copy.changes), outcome
+
+
+def _take_care_of_nodes(context: Context, service: ServiceView, loss: QuorumLoss) -> NodesOutcome:
     status = context.status
     if service.primary is None:
         stop_failed_joiners(context, service_joiners(context), service, frozenset())

@@ -2,20 +2,30 @@
 
 from __future__ import annotations
 
-from ccf_operator.domain.cluster.deletions import Deletion, deletion_events, find_deletion
-from ccf_operator.domain.context import Context
+from typing import TypedDict
+
+from ccf_operator.api.deletion_status import ReportedDeletion
+from ccf_operator.api.obstacle_status import Obstacle
+from ccf_operator.domain.changes import Update
+from ccf_operator.domain.cluster.deletions import Deletion, deletion_events
+from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation.obstacle_sources import find_obstacles, refusal_events
 from ccf_operator.domain.presentation.obstacles import (
     updated_obstacles,
 )
 
 
-def update_obstacles(context: Context) -> Deletion | None:
-    """Record what is in the way; returns what is being deleted underneath the network, if anything is."""
-    status = context.status
-    deletion = find_deletion(context)
-    context.apply(*deletion_events(status.deletion, deletion))
-    status.deletion = deletion.reported() if deletion is not None else None
-    context.apply(*refusal_events(context))
-    status.obstacles = updated_obstacles(status.obstacles, find_obstacles(context))
-    return deletion
+class Obstacles(TypedDict):
+    """What is in the way, and what is being deleted underneath the network."""
+
+    deletion: ReportedDeletion | None
+    obstacles: list[Obstacle]
+
+
+def update_obstacles(context: ReadOnlyContext, deletion: Deletion | None) -> Update[Obstacles]:
+    """Record what is in the way, and tell of what is new."""
+    reported = deletion.reported() if deletion is not None else None
+    known = context.given(deletion=reported)
+    events = [*deletion_events(context.status.deletion, deletion), *refusal_events(known)]
+    obstacles = updated_obstacles(context.status.obstacles, find_obstacles(known))
+    return Update(Obstacles(deletion=reported, obstacles=obstacles), events)

@@ -2,7 +2,15 @@
 
 from __future__ import annotations
 
+from typing import TypedDict
+
+from ccf_operator.api.attempt_status import Attempt, Start
+from ccf_operator.api.image_status import ImageRecord
+from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.restore_status import Outdated
+from ccf_operator.api.rollout_status import Fallback
+from ccf_operator.api.volume_status import VolumeRecord
+from ccf_operator.domain.changes import Change, Update
 from ccf_operator.domain.cluster.claims import (
     accept_claim,
     claims_put_back,
@@ -10,7 +18,7 @@ from ccf_operator.domain.cluster.claims import (
     why_not_accepted,
 )
 from ccf_operator.domain.cluster.expansion import grown_volumes
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.context import Context, ReadOnlyContext, WorkingCopy
 from ccf_operator.domain.membership.backfill import backfill_events, updated_backfill
 from ccf_operator.domain.nodes.image_probe import image_events, probed_images, updated_images
 from ccf_operator.domain.nodes.records import (
@@ -28,24 +36,48 @@ from ccf_operator.domain.rollout.fallback import fallback_events, find_fallback
 from ccf_operator.domain.spec_digests import storage_digest
 
 
-def update_node_and_claim_records(context: Context, outdated: Outdated | None) -> None:
+class NodeAndClaimRecords(TypedDict):
+    """The records of nodes and volumes; an edited start is taken back, and candidates follow their claims."""
+
+    nodes: list[NodeRecord]
+    volumes: list[VolumeRecord]
+    start: Start | None
+    attempt: Attempt | None
+
+
+class ImageRecords(TypedDict):
+    """The versions in images, and of which image new nodes are made for now."""
+
+    images: list[ImageRecord]
+    fallback: Fallback | None
+
+
+def update_node_and_claim_records(
+    context: ReadOnlyContext, outdated: Outdated | None
+) -> Update[NodeAndClaimRecords] | None:
     """Bring the records of nodes and claims up to date, unless the status that holds them is out of date."""
     if outdated is not None:
-        return
-    context.status.start = context.take(corrected_start(context))
-    for record in context.status.nodes:
-        context.apply(*revoke_edited_termination(context, record))
-    update_records(context)
-    update_claims(context)
-    for record in context.status.nodes:
-        backfill = updated_backfill(context, record)
-        context.apply(*backfill_events(record, backfill))
+        return None
+    copy = WorkingCopy.over(context, NodeAndClaimRecords)
+    status = copy.status
+    status.start = copy.take(corrected_start(copy))
+    for record in status.nodes:
+        copy.apply(*revoke_edited_termination(copy, record))
+    update_records(copy)
+    update_claims(copy)
+    for record in status.nodes:
+        backfill = updated_backfill(copy, record)
+        copy.apply(*backfill_events(record, backfill))
         record.backfill = backfill
-    for volume in grown_volumes(context):
+    for volume in grown_volumes(copy):
         volume.storage = storage_digest(context.spec)
-    for volume in context.status.volumes:
+    for volume in status.volumes:
         if volume.storage_class is None:
             volume.storage_class = context.spec.storage.storage_class_name or ""
+    records = NodeAndClaimRecords(
+        nodes=status.nodes, volumes=status.volumes, start=status.start, attempt=status.attempt
+    )
+    return Update(records, copy.changes)
 
 
 def update_records(context: Context) -> None:
@@ -83,15 +115,14 @@ def update_claims(context: Context) -> None:
             context.apply(accept_claim(volume, claim))
 
 
-def update_image_records(context: Context, outdated: Outdated | None) -> None:
+def update_image_records(context: ReadOnlyContext, outdated: Outdated | None) -> Update[ImageRecords] | None:
     """Record what nodes and images say of their versions, and of which image new nodes are made for now."""
     if outdated is not None:
-        return
+        return None
+    images = before = context.status.images
+    events: list[Change] = []
     if not context.observation.deleting:
-        status, before = context.status, context.status.images
-        status.images = updated_images(context)
-        status.images = probed_images(context)
-        context.apply(*image_events(before, status.images))
-    used = context.fallback
-    context.status.fallback = find_fallback(context)
-    context.apply(*fallback_events(context, before=used))
+        images = probed_images(context.given(images=updated_images(context)))
+        events += image_events(before, images)
+    records = ImageRecords(images=images, fallback=find_fallback(context.given(images=images)))
+    return Update(records, [*events, *fallback_events(context.given(**records), before=context.fallback)])

@@ -1,8 +1,15 @@
-"""The steps that view the service, judge its quorum, and put on record what it shows."""
+"""The steps that put on record what the service shows."""
 
 from __future__ import annotations
 
-from ccf_operator.domain.context import Context, ReadOnlyContext
+from typing import TypedDict
+
+from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.service_status import Configuration, HighWaterMark, QuorumStatus, ServiceStatus
+from ccf_operator.api.status import JoinFailures
+from ccf_operator.api.volume_status import VolumeRecord
+from ccf_operator.domain.changes import Change, Update
+from ccf_operator.domain.context import Context, ReadOnlyContext, WorkingCopy
 from ccf_operator.domain.membership.first_node import identified_service
 from ccf_operator.domain.membership.joiner_planning import service_joiners
 from ccf_operator.domain.membership.joiner_records import update_joined
@@ -21,9 +28,8 @@ from ccf_operator.domain.quorum.service import (
     updated_high_water_mark,
     updated_service,
     updated_volumes,
-    view_recorded_service,
 )
-from ccf_operator.domain.quorum.verdict import judge_quorum, judge_service_loss, verdict_events
+from ccf_operator.domain.quorum.verdict import judge_quorum, verdict_events
 from ccf_operator.domain.restore.edited_status import (
     corrected_configuration,
     corrected_high_water_mark,
@@ -32,42 +38,77 @@ from ccf_operator.domain.restore.edited_status import (
 from ccf_operator.domain.volume_user import volume_user
 
 
-def view_open_service(context: Context) -> ServiceView:
-    """The service as its nodes show it; its identity, its opening and its configuration are on record then."""
-    status = context.status
-    status.service = identified_service(context)
-    service = view_recorded_service(context)
-    was_open = status.service.opened_at is not None
-    status.service = updated_service(context, service)
-    if status.service.opened_at is not None and not was_open:
-        context.apply(Event("ServiceOpened", "the members have opened the service"))
-    status.configuration = context.take(corrected_configuration(context, service))
-    status.configuration = updated_configuration(status.configuration, context, service)
-    return service
+class Service(TypedDict):
+    """What is known of the service."""
+
+    service: ServiceStatus
 
 
-def judge_loss_of_quorum(context: ReadOnlyContext, service: ServiceView) -> QuorumLoss:
-    """Whether the service has provably lost its quorum."""
-    return judge_service_loss(context, service)
+class ConfiguredService(Service):
+    """The same, with its consensus configuration."""
+
+    configuration: Configuration | None
 
 
-def update_service_records(context: Context, service: ServiceView, loss: QuorumLoss) -> None:
-    """Record what the service shows of its quorum, of what it has committed, and of its nodes."""
-    status = context.status
+class QuorumRecords(TypedDict):
+    """The verdict about the quorum, and what is known to be committed."""
+
+    quorum: QuorumStatus
+    high_water_mark: HighWaterMark | None
+
+
+class ServiceRecords(TypedDict):
+    """Which nodes have joined and serve, and which ledgers the volumes have; a join ends a row of failures."""
+
+    nodes: list[NodeRecord]
+    volumes: list[VolumeRecord]
+    join_failures: JoinFailures | None
+    run_as_user: int | None
+
+
+def identify_service(context: ReadOnlyContext) -> Update[Service]:
+    """Record which service the first node has made, once that tells."""
+    return Update(Service(service=identified_service(context)))
+
+
+def update_service(context: ReadOnlyContext, service: ServiceView) -> Update[ConfiguredService]:
+    """Record the service's certificate, its opening and its configuration."""
+    known = updated_service(context, service)
+    opens = known.opened_at is not None and context.status.service.opened_at is None
+    events = [Event("ServiceOpened", "the members have opened the service")] if opens else []
+    corrected = corrected_configuration(context.given(service=known), service)
+    configuration = updated_configuration(corrected.value, context, service)
+    return Update(ConfiguredService(service=known, configuration=configuration), [*events, *corrected.changes])
+
+
+def update_quorum_records(context: ReadOnlyContext, service: ServiceView, loss: QuorumLoss) -> Update[QuorumRecords]:
+    """Record what the service shows of its quorum, and of what it has committed."""
+    status, quorum = context.status, context.status.quorum
+    events: list[Change] = []
     if status.service.public_key is not None and (status.attempt is None or status.attempt.winner is None):
         quorum = judge_quorum(context, service, loss)
-        context.apply(*verdict_events(status.quorum, quorum))
-        status.quorum = quorum
-    status.high_water_mark = context.take(corrected_high_water_mark(context, service))
-    status.high_water_mark = updated_high_water_mark(context, service)
-    for record, corrected in corrected_stops(context, service):
-        record.stop = context.take(corrected)
-    update_serving(context, service)
-    for record in service_joiners(context):
-        update_unknown_joiner(context, service, record)
-    status.volumes = updated_volumes(context)
-    status.run_as_user = volume_user(context, service)
-    update_ledger_checks(context)
+        events += verdict_events(status.quorum, quorum)
+    corrected = corrected_high_water_mark(context.given(quorum=quorum), service)
+    mark = updated_high_water_mark(context.given(high_water_mark=corrected.value), service)
+    return Update(QuorumRecords(quorum=quorum, high_water_mark=mark), [*events, *corrected.changes])
+
+
+def update_service_records(context: ReadOnlyContext, service: ServiceView) -> Update[ServiceRecords]:
+    """Record what the service shows of its nodes and their volumes."""
+    copy = WorkingCopy.over(context, ServiceRecords)
+    status = copy.status
+    for record, corrected in corrected_stops(copy, service):
+        record.stop = copy.take(corrected)
+    update_serving(copy, service)
+    for record in service_joiners(copy):
+        update_unknown_joiner(copy, service, record)
+    status.volumes = updated_volumes(copy)
+    status.run_as_user = volume_user(copy, service)
+    update_ledger_checks(copy)
+    records = ServiceRecords(
+        nodes=status.nodes, volumes=status.volumes, join_failures=status.join_failures, run_as_user=status.run_as_user
+    )
+    return Update(records, copy.changes)
 
 
 def update_serving(context: Context, service: ServiceView) -> None:

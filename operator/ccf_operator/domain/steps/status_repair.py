@@ -1,9 +1,11 @@
-"""The step that corrects a status which was edited, or is older than what runs."""
+"""The steps that correct a status which was edited, or is older than what runs."""
 
 from __future__ import annotations
 
 from ccf_operator.api.restore_status import Outdated
-from ccf_operator.domain.context import Context
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.domain.changes import Update
+from ccf_operator.domain.context import Context, ReadOnlyContext, WorkingCopy
 from ccf_operator.domain.restore.edited_status import (
     correct_from_pod,
     corrected_adoption,
@@ -28,13 +30,24 @@ from ccf_operator.domain.restore.stale_status import (
 )
 
 
-def repair_status(context: Context) -> Outdated | None:
-    """Correct what was edited, and rebuild from what runs a status that is older than that.
+def repair_status(context: ReadOnlyContext) -> Update[NetworkStatus] | None:
+    """Correct what was edited, and rebuild from what runs a status that is older than that: any part may be new.
 
-    Returns what still shows it to be out of date; of a network that is being deleted nobody asks.
+    That of a network which is being deleted stays as it is.
     """
     if context.observation.deleting:
         return None
+    copy = WorkingCopy.over(context)
+    _repair(copy)
+    return Update(copy.status, copy.changes)
+
+
+def find_outdated(context: ReadOnlyContext) -> Outdated | None:
+    """What still shows the status to be out of date; of a network that is being deleted nobody asks."""
+    return None if context.observation.deleting else context.status.outdated
+
+
+def _repair(context: Context) -> None:
     status = context.status
     if is_without_service_and_nodes(status):
         reset_status(context, "the status knows of no service and no node")
@@ -61,4 +74,3 @@ def repair_status(context: Context) -> Outdated | None:
             volume.next_generation = generation_above_all_seen(context, volume)
     if (rebuilt := rebuild_status(context)) is not None:
         write_rebuilt_status(context, rebuilt)
-    return status.outdated

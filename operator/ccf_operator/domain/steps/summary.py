@@ -1,22 +1,28 @@
-"""The last step, and how every pass ends: with what people read, and the plan."""
+"""The last steps: what people read, and the conditions."""
 
 from __future__ import annotations
 
-from ccf_operator.api.status import Phase
+from datetime import datetime
+from typing import TypedDict
+
+from ccf_operator.api.attempt_status import Attempt
+from ccf_operator.api.required_action import RequiredAction
+from ccf_operator.api.status import Condition, Phase
+from ccf_operator.api.volume_status import UnusedClaims
+from ccf_operator.domain.changes import Update
 from ccf_operator.domain.cluster.deletions import Deletion
 from ccf_operator.domain.cluster.unused_claims import find_unused_claims
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.records import (
     receives_traffic,
 )
 from ccf_operator.domain.pending_events import Event
-from ccf_operator.domain.plan import Plan
 from ccf_operator.domain.presentation.conditions import updated_conditions
 from ccf_operator.domain.presentation.image_summary import add_fallback, add_image_refusal
 from ccf_operator.domain.presentation.obstacles import (
     add_obstacles,
-    add_obstacles_to_attempt,
     advise_on_obstacles,
+    attempt_with_obstacles,
 )
 from ccf_operator.domain.presentation.phase_summary import (
     add_deletion_advice,
@@ -27,47 +33,78 @@ from ccf_operator.domain.presentation.summary import PhaseSummary
 from ccf_operator.domain.quorum.service import (
     ServiceView,
 )
-from ccf_operator.domain.requeue import requeue_after
 from ccf_operator.domain.steps.nodes import NodesOutcome
 from ccf_operator.model import labels
 
 
+class Summary(TypedDict):
+    """Where the network is, why, and what is to be done; an attempt tells what is in its way."""
+
+    phase: Phase
+    phase_since: datetime | None
+    reason: str
+    message: str
+    next_step: str
+    required_action: RequiredAction | None
+    attempt: Attempt | None
+
+
+class Conditions(TypedDict):
+    """Conditions and counts, which say in short what all the rest says."""
+
+    conditions: list[Condition]
+    unused_claims: UnusedClaims | None
+    observed_generation: int | None
+    nodes_total: int
+    ready_nodes: str
+    selector: str
+
+
 def summarize_for_people(
-    context: Context, service: ServiceView, outcome: NodesOutcome, deletion: Deletion | None
-) -> Plan:
-    """Phase, reason, next step and conditions; those of the last pass where nothing can be said anew."""
+    context: ReadOnlyContext, service: ServiceView, outcome: NodesOutcome, deletion: Deletion | None
+) -> Update[Summary] | None:
+    """Phase, reason and next step; those of the last pass stay where nothing can be said anew."""
     if stands_by_last_summary(context):
-        return complete_plan(context, requeue_after(context))
+        return None
     summary = summarize(context, service, outcome.recovering, outcome.decisions)
     summary = add_fallback(context, add_image_refusal(context, summary))
-    return write_summary(context, add_deletion_advice(summary, deletion))
+    return updated_summary(context, add_deletion_advice(summary, deletion))
 
 
-def write_summary(context: Context, summary: PhaseSummary) -> Plan:
-    """Phase, next step and attempt with what is in the way; then the plan is complete."""
-    status = context.status
-    if status.phase is not summary.phase or status.phase_since is None:
-        status.phase_since = context.now
+def updated_summary(context: ReadOnlyContext, summary: PhaseSummary) -> Update[Summary]:
+    """Phase, next step and attempt with what is in the way."""
+    status, since, attempt = context.status, context.status.phase_since, context.status.attempt
+    events = []
+    if status.phase is not summary.phase or since is None:
+        since = context.now
         if summary.phase in (Phase.AWAITING_OPEN, Phase.RUNNING, Phase.DEGRADED, Phase.BLOCKED):
             warning = summary.phase in (Phase.DEGRADED, Phase.BLOCKED)
-            context.apply(Event(summary.phase.value, f"{summary.reason}: {summary.message}", warning=warning))
-    status.phase, status.reason = summary.phase, summary.reason.value
-    status.message = add_obstacles(summary.message, status.obstacles)
+            events.append(Event(summary.phase.value, f"{summary.reason}: {summary.message}", warning=warning))
     step = summary.step or advise_on_obstacles(status.obstacles, context.namespace)
-    status.next_step = step.words if step is not None else ""
-    status.required_action = step.required if step is not None else None
-    if status.attempt is not None and status.outdated is None:
-        add_obstacles_to_attempt(status.attempt, status.obstacles)
-    return complete_plan(context, requeue_after(context))
+    if attempt is not None and status.outdated is None:
+        attempt = attempt_with_obstacles(attempt, status.obstacles)
+    told = Summary(
+        phase=summary.phase,
+        phase_since=since,
+        reason=summary.reason.value,
+        message=add_obstacles(summary.message, status.obstacles),
+        next_step=step.words if step is not None else "",
+        required_action=step.required if step is not None else None,
+        attempt=attempt,
+    )
+    return Update(told, events)
 
 
-def complete_plan(context: Context, wake_after: float) -> Plan:
-    """Conditions and counts say in short what all the rest says."""
-    status = context.status
-    status.conditions = updated_conditions(context)
-    status.unused_claims = find_unused_claims(context)
-    status.observed_generation = context.generation
-    status.nodes_total = sum(record.stop is None for record in context.live_nodes())
-    status.ready_nodes = f"{sum(receives_traffic(context, record) for record in status.nodes)}/{context.spec.nodes}"
-    status.selector = labels.selector_of(context.name)
-    return Plan(status, tuple(context.effects), wake_after)
+def update_conditions(context: ReadOnlyContext) -> Update[Conditions]:
+    """Derive conditions and counts from all else that the status says."""
+    serving = sum(receives_traffic(context, record) for record in context.status.nodes)
+    return Update(
+        Conditions(
+            conditions=updated_conditions(context),
+            unused_claims=find_unused_claims(context),
+            observed_generation=context.generation,
+            nodes_total=sum(record.stop is None for record in context.live_nodes()),
+            ready_nodes=f"{serving}/{context.spec.nodes}",
+            selector=labels.selector_of(context.name),
+        )
+    )

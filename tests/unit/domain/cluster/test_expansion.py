@@ -100,5 +100,7 @@ def test_people_read_how_far_it_has_come(of: dict[str, Any], status: bool, reaso
 @pytest.mark.parametrize(("capacity", "grown"), [("20Gi", True), ("10Gi", False)])
 def test_a_volume_that_has_grown_is_what_the_spec_asks_for(capacity: str, grown: bool) -> None:
     ctx = network(capacity=capacity)
-    update_node_and_claim_records(ctx, outdated=None)
+    records = update_node_and_claim_records(ctx, outdated=None)
+    assert records is not None
+    ctx.record(records)
     assert (ctx.status.volumes[0].storage == storage_digest(ctx.spec)) is grown

@@ -41,7 +41,9 @@ def after_pass(
     pods = {pod_view.name: pod_view} if pod_view is not None else {}
     probes = {pod_view.uid: output} if pod_view is not None and output is not None else {}
     ctx = context(of, **{"spec": ASKS, "pods": pods, "probes": probes, **fields})
-    update_image_records(ctx, outdated=None)
+    records = update_image_records(ctx, outdated=None)
+    assert records is not None
+    ctx.record(records)
     return ctx
 
 

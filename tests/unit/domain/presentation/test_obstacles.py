@@ -87,12 +87,12 @@ def test_a_person_is_told_what_to_do_about_the_first() -> None:
 def test_an_attempt_and_its_candidates_have_the_words() -> None:
     result = given.candidate("b", result=CandidateResult.EMPTY, detail="the volume holds no ledger")
     attempt = given.attempt(given.candidate("a"), result, message="waiting")
-    obstacles.add_obstacles_to_attempt(attempt, [obstacle("Pod r-a")])
+    attempt = obstacles.attempt_with_obstacles(attempt, [obstacle("Pod r-a")])
     assert attempt.message == "waiting. In the way: Pod r-a: FailedMount (Kubelet): no"
     assert [c.detail for c in attempt.candidates] == [
         "Pod r-a: FailedMount (Kubelet): no",
         "the volume holds no ledger",
     ]
 
-    obstacles.add_obstacles_to_attempt(attempt, [])
+    attempt = obstacles.attempt_with_obstacles(attempt, [])
     assert [c.detail for c in attempt.candidates] == [None, "the volume holds no ledger"]

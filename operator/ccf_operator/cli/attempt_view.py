@@ -106,18 +106,14 @@ def history_section(network: str, history: Sequence[AttemptSummary]) -> Renderab
     rows = Rows("attempt", "result", "TxID", "took", "ended (UTC)", "volume", network=network)
     for past in history:
         good = past.result is AttemptResult.SUCCEEDED
+        begun = past.timeline.suspected_at or past.timeline.proven_at
         rows.add(
             str(past.number),
             Text(past.result.value, style="good" if good else "warn"),
             str(past.tx_id or "–"),
-            _took(past),
+            span(past.ended_at - begun) if begun is not None else "–",
             clock(past.ended_at),
             past.winner_volume or "–",
         )
     notes = [Text(f"{past.number}: {shorten(past.message)}", style="dim") for past in history if past.message]
     return titled("History", rows, *notes)
-
-
-def _took(past: AttemptSummary) -> str:
-    begun = past.timeline.suspected_at or past.timeline.proven_at
-    return span(past.ended_at - begun) if begun is not None else "–"

@@ -51,9 +51,10 @@ async def load(kubectl: Kubectl, name: str) -> Network:
     try:
         raw = await kubectl.get(f"{labels.PLURAL}.{labels.GROUP}", name)
         if raw is None:
+            where = f"namespace {kubectl.namespace}" if kubectl.namespace else "the current namespace"
             raise Failure(
                 Exit.NOT_FOUND,
-                f"there is no CCFNetwork {name!r} in {_where(kubectl)}",
+                f"there is no CCFNetwork {name!r} in {where}",
                 "kubectl get ccf --all-namespaces lists the networks there are; choose one with --namespace",
             )
         pods = await kubectl.within(raw["metadata"]["namespace"]).list("pods", f"{labels.NETWORK}={name}")
@@ -116,7 +117,3 @@ def _helped_network(metadata: Object) -> str | None:
     role = (metadata.get("labels") or {}).get(labels.ROLE)
     owner = next((one for one in metadata.get("ownerReferences") or [] if one.get("controller")), None)
     return str(owner["uid"]) if owner is not None and role in labels.READERS else None
-
-
-def _where(kubectl: Kubectl) -> str:
-    return f"namespace {kubectl.namespace}" if kubectl.namespace else "the current namespace"

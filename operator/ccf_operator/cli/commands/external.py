@@ -172,12 +172,6 @@ def _save(out: Console, unsigned: UnsignedMessage, file: Path) -> dict[str, Any]
     return {"file": str(file), "toBeSigned": str(to_be_signed), "digest": unsigned.digest_name}
 
 
-def _remove(out: Console, *files: Path) -> None:
-    for file in files:
-        file.unlink(missing_ok=True)
-    out.print(f"removed, for your share was in them: {', '.join(map(str, files))}", soft_wrap=True)
-
-
 @on_cluster
 async def finish(
     kubectl: Kubectl,
@@ -213,7 +207,9 @@ async def finish(
         await report_share(out, kubectl, at, unsigned.request, done.answer.body, member)
         following = follow_up(unsigned.then, member, done.answer.body, at.now())
     if unsigned.is_secret:
-        _remove(out, file, beside(file))
+        for secret in (file, beside(file)):
+            secret.unlink(missing_ok=True)
+        out.print(f"removed, for your share was in them: {file}, {beside(file)}", soft_wrap=True)
     left: dict[str, Any] = {}
     if following is not None:
         out.print("\nOne more signature is needed:")

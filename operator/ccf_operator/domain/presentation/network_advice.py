@@ -73,9 +73,11 @@ def _about_domain(context: ReadOnlyContext, joiners: Collection[NodeRecord]) -> 
 
 def check_isolated_operator(operator: OperatorView) -> str:
     """What to look at where the operator is cut off: nothing is to be done about the nodes."""
+    machine = operator.machine or "MACHINE-OF-THE-OPERATOR"
+    pods = f"kubectl get pods -A -o wide --field-selector spec.nodeName={machine}"
     return (
         f"look at what keeps the operator from all nodes: {_about_operator(operator)}; the pod network of its machine "
-        f"({_pods_on(operator)}). Nothing is to be done about the nodes: by all that is known they run, and clients "
+        f"({pods}). Nothing is to be done about the nodes: by all that is known they run, and clients "
         "may use them"
     )
 
@@ -85,11 +87,6 @@ def _about_operator(operator: OperatorView) -> str:
     return (
         f"what the operator's own pod may connect to, port 8443 of the nodes (kubectl get networkpolicy -n {namespace})"
     )
-
-
-def _pods_on(operator: OperatorView) -> str:
-    machine = operator.machine or "MACHINE-OF-THE-OPERATOR"
-    return f"kubectl get pods -A -o wide --field-selector spec.nodeName={machine}"
 
 
 def _try(operator: OperatorView, address: str) -> str:

@@ -2042,7 +2042,7 @@ spec:
                     description: What it rests on.
                     type: array
                     items:
-                      description: What was seen of one node of the configuration.
+                      description: What was observed of one node of the configuration.
                       type: object
                       properties:
                         node:
@@ -2064,7 +2064,7 @@ spec:
                         primary:
                           description: CCF node id of the node that it takes for the primary.
                           type: string
-                        seen:
+                        observation:
                           description: The same in words, with what is known of it.
                           type: string
                         at:
@@ -2074,10 +2074,12 @@ spec:
                         detail:
                           description: What else is known, where it does not answer.
                           type: string
+                        seen:
+                          description: 'Earlier name of `observation`: it is read, and never written.'
+                          type: string
                       required:
                       - at
                       - node
-                      - seen
                     x-kubernetes-list-type: atomic
               governance:
                 description: What the members have done; only while something is awaited of them.
@@ -2709,7 +2711,7 @@ spec:
                       description: The generation the next node on this volume writes.
                       type: integer
                       format: int64
-                    doubtful:
+                    possiblyOpened:
                       description: Generations of failed attempts whose service members may have opened without having been
                         asked.
                       type: array
@@ -2882,6 +2884,13 @@ spec:
                       description: Since when it is seen, of a claim that is being deleted, that its volume will stay.
                       type: string
                       format: date-time
+                    doubtful:
+                      description: 'Earlier name of `possiblyOpened`: it is read, and never written.'
+                      type: array
+                      items:
+                        type: integer
+                        format: int64
+                      x-kubernetes-list-type: atomic
                   required:
                   - name
               images:
@@ -3050,7 +3059,7 @@ spec:
                             type: integer
                             format: int64
                           x-kubernetes-list-type: atomic
-                        doubtful:
+                        possiblyOpened:
                           description: Generations of failed attempts that are looked at, for they may hold a service that
                             was opened.
                           type: array
@@ -3210,16 +3219,28 @@ spec:
                               description: Whether the ledger shows that its service was open, so that clients may have used
                                 it.
                               type: boolean
-                            openedLater:
+                            laterServices:
                               description: Public keys of later services that generations beside the ledger show to have been
                                 opened.
                               type: array
                               items:
                                 type: string
                               x-kubernetes-list-type: atomic
-                            doubts:
+                            possibleLaterServices:
                               description: Generations beside the ledger that may hold a later service that was opened; one
                                 sentence each.
+                              type: array
+                              items:
+                                type: string
+                              x-kubernetes-list-type: atomic
+                            openedLater:
+                              description: 'Earlier name of `laterServices`: it is read, and never written.'
+                              type: array
+                              items:
+                                type: string
+                              x-kubernetes-list-type: atomic
+                            doubts:
+                              description: 'Earlier name of `possibleLaterServices`: it is read, and never written.'
                               type: array
                               items:
                                 type: string
@@ -3262,6 +3283,13 @@ spec:
                         madeOf:
                           description: 'Earlier name of `specDigest`: it is read, and never written.'
                           type: string
+                        doubtful:
+                          description: 'Earlier name of `possiblyOpened`: it is read, and never written.'
+                          type: array
+                          items:
+                            type: integer
+                            format: int64
+                          x-kubernetes-list-type: atomic
                       required:
                       - lineage
                       - volume
@@ -3293,7 +3321,7 @@ spec:
                     description: The proof of the loss.
                     type: array
                     items:
-                      description: What was seen of one node of the configuration.
+                      description: What was observed of one node of the configuration.
                       type: object
                       properties:
                         node:
@@ -3306,7 +3334,7 @@ spec:
                         primary:
                           description: CCF node id of the node that it takes for the primary.
                           type: string
-                        seen:
+                        observation:
                           description: The same in words, with what is known of it.
                           type: string
                         at:
@@ -3316,10 +3344,12 @@ spec:
                         detail:
                           description: What else is known, where it does not answer.
                           type: string
+                        seen:
+                          description: 'Earlier name of `observation`: it is read, and never written.'
+                          type: string
                       required:
                       - at
                       - node
-                      - seen
                     x-kubernetes-list-type: atomic
                   possibleLoss:
                     description: What may be missing, where it cannot be excluded; one sentence each.

@@ -8,7 +8,7 @@ from typing import Any, ClassVar
 
 from pydantic import Field, model_validator
 
-from ccf_operator.api.base import Moment, RecordedTxID, StatusModel
+from ccf_operator.api.base import Moment, RecordedTxID, RenamedStatusModel, StatusModel
 from ccf_operator.api.node_status import StageProgress
 from ccf_operator.api.reasons import KnownReason
 from ccf_operator.api.service_status import (
@@ -66,8 +66,10 @@ class AttemptResult(StrEnum):
     SUPERSEDED = "Superseded"
 
 
-class Survey(StatusModel):
+class Survey(RenamedStatusModel):
     """What the `stage` init container found on a volume, shortened."""
+
+    earlier_names: ClassVar = {"openedLater": "laterServices", "doubts": "possibleLaterServices"}
 
     last_signed: RecordedTxID | None = Field(default=None, description="TxID of the last signature found.")
     service_key: str | None = Field(default=None, description="Public key of the service whose ledger it is.")
@@ -83,12 +85,10 @@ class Survey(StatusModel):
     )
     later_services: list[str] = Field(
         default_factory=list,
-        alias="openedLater",
         description="Public keys of later services that generations beside the ledger show to have been opened.",
     )
     possible_later_services: list[str] = Field(
         default_factory=list,
-        alias="doubts",
         description="Generations beside the ledger that may hold a later service that was opened; one sentence each.",
     )
 
@@ -113,17 +113,16 @@ class VolumeSnapshotRecord(StatusModel):
     problem: str | None = Field(default=None, description="What the API server or the storage driver says against it.")
 
 
-class Candidate(StatusModel):
+class Candidate(RenamedStatusModel):
     """A `Recover` node on a surviving volume."""
 
-    earlier_names: ClassVar = {"madeOf": "specDigest"}
+    earlier_names: ClassVar = {"madeOf": "specDigest", "doubtful": "possiblyOpened"}
 
     volume: str = Field(description="The volume.")
     claim_uid: str | None = Field(default=None, description="UID of the claim when the attempt began.")
     lineage: list[int] = Field(description="The generations it recovers from.")
     possibly_opened: list[int] = Field(
         default_factory=list,
-        alias="doubtful",
         description="Generations of failed attempts that are looked at, for they may hold a service that was opened.",
     )
     generation: int | None = Field(default=None, description="The generation it writes, once its volume is fenced.")
@@ -283,7 +282,7 @@ class RecoveryBase(StatusModel):
     candidates: list[Candidate] = Field(default_factory=list, description="One per surviving volume.")
 
 
-class Attempt(RecoveryBase):
+class Attempt(RecoveryBase, RenamedStatusModel):
     """One disaster recovery: everything it has decided."""
 
     earlier_names: ClassVar = {"unsettled": "baseAttempt", "givenUp": "approvedLoss", "membersOf": "nodeVolumes"}
@@ -369,7 +368,7 @@ class Opening(StrEnum):
     """They had not been asked: the service before it is recovered, unless a volume shows that they had."""
 
 
-class PriorNetwork(StatusModel):
+class PriorNetwork(RenamedStatusModel):
     """A recovered network that was lost before it was known whether its members had opened it.
 
     If they had, it is what must be recovered next; if not, nothing of it counts.

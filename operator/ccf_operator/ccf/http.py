@@ -6,6 +6,7 @@ import asyncio
 import json
 import socket
 import ssl
+from contextlib import suppress
 from typing import NamedTuple
 from urllib.parse import quote
 
@@ -45,6 +46,16 @@ class NodeConnection:
     def __init__(self, host: str, port: int, identity: PeerIdentity) -> None:
         self._host, self._port, self._identity = host, port, identity
         self._streams: tuple[asyncio.StreamReader, asyncio.StreamWriter] | None = None
+        self._certificate: bytes | None = None
+        """What the peer showed in the handshake (DER)."""
+        self._is_taken_over = False
+        """Whether the connection is of an earlier use, and the node has not been heard on it since."""
+
+    def take_over(self, earlier: NodeConnection) -> None:
+        """Go on with the connection of an earlier use, to the node that is expected now, for requests that may be
+        repeated. That it is open proves nothing: `identity` learns of it with the first answer."""
+        self._streams, self._certificate, self._is_taken_over = earlier._streams, earlier._certificate, True
+        earlier._streams = None
 
     @property
     def is_open(self) -> bool:
@@ -69,7 +80,8 @@ class NodeConnection:
             tls: ssl.SSLObject | None = None if writer.is_closing() else writer.get_extra_info("ssl_object")
             if tls is None:
                 raise ConnectionResetError
-            self._identity.admit(tls.getpeercert(binary_form=True))
+            self._certificate = tls.getpeercert(binary_form=True)
+            self._identity.admit(self._certificate)
         except BaseException:
             writer.transport.abort()
             raise
@@ -86,7 +98,17 @@ class NodeConnection:
 
     async def request(self, method: str, path: str) -> Response:
         """One request without a body. Raises Unreadable for an answer without end, NotTheNode, CONNECTION_FAILURES."""
+        if self._is_taken_over and self.is_open:
+            with suppress(*CONNECTION_FAILURES):  # a new connection tells better what has become of the node
+                answer = await self._exchange(method, path)
+                self._is_taken_over = False
+                self._identity.connect()
+                self._identity.admit(self._certificate)
+                return answer
         await self.open()
+        return await self._exchange(method, path)
+
+    async def _exchange(self, method: str, path: str) -> Response:
         assert self._streams is not None
         reader, writer = self._streams
         # Paths hold ids that nodes have told.
@@ -102,7 +124,7 @@ class NodeConnection:
         """End the connection at once; the next request makes another."""
         if self._streams is not None:
             self._streams[1].transport.abort()
-            self._streams = None
+        self._streams, self._is_taken_over = None, False
 
 
 class _Message:

@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 
 from ccf_operator.ccf import response_parsing
 from ccf_operator.ccf.connection_failures import connection_failure, timed_out
+from ccf_operator.ccf.connection_pool import NO_REUSE, ConnectionPool
 from ccf_operator.ccf.http import CONNECTION_FAILURES, NodeConnection, Response, refusal, why
 from ccf_operator.ccf.node_responses import ConnectionFailure, NodeAnswers
 from ccf_operator.ccf.pinned_tls import NotTheNode, PeerIdentity
@@ -34,6 +35,7 @@ async def ask(
     expected_node_id: str | None,
     timeout: float = 2.0,  # noqa: ASYNC109 — what has been obtained when time is up is kept
     so_far: Callable[[NodeAnswers], None] = lambda _answers: None,
+    pool: ConnectionPool = NO_REUSE,
 ) -> NodeAnswers:
     """One poll of the node that serves its `Node`-endorsed interface at host:port, within `timeout` seconds.
 
@@ -47,7 +49,7 @@ async def ask(
     impostor = False
     silence: ConnectionFailure | None = None
     try:
-        with closing(NodeConnection(host, port, identity)) as connection:
+        with pool.connection(host, port, identity) as connection:
             async with asyncio.timeout(timeout):
                 for question in _QUESTIONS:
                     try:

@@ -49,7 +49,7 @@ class PeerIdentity:
     """The node id that peers must prove; with None expected, the first peer fixes it."""
 
     def __init__(self, expected: str | None) -> None:
-        self._expected = expected
+        self.expected = expected
         self.connected = False
         self.proven: str | None = None
         self.certificate_expires_at: datetime | None = None
@@ -63,10 +63,10 @@ class PeerIdentity:
         if certificate is None:
             raise BadCertificate("the peer sent no certificate")
         found = node_id(certificate)
-        if self._expected is None:
-            self._expected = found
-        if found != self._expected:
-            raise NotTheNode(self._expected, found)
+        if self.expected is None:
+            self.expected = found
+        if found != self.expected:
+            raise NotTheNode(self.expected, found)
         self.proven, self.certificate_expires_at = found, certificate_ends_at(certificate)
 
 

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any, cast
 
 import kopf
 
 from ccf_operator.ccf import node_client
+from ccf_operator.ccf.connection_pool import ConnectionPool
+from ccf_operator.ccf.governance.reader import ask_governance
 from ccf_operator.controller import health
 from ccf_operator.controller.awaited_config_maps import AwaitedConfigMaps
 from ccf_operator.controller.backup_schedules import BackupSchedules
@@ -201,7 +204,8 @@ class Operator:
             observer=Observer(
                 self._gateway,
                 member=member,
-                ask=self.metrics.counting_polls(node_client.ask),
+                ask=self.metrics.counting_polls(partial(node_client.ask, pool=ConnectionPool())),
+                ask_governance=partial(ask_governance, pool=ConnectionPool()),
                 cluster_domain=settings.cluster_domain,
                 stage_image=settings.image,
                 clock=self.clock,

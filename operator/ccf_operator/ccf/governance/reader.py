@@ -7,11 +7,11 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator, Iterable
-from contextlib import closing
 from dataclasses import dataclass, replace
 from typing import Protocol
 
 from ccf_operator.ccf import response_parsing
+from ccf_operator.ccf.connection_pool import NO_REUSE, ConnectionPool
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.ccf.governance.state import GovernanceState, MemberState, ProposalRow, ProposalState
 from ccf_operator.ccf.http import CONNECTION_FAILURES, NodeConnection, Response, refusal, why
@@ -72,6 +72,7 @@ async def ask_governance(
     *,
     expected_node_id: str,
     timeout: float = 2.0,  # noqa: ASYNC109 — what has been obtained when time is up is kept
+    pool: ConnectionPool = NO_REUSE,
 ) -> GovernanceState:
     """What the node that serves its `Node`-endorsed interface at host:port says of members and open proposals.
 
@@ -80,7 +81,7 @@ async def ask_governance(
     """
     said = GovernanceState()
     try:
-        with closing(NodeConnection(host, port, PeerIdentity(expected_node_id))) as connection:
+        with pool.connection(host, port, PeerIdentity(expected_node_id)) as connection:
             async with asyncio.timeout(timeout):
                 async for so_far in _all_of(_Node(connection)):
                     said = so_far

@@ -40,6 +40,7 @@ class Recorder:
     """Watches one namespace while the context is open; who waits is woken by each event."""
 
     kubectl: Kubectl
+    kinds: tuple[str, ...] = KINDS
     events: list[WatchEvent] = field(default_factory=list)
     """All that has been seen, in the order of its arrival; only ever grows."""
     _changed: threading.Condition = field(default_factory=threading.Condition)
@@ -47,7 +48,7 @@ class Recorder:
     _threads: list[threading.Thread] = field(default_factory=list)
 
     def __enter__(self) -> Recorder:
-        for kind in KINDS:
+        for kind in self.kinds:
             process = subprocess.Popen(
                 [
                     *(self.kubectl.program, "--namespace", self.kubectl.namespace),

@@ -12,6 +12,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -19,6 +20,7 @@ sys.path.append(str(Path(__file__).parents[2] / "tests"))
 
 from e2e.bench.earlier_operator import EARLIER, earlier_operator
 from e2e.bench.filled_network import NEVER, fill_ledger, main, new_network, open_with_ledger, snapshot_interval
+from e2e.bench.recorder import Recorder, WatchEvent
 from e2e.harness.cli_user import CliUser, prepare_cli_user
 from e2e.harness.consortium import Consortium
 from e2e.harness.environment import Environment
@@ -35,7 +37,7 @@ def measure(environment: Environment, size: int) -> Iterator[str]:
         bank.spec["pods"] = {"hostSpread": "Preferred"}
         add_operator_member(bank, environment)
         open_with_ledger(bank, size, snapshot_interval(size))
-        yield f"rollout: {_timed(bank, lambda: bank.kubectl.apply(bank.manifest(historicalCacheSoftLimit='500MB')))}"
+        yield f"rollout: {_timed(bank, lambda _: bank.kubectl.apply(bank.manifest(historicalCacheSoftLimit='500MB')))}"
     with earlier_operator(environment), new_network(environment) as bank, tempfile.TemporaryDirectory() as keys:
         bank.spec["pods"] = {"hostSpread": "Preferred"}
         bank.consortium = Consortium(threshold=1, members=[generate_member("alice")])
@@ -44,33 +46,40 @@ def measure(environment: Environment, size: int) -> Iterator[str]:
         bank.open()
         fill_ledger(bank, size)
         at = prepare_cli_user(bank, Path(keys))
-        yield f"script: {_timed(bank, lambda: _replace_by_hand(at))}"
+        yield f"script: {_timed(bank, partial(_replace_by_hand, at))}"
 
 
-def _timed(bank: Network, replace: Callable[[], object]) -> str:
+def _timed(bank: Network, replace: Callable[[Recorder], object]) -> str:
     old = set(bank.trusted())
 
-    def are_replaced(status: dict[str, Any]) -> bool:
+    def replaced_at(events: list[WatchEvent]) -> float | None:
         """A node may serve before it has all of the ledger: only those that have caught up count."""
-        return status["readyNodes"] == "3/3" and len(now := set(bank.trusted())) == 3 and not now & old
+        if not events or events[-1].object["status"]["readyNodes"] != "3/3":
+            return None
+        return events[-1].at if len(now := set(bank.trusted())) == 3 and not now & old else None
 
-    with bank.writer:
+    # A watch, as in `make bench`: to ask five times a second takes a share of the processors from what is measured.
+    with bank.writer, Recorder(bank.kubectl, ("ccfnetworks",)) as recorder:
         began = time.monotonic()
-        replace()
-        bank.wait_for("three new nodes serve, and have caught up", are_replaced, WITHIN)
-        took = time.monotonic() - began
+        replace(recorder)
+        took = recorder.wait_for("three new nodes serve, and have caught up", replaced_at, within=WITHIN) - began
         bank.check_nothing_is_missing()
     return f"{took:.1f} s; longest pause of commits {bank.writer.longest_pause():.1f} s"
 
 
-def _replace_by_hand(at: CliUser) -> None:
+def _replace_by_hand(at: CliUser, recorder: Recorder) -> None:
     bank, proposal = at.bank, at.keys / "remove.json"
     old = [record["nodeId"] for record in bank.records()]
+
+    def wait_for(what: str, check: Callable[[dict[str, Any]], bool]) -> None:
+        """The status is read at each event: the last event may be of before what the script has just done."""
+        recorder.wait_for(what, lambda _events: check(bank.status()) or None, within=WITHIN)
+
     bank.kubectl.apply(bank.manifest(nodes=4))
     for node in old:
-        bank.wait_for("a node waits", lambda status: "transition_node_to_trusted" in status.get("nextStep", ""), WITHIN)
+        wait_for("a node waits", lambda status: "transition_node_to_trusted" in status.get("nextStep", ""))
         at.member("alice", "trust")
-        bank.wait_for("it serves", lambda status: status["readyNodes"] == "4/4", WITHIN)
+        wait_for("it serves", lambda status: status["readyNodes"] == "4/4")
         proposal.write_text(json.dumps({"actions": [{"name": "remove_node", "args": {"node_id": node}}]}))
         at.member("alice", "propose", str(proposal))
     bank.kubectl.apply(bank.manifest())

@@ -110,7 +110,8 @@ def _answer(raw: Mapping[str, Any]) -> Answer:
 
 
 def _tls_failure(text: str) -> str:
-    return "end of file in the handshake" if "UNEXPECTED_EOF" in text or "EndOfStream" in text else text
+    ends = ("UNEXPECTED_EOF", "EndOfStream", "SSLZeroReturnError")  # the last is that of Debian 12's Python, 3.11.2
+    return "end of file in the handshake" if any(words in text for words in ends) else text
 
 
 def of_failure(error: Exception) -> Answer:

@@ -43,7 +43,7 @@ class Observed:
 
 
 class Consortium(Protocol):
-    """Nodes by name, and what can happen to them. `leader` in place of a name is whoever leads."""
+    """Nodes by name, and what can happen to them."""
 
     async def start(self, name: str) -> None: ...
     async def join(self, name: str, target: str) -> None: ...
@@ -100,9 +100,6 @@ class Model:
     ccf: Ccf = field(default_factory=Ccf)
     last_write: TxID | None = None
 
-    def _one(self, name: str) -> Process:
-        return self._leading() if name == "leader" else self.ccf.processes[name]
-
     def _leading(self) -> Process:
         [leader] = filter(None, (self.ccf.leader(key) for key in self._services()))
         return leader
@@ -119,8 +116,8 @@ class Model:
         self._settle()
 
     async def join(self, name: str, target: str) -> None:
-        certificate = f"PEM {ccf_model.service_of(self._one(target).log)}"
-        self.ccf.join(name, self._one(target).pod, certificate, Generation(0))
+        certificate = f"PEM {ccf_model.service_of(self.ccf.processes[target].log)}"
+        self.ccf.join(name, self.ccf.processes[target].pod, certificate, Generation(0))
         self._settle()
 
     async def open(self) -> None:
@@ -131,8 +128,8 @@ class Model:
 
     async def change(self, *, trust: Iterable[str] = (), remove: Iterable[str] = ()) -> None:
         leader = self._leading()
-        added = {self._one(name).node_id for name in trust}
-        gone = {self._one(name).node_id for name in remove}
+        added = {self.ccf.processes[name].node_id for name in trust}
+        gone = {self.ccf.processes[name].node_id for name in remove}
         self.ccf.change_nodes(leader, (leader.nodes() | added) - gone)
         self._settle()
 
@@ -143,12 +140,12 @@ class Model:
         self._settle()
 
     async def kill(self, *names: str) -> None:
-        for process in [self._one(name) for name in names]:
+        for process in [self.ccf.processes[name] for name in names]:
             process.alive = False
         self._settle()
 
     async def cut(self, name: str) -> None:
-        self._one(name).side = 1
+        self.ccf.processes[name].side = 1
         self._settle()
 
     async def heal(self) -> None:
@@ -157,7 +154,7 @@ class Model:
         self._settle()
 
     async def recover(self, name: str, of: str) -> None:
-        base = self._one(of).log
+        base = self.ccf.processes[of].log
         self.ccf.recover(name, base, Generation(len(base)))
         self._settle()
 
@@ -167,7 +164,7 @@ class Model:
         self._settle()
 
     async def delete_row(self, name: str) -> None:
-        self.ccf.rows_gone.add(self._one(name).node_id)
+        self.ccf.rows_gone.add(self.ccf.processes[name].node_id)
         self._settle()
 
     def observe(self) -> dict[str, Observed]:
@@ -195,8 +192,9 @@ class Simulated:
     def living(self) -> dict[str, RunningNode]:
         return {name: one for name, one in self.sandbox.nodes.items() if name not in self.dead}
 
-    async def _one(self, name: str) -> RunningNode:
-        return await self._leading() if name == "leader" else self.sandbox.nodes[name]
+    async def name_of_leader(self) -> str:
+        leader = await self._leading()
+        return next(name for name, node in self.sandbox.nodes.items() if node is leader)
 
     async def _leading(self) -> RunningNode:
         """The one that is believed by most of the living."""
@@ -227,7 +225,7 @@ class Simulated:
         await self._made((await self.sandbox.start(name)).name)
 
     async def join(self, name: str, target: str) -> None:
-        await self.sandbox.join(name, await self._one(target))
+        await self.sandbox.join(name, self.sandbox.nodes[target])
 
     async def open(self) -> None:
         leader = await self._leading()
@@ -237,8 +235,10 @@ class Simulated:
 
     async def change(self, *, trust: Iterable[str] = (), remove: Iterable[str] = ()) -> None:
         valid_from = gov_api.certificate_time(time.time())
-        actions = [gov_api.transition_node_to_trusted((await self._one(one)).node.node_id, valid_from) for one in trust]
-        actions += [gov_api.remove_node((await self._one(one)).node.node_id) for one in remove]
+        actions = [
+            gov_api.transition_node_to_trusted(self.sandbox.nodes[one].node.node_id, valid_from) for one in trust
+        ]
+        actions += [gov_api.remove_node(self.sandbox.nodes[one].node.node_id) for one in remove]
         await self.sandbox.propose(await self._leading(), *actions)
 
     async def write(self) -> None:
@@ -247,12 +247,12 @@ class Simulated:
         self.last_write = TxID.parse(passed.transaction_id)
 
     async def kill(self, *names: str) -> None:
-        for one in [await self._one(name) for name in names]:
+        for one in [self.sandbox.nodes[name] for name in names]:
             one.node.kill()
             self.dead.add(one.name)
 
     async def cut(self, name: str) -> None:
-        apart = await self._one(name)
+        apart = self.sandbox.nodes[name]
         for one in self.living.values():
             if one is not apart:
                 one.node.links.cut.add(apart.node.node_id)

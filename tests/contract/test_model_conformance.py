@@ -50,7 +50,9 @@ async def test_the_same_events_come_to_the_same_answers(script: tuple[tuple[str,
     model, sandbox = Model(), Sandbox(tmp_path, election_timeout=0.6)
     simulated = Simulated(sandbox)
     try:
-        for step in script:
+        for scripted in script:
+            # On a busy machine simulated nodes hold elections that the model does not: both lose the same node.
+            step = tuple([await simulated.name_of_leader() if word == "leader" else word for word in scripted])
             await _do(model, step)
             await _do(simulated, step)
             await _come_to(simulated, model.observe(), step)

@@ -58,7 +58,7 @@ def start(api: Api, programs: Path) -> None:
     wait_until(
         lambda: all(one["spec"].get("drivers") for one in api.get(f"{_STORAGE}/csinodes")["items"]),
         "the registration of the CSI driver",
-        60,
+        180,  # a kubelet that was restarted has tried the dead socket in vain, and pauses for up to 122 s
     )
 
 

@@ -18,6 +18,8 @@ from ccf_operator.model import names
 from ccf_operator.model.identity import BadCertificate
 
 LARGEST_ANSWER = 4 * 1024 * 1024
+TAKEN_OVER_SECONDS = 1.0
+"""How long the first answer on a connection of an earlier use is waited for: a firewall or proxy may have lost it."""
 CONNECTION_FAILURES = (OSError, BadCertificate, httptools.HttpParserError, httptools.HttpParserUpgrade)
 """How a node fails to answer."""
 
@@ -100,7 +102,8 @@ class NodeConnection:
         """One request without a body. Raises Unreadable for an answer without end, NotTheNode, CONNECTION_FAILURES."""
         if self._is_taken_over and self.is_open:
             with suppress(*CONNECTION_FAILURES):  # a new connection tells better what has become of the node
-                answer = await self._exchange(method, path)
+                async with asyncio.timeout(TAKEN_OVER_SECONDS):
+                    answer = await self._exchange(method, path)
                 self._is_taken_over = False
                 self._identity.connect()
                 self._identity.admit(self._certificate)

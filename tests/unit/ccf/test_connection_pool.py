@@ -57,6 +57,14 @@ async def test_a_node_that_hangs_is_not_reached_for_an_open_connection(tmp_path:
         assert (answers.reached, answers.node_id) == (False, None)
 
 
+async def test_a_connection_that_leads_nowhere_any_more_is_given_up_for_a_new_one(tmp_path: Path) -> None:
+    lost: list[None] = []
+    async with serve(tmp_path, lambda path, own: lost.pop() if lost else committed(path, own)) as served:
+        await poll(served, pool := ConnectionPool(FOR_EVER))
+        lost.append(None)
+        assert ((await poll(served, pool, 5)).commit, served.connections) == (TxID(4, 7), 2)
+
+
 async def test_a_node_that_has_ended_refuses_whatever_became_of_its_connection(tmp_path: Path) -> None:
     has_ended = False
     async with serve(tmp_path, lambda path, own: b"" if has_ended else committed(path, own)) as served:

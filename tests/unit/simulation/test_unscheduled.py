@@ -64,3 +64,17 @@ def test_a_candidate_is_made_anew_while_the_same_is_asked_of_a_person() -> None:
         assert (history.status.attempt.phase, history.status.attempt.token) == asked
     assert len(unscheduled(history) - before) == 2
     ends_whole(history)
+
+
+def test_a_rollout_that_is_paused_is_not_blamed_for_a_dead_node_whose_successor_finds_no_machine() -> None:
+    history = opened()
+    cordon_all_but(history)
+    history.roll_out(paused=True)
+    history.settle()
+    kill(history, names(history)[2])
+    history.settle()
+    for _ in range(4):
+        miss_deadline(history)
+    assert history.status.rollout is not None
+    assert (history.status.rollout.failure, history.status.join_failures) == (None, None)
+    assert len(unscheduled(history)) == 1

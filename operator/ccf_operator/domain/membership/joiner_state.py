@@ -11,7 +11,6 @@ from datetime import timedelta
 from enum import Enum, auto
 
 from ccf_operator.api.node_status import NodeRecord, PodState, StopReason
-from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.status import JoinFailures
 from ccf_operator.ccf.failure_log import refused_attestation
 from ccf_operator.ccf.states import StartupState
@@ -177,7 +176,7 @@ def _judge_overdue(context: ReadOnlyContext, record: NodeRecord) -> JoinerState:
     if record.state is not PodState.UNSCHEDULED:
         return JoinerState.NOT_STARTED
     rollout = context.status.rollout
-    if context.status.attempt is None and rollout is not None and rollout.phase is not RolloutPhase.COMPLETE:
+    if context.status.attempt is None and rollout is not None and rollout.is_progressing:
         return JoinerState.UNSCHEDULED_IN_ROLLOUT
     return JoinerState.UNSCHEDULED
 

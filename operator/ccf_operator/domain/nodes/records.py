@@ -150,7 +150,8 @@ def _update_end(context: ReadOnlyContext, record: Mutable[NodeRecord]) -> list[E
         return []
     if ended is None or (heard and by_word) or (before is not None and ended.evidence is before.evidence):
         return []  # nothing is proven, or no more than before
-    ended = ended.model_copy(update={"disruption": disruption_of(context, record)})
+    disruption = disruption_of(context, record) or (before.disruption if before is not None else None)
+    ended = ended.model_copy(update={"disruption": disruption})
     record.ended, record.serving = ended, False
     return [Event("NodeEnded", f"{record.name} has ended ({describe_termination(ended)})", warning=record.stop is None)]
 

@@ -1,4 +1,4 @@
-"""Doing what was decided: each effect, once the status that licenses it is written.
+"""Doing what was decided: each effect, once the status that licenses it is written (`loop.NetworkLoop.reconcile`).
 
 Every effect can be done twice with the same outcome. One that fails does not stop the others; it is asked for again at
 the next pass.

@@ -3,6 +3,8 @@
 CCF trusts who joins a recovering service at once and sends it the ledger after that (CCF facts §7.1, §8.8). A joiner
 stands for election only with a configuration that it is part of, and needs a majority of every one that it does not
 know to be replaced. Without a primary it learns nothing more.
+
+What becomes of a single joiner, such as one that was rolled back, is in `membership/joiner_state.py`.
 """
 
 from __future__ import annotations

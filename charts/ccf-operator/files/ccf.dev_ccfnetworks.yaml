@@ -1790,6 +1790,9 @@ spec:
                     items:
                       type: string
                     x-kubernetes-list-type: atomic
+                  errno:
+                    description: 'With RemoveObstacle, of a volume that is full or too full: `ENOSPC`.'
+                    type: string
                   missingBytes:
                     description: 'With RemoveObstacle, of a volume that is too full: how many bytes more must be free.'
                     type: integer
@@ -3801,6 +3804,9 @@ spec:
                         type: string
                     required:
                     - image
+                  fromStorageClass:
+                    description: Storage class of the old nodes' volumes, where the spec has named another.
+                    type: string
                   generation:
                     description: Generation of the spec when it began.
                     type: integer
@@ -3879,6 +3885,10 @@ spec:
                         type: string
                       resumedAt:
                         description: '`spec.rollout.resumedAt` then: the rollout goes on once that is another.'
+                        type: string
+                      storageClass:
+                        description: '`spec.storage.storageClassName` then, where nothing else was new: the rollout goes on
+                          once that is another.'
                         type: string
                     required:
                     - message

@@ -61,6 +61,9 @@ class RequiredAction(StatusModel):
         default_factory=list,
         description="What it is about, where that has names: nodes, other objects as `Kind name`, or a proposal.",
     )
+    errno: str | None = Field(
+        default=None, description="With RemoveObstacle, of a volume that is full or too full: `ENOSPC`."
+    )
     missing_bytes: int | None = Field(
         default=None, description="With RemoveObstacle, of a volume that is too full: how many bytes more must be free."
     )

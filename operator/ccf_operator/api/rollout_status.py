@@ -118,6 +118,11 @@ class RolloutFailure(StatusModel):
     resumed_at: str | None = Field(
         default=None, description="`spec.rollout.resumedAt` then: the rollout goes on once that is another."
     )
+    storage_class: str | None = Field(
+        default=None,
+        description="`spec.storage.storageClassName` then, where nothing else was new: the rollout goes on once that "
+        "is another.",
+    )
 
 
 class RolloutStatus(StatusModel):
@@ -125,6 +130,9 @@ class RolloutStatus(StatusModel):
 
     previous: Revision = Field(alias="from", description="What the nodes were made of that it replaces.")
     to: Revision = Field(description="What the spec asks for.")
+    from_storage_class: str | None = Field(
+        default=None, description="Storage class of the old nodes' volumes, where the spec has named another."
+    )
     generation: int | None = Field(default=None, description="Generation of the spec when it began.")
     total: int = Field(description="How many nodes the service should have.")
     done: int = Field(default=0, description="How many of its nodes need not be replaced, or not any more.")

@@ -36,11 +36,7 @@ def abort_patch(network: Network) -> Patch:
             "to go back, change the spec: kubectl edit ccf",
         )
     if rollout.rollback and rollout.failure is None:
-        raise Failure(
-            Exit.REFUSED,
-            f"the rollout of {network.name} goes back already, to {rollout.to.image}",
-            f"see how far it is: kubectl ccf rollout status {network.name}",
-        )
+        raise _goes_back_already(network, rollout.to.image)
     if (refused := refused_return(network.status, rollout.previous.image)) is not None:
         raise Failure(Exit.REFUSED, *_no_way_back(network, rollout, refused))
     changed: Patch = {}
@@ -55,6 +51,11 @@ def abort_patch(network: Network) -> Patch:
         changed["image"] = rollout.previous.image
     if rollout.previous.command != rollout.to.command:
         changed["command"] = rollout.previous.command
+    if rollout.from_storage_class:
+        if rollout.from_storage_class != (network.spec.get("storage") or {}).get("storageClassName"):
+            changed["storage"] = {"storageClassName": rollout.from_storage_class}
+        elif not changed:
+            raise _goes_back_already(network, f"storage class {rollout.from_storage_class}")
     if not changed:
         raise Failure(
             Exit.REFUSED,
@@ -62,6 +63,14 @@ def abort_patch(network: Network) -> Patch:
             f"take the last change of the spec back: kubectl edit ccf {network.name}",
         )
     return {"spec": {**changed, "rollout": {"paused": False}}}
+
+
+def _goes_back_already(network: Network, to: str) -> Failure:
+    return Failure(
+        Exit.REFUSED,
+        f"the rollout of {network.name} goes back already, to {to}",
+        f"see how far it is: kubectl ccf rollout status {network.name}",
+    )
 
 
 def _merge_patch(now: Patch, wanted: Patch) -> Patch:

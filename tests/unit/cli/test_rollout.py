@@ -49,6 +49,15 @@ def test_to_abort_twice_does_not_name_again_what_was_aborted() -> None:
     assert abort_patch(network(back))["spec"]["image"] == "ccf:8"
 
 
+def test_to_abort_names_the_storage_class_of_before_once() -> None:
+    moving = rollout(to=OLD, from_storage_class="old")
+    assert abort_patch(network(moving, storage={"storageClassName": "typo"})) == {
+        "spec": {"storage": {"storageClassName": "old"}, "rollout": {"paused": False}}
+    }
+    with pytest.raises(Failure, match="goes back already, to storage class old"):
+        abort_patch(network(moving, storage={"storageClassName": "old"}))
+
+
 def test_there_is_no_way_back_to_an_older_major_version_once_the_newer_has_joined() -> None:
     images = [ImageRecord(image="ccf:7", at=at(0), version="6.0.28"), ImageRecord(image="ccf:8", at=at(0))]
     observed = network(rollout())

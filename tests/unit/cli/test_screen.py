@@ -8,7 +8,7 @@ from rich.cells import cell_len
 
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.status import Condition, NetworkStatus, Phase
-from ccf_operator.api.volume_status import LedgerCheck
+from ccf_operator.api.volume_status import LedgerCheck, UnusedClaims
 from ccf_operator.cli.formatting import shorten
 from ccf_operator.cli.output import Fitted
 from ccf_operator.cli.screen import screen
@@ -61,6 +61,13 @@ def test_names_that_do_not_fit_lose_the_networks_name_alike() -> None:
         assert volume.name in wide
     assert re.search(r"…-0f1e2-\d  .*ip-10-42-117-0\.…", narrow)
     assert "…-0f1e2" not in wide
+
+
+def test_claims_that_nobody_uses_are_shown_with_the_command_that_removes_them() -> None:
+    observed = observe(phases.running())
+    assert "nobody uses:" not in shown(observed, 160)
+    observed.network.status.unused_claims = UnusedClaims(names=["v-j", "v-k"], command="kubectl delete pvc v-j v-k")
+    assert "nobody uses: v-j, v-k; to remove: kubectl delete pvc v-j v-k" in " ".join(shown(observed, 160).split())
 
 
 def test_what_scrubbing_has_found_stands_beside_each_volume() -> None:

@@ -287,7 +287,7 @@ class History:
                 raise Violation(f"{effect.pod} is let go, and the ledger that it holds goes along")
         match effect:
             case fx.CreateClaim(volume):
-                self.cluster.create_claim(volume)
+                self.cluster.create_claim(volume, self.spec.storage.storage_class_name)
             case fx.RecreateClaim(volume, persistent_volume):
                 self.cluster.reclaim(volume, persistent_volume)
             case fx.ApplyIdentity(instead_of):

@@ -43,6 +43,8 @@ CRASHING_IMAGE = "ccf:7-crashes"
 """An image that can be pulled, and whose nodes give up as soon as they start."""
 PULLED = frozenset({*IMAGES, CRASHING_IMAGE})
 """All that can be pulled."""
+STORAGE_CLASSES = ("standard", "fast")
+"""Those that exist, the default first."""
 FIRST_UID = "0f1e2d3c-0000-0000-0000-000000000000"
 
 
@@ -155,6 +157,7 @@ class Claim:
     """A survey finds that only so many entries are whole."""
     foreign: bool = False
     """Another hand has put something there."""
+    storage_class: str = STORAGE_CLASSES[0]
     deleting: bool = False
     retained: bool = True
     """Whether its volume stays when it goes."""
@@ -219,12 +222,13 @@ class Kubernetes:
 
     # What the operator does
 
-    def create_claim(self, name: str) -> None:
+    def create_claim(self, name: str, storage_class: str | None = None) -> None:
         if name not in self.claims:
             others = sum(volume == name for volume in self.provisioned)
             self.provisioned.append(name)
             volume = f"pv-{name}" if others == 0 else f"pv-{name}.{others}"
             self.claims[name] = Claim(self._uid(), self.network_uid, name=name, volume=volume)
+            self.claims[name].storage_class = storage_class or STORAGE_CLASSES[0]
 
     def reclaim(self, name: str, volume: str) -> None:
         if name not in self.claims:
@@ -406,6 +410,8 @@ class Kubernetes:
     def _schedule(self, pod: Pod) -> None:
         claim = self.claims.get(pod.volume)
         if pod.machine is not None or pod.deleting or claim is None or claim.deleting or claim.waits_for or claim.lost:
+            return
+        if claim.storage_class not in STORAGE_CLASSES:
             return
         held = {
             p.machine
@@ -692,6 +698,7 @@ class Kubernetes:
                 {labels.NETWORK_UID: claim.network_uid},
                 dict(claim.annotations),
                 deleting=claim.deleting,
+                storage_class=claim.storage_class,
             )
             for name, claim in self.claims.items()
         }

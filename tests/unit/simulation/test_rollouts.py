@@ -13,7 +13,7 @@ from ccf_operator.api.status import Phase
 from unit.simulation import scenarios
 from unit.simulation.governed import GovernedHistory, opened
 from unit.simulation.history import History
-from unit.simulation.kubernetes_model import CRASHING_IMAGE, IMAGES
+from unit.simulation.kubernetes_model import CRASHING_IMAGE, IMAGES, STORAGE_CLASSES
 from unit.simulation.platform_events import BROKEN_IMAGE
 from unit.simulation.scenarios import commits, ends_whole, kill, names
 
@@ -207,6 +207,15 @@ def test_a_node_that_lags_for_long_is_replaced(image: str) -> None:
 def test_members_are_asked_for_one_proposal_for_each_step() -> None:
     history = scenarios.opened()
     history.correct_image(NEW)
+    history.settle()
+    nodes = set(history.cluster.pods)
+    history.pass_time(3600)
+    history.settle()
+    rollout = history.status.rollout
+    assert rollout is not None
+    assert (rollout.phase, rollout.generation, rollout.done) == (RolloutPhase.REPLACING_NODE, history.generation, 0)
+    assert rollout.message.startswith("it waits for the members")
+    assert set(history.cluster.pods) == nodes, "nothing goes on while members do not answer"
     steps = 0
     while phase_of(history) is not RolloutPhase.COMPLETE:
         history.settle()
@@ -218,6 +227,34 @@ def test_members_are_asked_for_one_proposal_for_each_step() -> None:
     assert steps == 4, "the last old node is the one through which the last new one joins: it goes by itself"
     assert images(history) == {NEW}
     scenarios.ends_whole(history)
+
+
+def name_storage_class(history: History, name: str) -> None:
+    storage = history.spec.storage.model_copy(update={"storage_class_name": name})
+    history.spec = history.spec.model_copy(update={"storage": storage})
+
+
+@pytest.mark.parametrize("corrected", STORAGE_CLASSES, ids=["taken back", "corrected"])
+def test_a_mistyped_storage_class_stops_the_rollout_until_another_is_named(corrected: str) -> None:
+    history = opened()
+    history.correct_image(NEW)  # an image of before is on record then, to which nothing may go back
+    serves_until_rolled_out(history)
+    before = names(history)
+    name_storage_class(history, "fats")
+    for _ in range(40):
+        history.pass_time(130)
+        history.reconcile()
+    assert (phase_of(history), history.status.reason) == (RolloutPhase.STOPPED, "RolloutStopped")
+    assert "go back to storage class standard: kubectl ccf rollout abort bank" in history.status.next_step
+    assert (names(history), history.status.fallback) == (before, None)
+    name_storage_class(history, corrected)
+    serves_until_rolled_out(history)
+    ends_whole(history)
+    used = {history.cluster.pods[name].volume for name in names(history)}
+    assert {history.cluster.claims[volume].storage_class for volume in used} == {corrected}
+    mistyped = [name for name, claim in history.cluster.claims.items() if claim.storage_class == "fats"]
+    assert history.status.unused_claims is not None
+    assert history.status.unused_claims.names == mistyped
 
 
 def test_an_image_that_does_not_start_stops_the_rollout_and_others_keep_the_quorum() -> None:

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterable, Sequence
 from datetime import datetime
 
 from ccf_operator.api.attempt_status import Attempt
-from ccf_operator.api.obstacle_status import Obstacle, ObstacleSource
+from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource
 from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
 from ccf_operator.domain.presentation.next_step import NextStep
 from ccf_operator.domain.presentation.obstacle_advice import advice
@@ -25,6 +25,8 @@ LONGEST_MESSAGE = 400
 """Characters of an obstacle's message."""
 
 _ORDER = list(ObstacleSource)
+
+_NO_SPACE = frozenset({ObstacleReason.VOLUME_FULL, ObstacleReason.VOLUME_TOO_FULL})
 
 
 def updated_obstacles(known: Iterable[Obstacle], found: Iterable[Obstacle]) -> list[Obstacle]:
@@ -100,6 +102,10 @@ def advise_on_obstacles(obstacles: Sequence[Obstacle], namespace: str) -> NextSt
         return None
     first = obstacles[0]
     required = RequiredAction(
-        actor=Actor.PERSON, kind=ActionKind.REMOVE_OBSTACLE, targets=[first.object], missing_bytes=first.missing_bytes
+        actor=Actor.PERSON,
+        kind=ActionKind.REMOVE_OBSTACLE,
+        targets=[first.object],
+        errno="ENOSPC" if first.reason in _NO_SPACE else None,
+        missing_bytes=first.missing_bytes,
     )
     return NextStep(advice(obstacles, namespace), required)

@@ -96,5 +96,8 @@ def _end(context: ReadOnlyContext, rollout: RolloutStatus) -> NextStep:
         words = f"name another image in spec.image: nodes of {rollout.previous.image} cannot join any more; {again}"
         return for_person(words, ActionKind.END_ROLLOUT)
     back = plugin.does("rollout abort")
-    words = f"correct the spec, or go back to {rollout.previous.image}: {back}; {again}"
+    before = rollout.previous.image
+    if rollout.from_storage_class and rollout.previous.is_same(rollout.to):
+        before = f"storage class {rollout.from_storage_class}"
+    words = f"correct the spec, or go back to {before}: {back}; {again}"
     return for_person(words, ActionKind.END_ROLLOUT, command=back)

@@ -23,6 +23,19 @@ def find_failure(context: ReadOnlyContext, since: datetime, trusted: Set[str] = 
     `since`: when the rollout began, or was resumed. `trusted`: CCF ids of the nodes of the service.
     """
     found = _crash(context, since, trusted) or _lag(context, since) or _failures_to_join(context, since)
+    return _as_failure(context, found)
+
+
+def find_storage_class_failure(context: ReadOnlyContext, since: datetime) -> RolloutFailure | None:
+    """The same where only the storage class is new. Old and new nodes are of one revision then, so that one crashes or
+    lags says nothing."""
+    failure = _as_failure(context, _failures_to_join(context, since))
+    if failure is None:
+        return None
+    return failure.model_copy(update={"storage_class": context.spec.storage.storage_class_name})
+
+
+def _as_failure(context: ReadOnlyContext, found: tuple[str | None, str] | None) -> RolloutFailure | None:
     if found is None:
         return None
     node, why = found

@@ -134,13 +134,13 @@ def _refusal(context: ReadOnlyContext) -> Refused | None:
 def _rollout_failure(context: ReadOnlyContext) -> RolloutFailure | None:
     """Why the rollout of just what the spec asks for has stopped, unless a person has had it tried again.
 
-    A rollout that goes back to what has run says nothing against that.
+    A rollout that goes back to what has run says nothing against that, nor does one that a storage class has stopped.
     """
     rollout = context.status.rollout
     failure = rollout.failure if rollout is not None else None
     if failure is None or failure.revision != context.revision or (rollout is not None and rollout.rollback):
         return None
-    return failure if failure.resumed_at == context.spec.rollout.resumed_at else None
+    return failure if failure.resumed_at == context.spec.rollout.resumed_at and failure.storage_class is None else None
 
 
 def _joined(context: ReadOnlyContext) -> list[Revision]:

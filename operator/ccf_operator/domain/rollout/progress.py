@@ -14,6 +14,7 @@ from ccf_operator.api.rollout_status import Revision, RolloutFailure, RolloutPha
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.ccf.versions.upgrades import Refusal, Refused
 from ccf_operator.domain.changes import Update
+from ccf_operator.domain.cluster.expansion import is_of_another_class
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import service_joiners
 from ccf_operator.domain.membership.reconfiguration import Replacement, next_replacement
@@ -25,7 +26,13 @@ from ccf_operator.domain.nodes.unreported import unreported_end
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.rollout.drained_machines import describe_obstructed_drain, drained_machines
-from ccf_operator.domain.rollout.failures import awaits_permission, describe_failure_to_join, find_failure, has_way_back
+from ccf_operator.domain.rollout.failures import (
+    awaits_permission,
+    describe_failure_to_join,
+    find_failure,
+    find_storage_class_failure,
+    has_way_back,
+)
 from ccf_operator.domain.rollout.revisions import (
     is_to_be_rolled_back,
     nodes_to_replace,
@@ -179,6 +186,7 @@ def updated_rollout(context: ReadOnlyContext, observed: ServiceView, left: Nodes
         disrupted = "".join(f"; {r.name}: {why}" for r in old if (why := describe_disruption(context, r)) is not None)
         words = f"{len(old)} nodes are replaced, one at a time: {describe_revisions(rollout)}{unhealthy}{disrupted}"
         events.append(Event("RolloutStarted", words))
+    rollout.from_storage_class = rollout.from_storage_class or _other_storage_class(context, observed.trusted)
     if _is_resumed(context, rollout):
         rollout.failure, rollout.started_at = None, context.now
         events.append(Event("RolloutResumed", "new nodes are tried again"))
@@ -204,7 +212,17 @@ def _goes_on(context: ReadOnlyContext, rollout: RolloutStatus) -> bool:
 
 
 def _is_resumed(context: ReadOnlyContext, rollout: RolloutStatus) -> bool:
-    return rollout.failure is not None and rollout.failure.resumed_at != context.spec.rollout.resumed_at
+    if (failure := rollout.failure) is None:
+        return False
+    is_corrected = failure.storage_class not in (None, context.spec.storage.storage_class_name)
+    return is_corrected or failure.resumed_at != context.spec.rollout.resumed_at
+
+
+def _other_storage_class(context: ReadOnlyContext, trusted: frozenset[str]) -> str | None:
+    """That of a node of the service that is replaced for it."""
+    volumes = (r.volume for r in context.live_nodes() if r.node_id in trusted)
+    claims = (context.claim(volume) for volume in volumes if is_of_another_class(context, volume))
+    return next((claim.storage_class for claim in claims if claim is not None), None)
 
 
 def _begun(
@@ -230,9 +248,11 @@ def _begun(
 
 
 def _new_failure(context: ReadOnlyContext, rollout: RolloutStatus, trusted: frozenset[str]) -> RolloutFailure | None:
-    if rollout.previous.is_same(rollout.to):  # of nodes for drained machines nothing is new that could fail
-        return None
-    return find_failure(context, rollout.started_at, trusted)
+    if not rollout.previous.is_same(rollout.to):
+        return find_failure(context, rollout.started_at, trusted)
+    if _other_storage_class(context, trusted) is not None:
+        return find_storage_class_failure(context, rollout.started_at)
+    return None  # of nodes for drained machines nothing is new that could fail
 
 
 def _stopped(failure: RolloutFailure) -> Event:
@@ -337,7 +357,7 @@ def _progress(
         coming = ", ".join(record.name for record in changes.trust)
         said = [f"{coming} is to be trusted"] if coming else []
         said += [f"{leaving} is to be removed"] if leaving else []
-        return RolloutPhase.REPLACING_NODE, " and ".join(said)
+        return RolloutPhase.REPLACING_NODE, f"it waits for the members: {' and '.join(said)}"
     now = current_membership(context, observed)
     if changes.waiting and now is not None and now.behind:
         return RolloutPhase.CATCHING_UP, f"{', '.join(map(context.node_title, sorted(now.behind)))} has fallen behind"

@@ -145,6 +145,7 @@ def test_programs_are_told_how_many_bytes_are_missing(known: dict[str, Any]) -> 
     assert step is not None
     assert step.required is not None
     assert (step.required.targets, step.required.missing_bytes) == (["PersistentVolumeClaim v-b"], 7)
+    assert step.required.errno == "ENOSPC"
 
 
 def test_the_size_stays_known_when_all_nodes_have_begun_on_empty_volumes() -> None:

@@ -115,16 +115,25 @@ def test_nodes_that_crash_after_they_have_joined_are_rolled_back(governed: NewNe
     bank = governed()
     good = bank.record(bank.primary())["revision"]
     fails = bent(bank.setting, 'trap "exit 0" TERM; trap "exit 1" USR1; "$@" & wait $!; exit')
-    before = _change(bank, command=fails, workerThreads=1)
-    bank.wait_for("two nodes are replaced", lambda _: len(set(bank.trusted()) - before) >= 2, within=200)
+    image = bank.setting.faults.another_name(bank.setting.image)
+    before = _change(bank, image=image, command=fails, workerThreads=1)
+    seen: list[dict[str, Any]] = []
+
+    def two_are_replaced(status: dict[str, Any]) -> bool:
+        seen.append(status)
+        return len(set(bank.trusted()) - before) >= 2
+
+    bank.wait_for("two nodes are replaced", two_are_replaced, within=200)
     with suppress(KubectlFailed):  # the container may end before the command has
         bank.kubectl.run("exec", min(set(bank.trusted()) - before), "-c", "ccf", "--", "sh", "-c", "kill -USR1 1")
 
     def is_rolled_back(status: dict[str, Any]) -> bool:
-        serving = [record["revision"] for record in status["nodes"] if record.get("serving")]
-        return status["rollout"]["phase"] == "Stopped" and serving == [good] * 3
+        seen.append(status)
+        serving = [(record["revision"], record["image"]) for record in status["nodes"] if record.get("serving")]
+        return status["rollout"]["phase"] == "Stopped" and serving == [(good, bank.setting.image)] * 3
 
     assert bank.wait_for("all nodes are as before", is_rolled_back, within=300)["recoveries"] == 0
+    assert [status for status in seen if not _has_majority(status)] == []
     bank.check_nothing_is_missing()
 
 
@@ -180,6 +189,13 @@ def _change(bank: Network, **spec: Any) -> set[str]:
 def _is_complete(status: dict[str, Any]) -> bool:
     ready, wanted = status["readyNodes"].split("/")
     return bool((status.get("rollout") or {}).get("phase") == "Complete" and ready == wanted)
+
+
+def _has_majority(status: dict[str, Any]) -> bool:
+    """Whether most nodes of the committed configuration run. Not `serving`, which an election or a late answer ends."""
+    running = {record.get("nodeId") for record in status["nodes"] if not record.get("ended")}
+    configured = set(status["configuration"]["nodes"])
+    return 2 * len(configured & running) > len(configured)
 
 
 def _check_replaced(bank: Network, before: set[str]) -> None:

@@ -16,6 +16,7 @@ from ccf_operator.cli.network import load
 from ccf_operator.cli.options import Format, NetworkName, Output, on_cluster
 from ccf_operator.cli.output import Rows, say, titled, write
 from ccf_operator.cli.terminal import console
+from ccf_operator.domain.governance.certificates import operator_renews, renewal_provisos
 from ccf_operator.domain.presentation.conditions import ConditionType
 from ccf_operator.model.identity import BadCertificate, expires_at
 
@@ -61,9 +62,9 @@ def certificate_ends(status: NetworkStatus) -> Iterator[CertificateEnd]:
 
 
 def _who_renews(status: NetworkStatus, name: str) -> Text:
-    own = status.operator_member
-    if own is not None and own.usable and status.attempt is None:
-        return Text("the operator proposes to renew them after two thirds of their life", style="dim")
+    if operator_renews(status):
+        words = "the operator proposes to renew them after two thirds of their life"
+        return Text(words + renewal_provisos(status), style="dim")
     expiring = next((one for one in status.conditions if one.type == ConditionType.CERTIFICATES_EXPIRING), None)
     due = expiring is not None and expiring.status == "True"
     words = f"members renew them, each with: kubectl ccf renew {name}"

@@ -12,6 +12,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
+from ccf_operator.api.attempt_status import AttemptPhase
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.governance.actions import ActionName, certificate_time, since_yesterday
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.domain.context import ReadOnlyContext
@@ -75,14 +77,30 @@ def describe_expiry(context: ReadOnlyContext, found: tuple[Expiring, ...]) -> st
         for one in found
     )
     proposal = json.dumps({"actions": renewals(context)})
-    how = "The operator proposes to renew them" if operator_renews(context) else f"Members: propose and vote {proposal}"
+    how = f"Members: propose and vote {proposal}"
+    if operator_renews(context.status):
+        how = f"The operator proposes to renew them{renewal_provisos(context.status)}"
     return f"{ends}; nodes cannot join then. {how}"
 
 
-def operator_renews(context: ReadOnlyContext) -> bool:
-    """Whether the operator's own member proposes to renew certificates, so that nobody else has to."""
-    own = context.status.operator_member
-    return own is not None and own.usable and context.status.attempt is None
+def operator_renews(status: NetworkStatus) -> bool:
+    """Whether the operator's own member proposes to renew certificates, so that nobody else has to.
+
+    In a recovery it does while that waits for the members, and for nothing else.
+    """
+    own, attempt = status.operator_member, status.attempt
+    may_propose = attempt is None or (attempt.phase is AttemptPhase.AWAITING_MEMBERS and not attempt.reason)
+    return own is not None and own.usable and may_propose
+
+
+def renewal_provisos(status: NetworkStatus) -> str:
+    """What the operator's renewal may wait for in a recovery, as the end of a sentence; empty outside of one."""
+    if status.attempt is None:
+        return ""
+    proposals = status.governance.proposals if status.governance is not None else []
+    is_held = any(one.opens and one.ballots for one in proposals)
+    held = "; that of the service stays until the vote on its opening is over, which names it" if is_held else ""
+    return f"; members vote where the constitution asks for it{held}"
 
 
 def renewals(context: ReadOnlyContext) -> tuple[Action, ...]:

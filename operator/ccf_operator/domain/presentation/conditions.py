@@ -279,7 +279,7 @@ def _certificates(context: ReadOnlyContext) -> _Desired:
     if not found:
         return _Desired(ConditionType.CERTIFICATES_EXPIRING, False, "Valid", "")
     expired = any(one.at <= context.now for one in found)
-    command = "" if operator_renews(context) else f", each with {plugin_of(context).does('renew')}"
+    command = "" if operator_renews(context.status) else f", each with {plugin_of(context).does('renew')}"
     return _Desired(
         ConditionType.CERTIFICATES_EXPIRING,
         True,

@@ -14,6 +14,9 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import NameOID
 
 from ccf_operator.api.attempt_status import AttemptPhase
+from ccf_operator.api.governance_status import GovernanceStatus, MembersStatus, ProposalStatus
+from ccf_operator.api.operator_member_status import OperatorMemberStatus
+from ccf_operator.api.reasons import Reason
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.governance.actions import ActionName
 from ccf_operator.domain.context import Context
@@ -181,3 +184,26 @@ def test_members_read_the_command_that_renews_them() -> None:
         c for c in updated_conditions(context(open_until(START + DAY)), None) if c.type == "CertificatesExpiring"
     )
     assert "kubectl ccf renew bank -n default" in found.message
+
+
+@pytest.mark.parametrize(
+    ("fields", "ballots", "says"),
+    [
+        ({}, [], {"The operator proposes"}),
+        ({}, ["alice"], {"The operator proposes", "that of the service stays"}),
+        ({"reason": Reason.LOSS_DOUBTED}, [], {"kubectl ccf renew"}),
+        ({"phase": AttemptPhase.JOINING}, [], {"kubectl ccf renew"}),
+    ],
+)
+def test_who_is_said_to_renew_them_in_a_recovery(fields: dict[str, Any], ballots: list[str], says: set[str]) -> None:
+    winner = chosen_node("r-a", service_certificate=certificate(START + DAY))
+    opening = ProposalStatus(id="1", state="Open", actions=[], opens=True, proposer="the operator", ballots=ballots)
+    of = open_until(
+        START + 300 * DAY,
+        attempt=attempt(**{"winner": winner, "phase": AttemptPhase.AWAITING_MEMBERS, **fields}),
+        operator_member=OperatorMemberStatus(usable=True),
+        governance=GovernanceStatus(service=NEW, members=MembersStatus(active=2, total=2), proposals=[opening]),
+    )
+    found = next(c for c in updated_conditions(context(of), None) if c.type == "CertificatesExpiring")
+    phrases = ("The operator proposes", "that of the service stays", "kubectl ccf renew")
+    assert {one for one in phrases if one in found.message} == says

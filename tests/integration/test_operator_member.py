@@ -13,6 +13,7 @@ from ccf_operator.api.operator_member_status import OperatorMemberStatus
 from ccf_operator.api.required_action import Actor
 from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.gov_api import GovernanceClient, remove_node
 from ccf_operator.controller.executor import Executor
 from ccf_operator.controller.network_object import to_wire
@@ -165,12 +166,46 @@ OBSOLETE_NAMES = (
 )
 """A constitution for which removing a node has another name, as in CCF's sample for operators (CCF facts §0.14)."""
 
+RENEWS_ALONE = ("const OPERATOR_MAY = [", 'const OPERATOR_MAY = ["set_service_certificate_validity",')
+"""What docs/how-to/governance.md has people add for renewals without a vote."""
+
 
 def change_constitution(world: World, change: tuple[str, str]) -> None:
     scripts = dict(world.consortium.constitution)
     [name] = [name for name, text in scripts.items() if change[0] in text]
     scripts[name] = scripts[name].replace(*change)
     world.consortium.constitution = scripts
+
+
+async def test_it_renews_certificates_alone_and_the_renewed_service_is_recovered(governed: World) -> None:
+    world = governed
+    change_constitution(world, RENEWS_ALONE)
+    await world.operator()
+    await world.open(governance=SPEC)
+    await world.write()
+    await world.watch.until("the operator's member is active", usable)
+    version = len(world.watch.versions)
+
+    # The members age them: an operator whose clock is ahead would renew them from a time that is not there yet.
+    since = gov_api.certificate_time((datetime.now(UTC) - timedelta(days=8)).timestamp())
+    aged = [gov_api.set_service_certificate_validity(since, 10), gov_api.set_all_nodes_certificate_validity(since, 10)]
+    first = world.certificate()
+    async with world.consortium.client(world.node(world.majority()[0]), first) as client:
+        await client.pass_proposal(world.consortium.members, aged)
+
+    def are_renewed(watch: NetworkWatch) -> bool:
+        [expiring] = (one for one in watch.status["conditions"] if one["type"] == "CertificatesExpiring")
+        return bool(watch.status["service"]["certificate"] != first and expiring["status"] == "False")
+
+    await world.watch.until("they are renewed", are_renewed)
+    assert asked_of_members(world.watch, version) == set()
+    await world.write()
+    await world.at_rest()
+
+    world.kubelet.kill(*world.majority())
+    await world.recovered()
+    assert world.watch.status["recoveries"] == 1
+    await world.nothing_is_missing()
 
 
 async def test_where_members_decide_all_they_are_asked_to_vote(governed: World) -> None:

@@ -11,6 +11,7 @@ import threading
 from collections.abc import AsyncIterator
 from contextlib import redirect_stderr, redirect_stdout
 from dataclasses import dataclass
+from datetime import UTC, date, datetime
 from pathlib import Path
 from typing import Any, TextIO
 
@@ -170,12 +171,14 @@ async def test_from_nothing_to_open_through_a_loss_to_open_again(at: Workstation
     assert (early.code, "kubectl ccf ack bank" in early.err) == (Exit.NOT_NOW, True)
     await at.as_member("alice", "ack")
     await at.elsewhere("bob", "ack")
-    assert [one["status"] for one in json.loads(await at.done("members", "bank", "-o", "json"))] == [
-        "Active",
-        "Active",
-        "Accepted",
-    ]
+    listed = await at.ccf("members", "bank", "-o", "json")
+    people = json.loads(listed.out)
+    assert [one["status"] for one in people] == ["Active", "Active", "Accepted"]
+    assert {one["recoveryThreshold"] for one in people} == {2}
+    assert all(date.fromisoformat(one["since"]) <= datetime.now(UTC).date() for one in people)
+    assert "if alice or bob is absent" in listed.err
     await at.as_member("carol", "ack")
+    assert "whichever one member is absent" in await at.done("members", "bank")
     already = json.loads(await at.as_member("carol", "ack", "-o", "json"))
     assert (already["signed"], "already" in already["message"]) == ([], True)
 

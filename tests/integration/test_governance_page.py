@@ -77,5 +77,5 @@ async def test_the_page(world: World, terminal: Terminal, grant: Callable[[], No
 
 
 async def _members(terminal: Terminal) -> list[str]:
-    listed = await asyncio.to_thread(terminal.run, "kubectl ccf members bank -o json | grep memberId")
+    listed = await asyncio.to_thread(terminal.run, "kubectl ccf members bank -o json 2>&1 | grep memberId")
     return listed.splitlines()

@@ -27,8 +27,14 @@ class ConsortiumMember:
     since: date | None = None
     """The day on which the member's certificate begins."""
 
-    def document(self) -> dict[str, str]:
-        return {"name": self.name, "memberId": self.member_id, "status": self.status, "recoveryRole": self.recovery}
+    def document(self) -> dict[str, str | None]:
+        return {
+            "name": self.name,
+            "memberId": self.member_id,
+            "status": self.status,
+            "recoveryRole": self.recovery,
+            "since": self.since.isoformat() if self.since is not None else None,
+        }
 
 
 async def members(kubectl: Kubectl, session: Session) -> list[ConsortiumMember]:

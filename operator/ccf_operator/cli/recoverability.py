@@ -18,6 +18,11 @@ class Recoverability:
     words: str
     style: str
 
+    @property
+    def is_warning(self) -> bool:
+        """Whether a recovery is impossible, or one absence would make it so."""
+        return self.style in ("warn", "bad")
+
 
 def recoverability(people: Sequence[ConsortiumMember], threshold: int | None) -> Recoverability:
     """Whether the active members could recover the service, and still could without any one of them.

@@ -61,15 +61,17 @@ async def members(kubectl: Kubectl, name: NetworkName, service: ServiceOptions, 
         at.insist()
         listed = await consortium.members(kubectl, at)
         threshold = (await at.get("/gov/service/info")).get("configuration", {}).get("recoveryThreshold")
+    said = recoverability(listed, threshold)
     if output is not Format.TEXT:
-        write([one.document() for one in listed], output)
+        write([{**one.document(), "recoveryThreshold": threshold} for one in listed], output)
+        if said.is_warning:
+            for_people(output).print(Text(said.words, style=said.style))
         return
     rows = Rows("member", "id", "status", "recovery", "since")
     for one in listed:
         rows.add(one.name, f"{one.member_id[:8]}…", one.status, one.recovery, str(one.since or "–"))
     active = sum(one.status == MemberStatus.ACTIVE for one in listed)
     note = governance_view.count_active(active, len(listed), threshold)
-    said = recoverability(listed, threshold)
     say(console(), titled("Members", rows, Text(note, style="dim"), Text(said.words, style=said.style)))
 
 

@@ -17,11 +17,11 @@ class Firewall:
     def stand_before(self, loop: asyncio.AbstractEventLoop) -> None:
         """See all connections that are made in this loop from now on."""
         watched: Any = loop
-        connect = watched.create_connection
+        connect = watched.sock_connect
 
-        async def pass_on(protocol: Any, host: Any = None, port: Any = None, **how: Any) -> Any:
-            if self.closed and port == names.OPERATOR_PORT:
+        async def pass_on(socket: Any, address: Any) -> Any:
+            if self.closed and address[1] == names.OPERATOR_PORT:
                 raise ConnectionRefusedError(111, "Connection refused")
-            return await connect(protocol, host, port, **how)
+            return await connect(socket, address)
 
-        watched.create_connection = pass_on
+        watched.sock_connect = pass_on

@@ -7,6 +7,7 @@ second. None of those questions is passed on to the primary, after which CCF wou
 from __future__ import annotations
 
 import asyncio
+import math
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -15,8 +16,8 @@ from ccf_operator.ccf.http import NodeConnection
 from ccf_operator.ccf.pinned_tls import PeerIdentity
 
 LONGEST_USE = 2.0
-"""Seconds after a poll has made a connection within which others may begin on it. For so long a renewed certificate
-goes unnoticed, and so does a firewall that lets only connections through that it knows."""
+"""Seconds, at most, after a connection was made within which polls may begin on it. For so long a renewed
+certificate goes unnoticed, and so does a firewall that lets only connections through that it knows."""
 
 
 @dataclass
@@ -26,10 +27,15 @@ class _Idle:
 
 
 class ConnectionPool:
-    """At most one idle connection for each node; each closes by itself."""
+    """At most one idle connection for each node of a network.
+
+    All close by themselves, and together. Else, behind a firewall that has just been closed, a pass would hear some
+    nodes and not the others, and clients would be led away from nodes that are well.
+    """
 
     def __init__(self, longest_use: float = LONGEST_USE) -> None:
         self._longest_use = longest_use
+        self._until = -math.inf
         self._idle: dict[tuple[str, int, str | None], _Idle] = {}
 
     @contextmanager
@@ -37,7 +43,9 @@ class ConnectionPool:
         """One to the node at host:port, for the caller alone. It is kept if the node has proven its id, and nothing
         was raised; only who expects that very id gets it again."""
         loop = asyncio.get_running_loop()
-        connection, until = NodeConnection(host, port, identity), loop.time() + self._longest_use
+        if loop.time() >= self._until:
+            self._until = loop.time() + self._longest_use
+        connection, until = NodeConnection(host, port, identity), self._until
         if (idle := self._idle.pop((host, port, identity.expected), None)) is not None:
             idle.expiry.cancel()
             connection.take_over(idle.connection)

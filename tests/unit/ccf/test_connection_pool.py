@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+import time
 from pathlib import Path
 
 import pytest
@@ -73,3 +75,16 @@ async def test_a_node_that_has_ended_refuses_whatever_became_of_its_connection(t
     answers = await poll(served, pool)
     assert answers.silence is not None
     assert (answers.reached, answers.silence.cause) == (False, SilenceCause.REFUSED)
+
+
+async def test_connections_to_all_nodes_end_together(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    loop, ahead = asyncio.get_running_loop(), 0.0
+    monkeypatch.setattr(loop, "time", lambda: time.monotonic() + ahead)
+    async with serve(tmp_path, committed) as early, serve(tmp_path, committed) as late:
+        await poll(early, pool := ConnectionPool(100))
+        ahead = 60
+        await poll(late, pool)
+        ahead = 110
+        await poll(early, ConnectionPool(0))  # lets the loop run what has become due
+        await poll(late, pool)
+        assert late.connections == 2

@@ -2714,7 +2714,7 @@ spec:
                       description: The generation the next node on this volume writes.
                       type: integer
                       format: int64
-                    possiblyOpened:
+                    doubtful:
                       description: Generations of failed attempts whose service members may have opened without having been
                         asked.
                       type: array
@@ -2887,13 +2887,6 @@ spec:
                       description: Since when it is seen, of a claim that is being deleted, that its volume will stay.
                       type: string
                       format: date-time
-                    doubtful:
-                      description: 'Earlier name of `possiblyOpened`: it is read, and never written.'
-                      type: array
-                      items:
-                        type: integer
-                        format: int64
-                      x-kubernetes-list-type: atomic
                   required:
                   - name
               images:
@@ -3062,7 +3055,7 @@ spec:
                             type: integer
                             format: int64
                           x-kubernetes-list-type: atomic
-                        possiblyOpened:
+                        doubtful:
                           description: Generations of failed attempts that are looked at, for they may hold a service that
                             was opened.
                           type: array
@@ -3222,28 +3215,16 @@ spec:
                               description: Whether the ledger shows that its service was open, so that clients may have used
                                 it.
                               type: boolean
-                            laterServices:
+                            openedLater:
                               description: Public keys of later services that generations beside the ledger show to have been
                                 opened.
                               type: array
                               items:
                                 type: string
                               x-kubernetes-list-type: atomic
-                            possibleLaterServices:
+                            doubts:
                               description: Generations beside the ledger that may hold a later service that was opened; one
                                 sentence each.
-                              type: array
-                              items:
-                                type: string
-                              x-kubernetes-list-type: atomic
-                            openedLater:
-                              description: 'Earlier name of `laterServices`: it is read, and never written.'
-                              type: array
-                              items:
-                                type: string
-                              x-kubernetes-list-type: atomic
-                            doubts:
-                              description: 'Earlier name of `possibleLaterServices`: it is read, and never written.'
                               type: array
                               items:
                                 type: string
@@ -3286,13 +3267,6 @@ spec:
                         madeOf:
                           description: 'Earlier name of `specDigest`: it is read, and never written.'
                           type: string
-                        doubtful:
-                          description: 'Earlier name of `possiblyOpened`: it is read, and never written.'
-                          type: array
-                          items:
-                            type: integer
-                            format: int64
-                          x-kubernetes-list-type: atomic
                       required:
                       - lineage
                       - volume

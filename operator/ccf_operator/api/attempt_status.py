@@ -66,10 +66,8 @@ class AttemptResult(StrEnum):
     SUPERSEDED = "Superseded"
 
 
-class Survey(RenamedStatusModel):
+class Survey(StatusModel):
     """What the `stage` init container found on a volume, shortened."""
-
-    earlier_names: ClassVar = {"openedLater": "laterServices", "doubts": "possibleLaterServices"}
 
     last_signed: RecordedTxID | None = Field(default=None, description="TxID of the last signature found.")
     service_key: str | None = Field(default=None, description="Public key of the service whose ledger it is.")
@@ -85,10 +83,12 @@ class Survey(RenamedStatusModel):
     )
     later_services: list[str] = Field(
         default_factory=list,
+        alias="openedLater",
         description="Public keys of later services that generations beside the ledger show to have been opened.",
     )
     possible_later_services: list[str] = Field(
         default_factory=list,
+        alias="doubts",
         description="Generations beside the ledger that may hold a later service that was opened; one sentence each.",
     )
 
@@ -116,13 +116,14 @@ class VolumeSnapshotRecord(StatusModel):
 class Candidate(RenamedStatusModel):
     """A `Recover` node on a surviving volume."""
 
-    earlier_names: ClassVar = {"madeOf": "specDigest", "doubtful": "possiblyOpened"}
+    earlier_names: ClassVar = {"madeOf": "specDigest"}
 
     volume: str = Field(description="The volume.")
     claim_uid: str | None = Field(default=None, description="UID of the claim when the attempt began.")
     lineage: list[int] = Field(description="The generations it recovers from.")
     possibly_opened: list[int] = Field(
         default_factory=list,
+        alias="doubtful",
         description="Generations of failed attempts that are looked at, for they may hold a service that was opened.",
     )
     generation: int | None = Field(default=None, description="The generation it writes, once its volume is fenced.")

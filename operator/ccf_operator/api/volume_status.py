@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from typing import ClassVar
-
 from pydantic import Field
 
-from ccf_operator.api.base import Moment, OpenEnum, RecordedTxID, RenamedStatusModel, StatusModel
+from ccf_operator.api.base import Moment, OpenEnum, RecordedTxID, StatusModel
 
 
 class ClaimedGeneration(StatusModel):
@@ -83,10 +81,8 @@ class UnusedClaims(StatusModel):
     command: str = Field(description="The command that removes them; the operator never does.")
 
 
-class VolumeRecord(RenamedStatusModel):
+class VolumeRecord(StatusModel):
     """One volume: a claim whose generations hold ledgers."""
-
-    earlier_names: ClassVar = {"doubtful": "possiblyOpened"}
 
     name: str = Field(description="Name of the PersistentVolumeClaim.")
     uid: str | None = Field(default=None, description="UID of the claim, once seen.")
@@ -98,8 +94,12 @@ class VolumeRecord(RenamedStatusModel):
         default=None, description="Public key of the open service the lineage last belonged to."
     )
     next_generation: int = Field(default=0, description="The generation the next node on this volume writes.")
+    # Statuses, and plans and reports of `stage`, keep the names `doubtful`, `doubts` and `openedLater`: an earlier
+    # operator or `stage`, which a rollback brings back, would pass over others, and forget a service that may have been
+    # opened.
     possibly_opened: list[int] = Field(
         default_factory=list,
+        alias="doubtful",
         description="Generations of failed attempts whose service members may have opened without having been asked.",
     )
     removed: list[int] = Field(

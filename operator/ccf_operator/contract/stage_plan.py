@@ -127,8 +127,6 @@ class StagePlan:
             "attempt": self.attempt,
             **({"plannedAt": self.planned_at} if self.planned_at is not None else {}),
             "lineage": list(self.lineage),
-            # The earlier name stays: an earlier `stage` that a node's record pins would pass over another without a
-            # word, and not look for a service that was opened.
             **({"doubtful": list(self.possibly_opened)} if self.possibly_opened else {}),
             **({"former": [node.to_json() for node in self.former]} if self.former else {}),
             "serviceCertificate": self.service_certificate,

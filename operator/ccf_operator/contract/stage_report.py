@@ -71,10 +71,7 @@ class SurveyReport:
 
     def to_json(self) -> dict[str, Any]:
         """The survey as it stands in a report."""
-        beside = {
-            "possibleLaterServices": list(self.possible_later_services),
-            "laterServices": list(self.later_services),
-        }
+        beside = {"doubts": list(self.possible_later_services), "openedLater": list(self.later_services)}
         return {
             "lastSigned": None if self.last_signed is None else str(self.last_signed),
             "lastEntry": None if self.last_entry is None else str(self.last_entry),
@@ -203,9 +200,8 @@ def _parse_survey(found: dict[str, Any]) -> SurveyReport:
         recovery_count=_number(found.get("recoveryCount")),
         service_key=found.get("serviceKey") or None,
         opened=bool(found.get("opened", False)),
-        # A node's record pins its image of `stage`, and an earlier one has other names for these two.
-        later_services=_texts(found.get("laterServices", found.get("openedLater"))),
-        possible_later_services=_texts(found.get("possibleLaterServices", found.get("doubts"))),
+        later_services=_texts(found.get("openedLater")),
+        possible_later_services=_texts(found.get("doubts")),
     )
 
 
@@ -245,8 +241,8 @@ def termination_message(report: Report) -> str:
     survey = short["survey"]
     if survey is not None:
         survey = short["survey"] = {**survey, "problems": [problem[:120] for problem in survey["problems"]]}
-        if "possibleLaterServices" in survey:
-            survey["possibleLaterServices"] = [why[:120] for why in survey["possibleLaterServices"][:4]]
+        if "doubts" in survey:
+            survey["doubts"] = [why[:120] for why in survey["doubts"][:4]]
         while not _fits(short) and len(survey["problems"]) > 1:
             survey["problems"] = survey["problems"][:-1]
         while not _fits(short) and survey["configurations"]:

@@ -27,9 +27,6 @@ EARLIER_NAMES = {
     "disowned": "ignored",
     "membersOf": "nodeVolumes",
     "seen": "observation",
-    "doubtful": "possiblyOpened",
-    "doubts": "possibleLaterServices",
-    "openedLater": "laterServices",
 }
 """Fields in them that are called otherwise by now."""
 
@@ -94,7 +91,8 @@ def test_networks_that_may_have_been_opened_unseen_are_not_forgotten_by_an_upgra
     assert NetworkStatus.model_validate({**written, "priorNetworks": [], "unsettled": LOST}).prior_networks == []
 
 
-def test_services_that_may_have_been_opened_outlast_an_upgrade() -> None:
+def test_services_that_may_have_been_opened_outlast_an_upgrade_and_a_rollback() -> None:
+    """An earlier operator finds them under the names that it has written itself."""
     survey = {"doubts": ["gen-2 shows that service k was opened"], "openedLater": ["k"]}
     candidate = {"volume": "v", "lineage": [0], "doubtful": [2], "survey": survey}
     volume = {"name": "v", "lineage": [0], "doubtful": [2]}
@@ -106,6 +104,10 @@ def test_services_that_may_have_been_opened_outlast_an_upgrade() -> None:
     assert known.survey is not None
     assert (read.volumes[0].possibly_opened, known.possibly_opened) == ([2], [2])
     assert (known.survey.later_services, known.survey.possible_later_services) == (["k"], survey["doubts"])
+    written = read.model_dump(mode="json", by_alias=True, exclude_none=True)
+    assert volume.items() <= written["volumes"][0].items()
+    assert written["attempt"]["candidates"][0]["doubtful"] == [2]
+    assert survey.items() <= written["attempt"]["candidates"][0]["survey"].items()
 
 
 @pytest.mark.parametrize(
@@ -133,7 +135,7 @@ def test_an_api_server_keeps_what_an_earlier_operator_has_written() -> None:
     assert {"unsettled", "baseAttempt", "givenUp", "approvedLoss"} <= attempt.keys()
     assert "approvedLoss" in attempt["winner"]["properties"]
     assert {"fit", "serving", "strandedSince", "rolledBackSince"} <= served["nodes"]["items"]["properties"].keys()
-    assert {"doubtful", "possiblyOpened"} <= served["volumes"]["items"]["properties"].keys()
+    assert "doubtful" in served["volumes"]["items"]["properties"]
     evidence = served["quorum"]["properties"]["evidence"]["items"]
     assert {"seen", "observation"} <= evidence["properties"].keys() - evidence["required"]
 

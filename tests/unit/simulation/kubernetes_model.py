@@ -839,4 +839,4 @@ def _later_services(claim: Claim, pod: Pod) -> dict[str, list[str]]:
             log = read_lineage(claim.generations[n] for n in ancestors)
             if log and has_opened(log) and recoveries_in(log) > pod.recoveries:
                 opened.append(service_of(log) or "")
-    return {"possibleLaterServices": [f"service {key[:8]} was opened" for key in opened], "laterServices": opened}
+    return {"doubts": [f"service {key[:8]} was opened" for key in opened], "openedLater": opened}

@@ -11,18 +11,19 @@ from typing import Final
 
 from pydantic.alias_generators import to_camel
 
-_INTERFACE: Final = "network.rpc_interfaces.*"
-_HTTP: Final = f"{_INTERFACE}.http_configuration"
+INTERFACE: Final = "network.rpc_interfaces.*"
+HTTP: Final = f"{INTERFACE}.http_configuration"
+"""Places in CCF's configuration: any of a node's interfaces, and its limits of HTTP."""
 
 OWNED: Final[Mapping[str, str]] = {
     "network": "nodes find each other by names and ports that the operator makes; limits of the clients' interface are "
     "in `clientInterface`",
     "network.node_to_node_tls_interface": "no release of CCF uses it yet",
     "network.acme": "CCF 7 has left it out: have an ingress get such certificates",
-    f"{_INTERFACE}.endorsement.acme_configuration": "CCF 7 has left it out: have an ingress get such certificates",
-    _HTTP: "it is of HTTP/2, and the interfaces speak HTTP/1.1",
-    _INTERFACE: "clients, members, joiners and the operator all rely on them",
-    f"{_INTERFACE}.redirections": "whoever asks any node gets an answer: backups pass on what only the primary can do",
+    f"{INTERFACE}.endorsement.acme_configuration": "CCF 7 has left it out: have an ingress get such certificates",
+    HTTP: "it is of HTTP/2, and the interfaces speak HTTP/1.1",
+    INTERFACE: "clients, members, joiners and the operator all rely on them",
+    f"{INTERFACE}.redirections": "whoever asks any node gets an answer: backups pass on what only the primary can do",
     "command.type": "what a node is for changes over its network's life",
     "command.service_certificate_file": "it is on the volume, or names the service that is joined",
     "command.join": "what a joiner starts from is laid out for it, with all that came before, so that each volume can "
@@ -47,17 +48,17 @@ OWNED: Final[Mapping[str, str]] = {
 
 REFUSED: Final[Mapping[str, str]] = {
     "network": "object",
-    f"{_INTERFACE}.bind_address": "string",
-    f"{_INTERFACE}.published_address": "string",
-    f"{_INTERFACE}.protocol": "string",
-    f"{_INTERFACE}.app_protocol": "string",
-    f"{_INTERFACE}.endorsement": "object",
-    f"{_INTERFACE}.accepted_endpoints": "array",
-    f"{_INTERFACE}.enabled_operator_features": "array",
-    f"{_INTERFACE}.redirections": "object",
-    f"{_HTTP}.max_concurrent_streams_count": "integer",
-    f"{_HTTP}.initial_window_size": "string",
-    f"{_HTTP}.max_frame_size": "string",
+    f"{INTERFACE}.bind_address": "string",
+    f"{INTERFACE}.published_address": "string",
+    f"{INTERFACE}.protocol": "string",
+    f"{INTERFACE}.app_protocol": "string",
+    f"{INTERFACE}.endorsement": "object",
+    f"{INTERFACE}.accepted_endpoints": "array",
+    f"{INTERFACE}.enabled_operator_features": "array",
+    f"{INTERFACE}.redirections": "object",
+    f"{HTTP}.max_concurrent_streams_count": "integer",
+    f"{HTTP}.initial_window_size": "string",
+    f"{HTTP}.max_frame_size": "string",
     "sealing_recovery": "object",
     "enclave.file": "string",
     "enclave.type": "string",
@@ -82,7 +83,7 @@ CCF's `command` is not among them: `spec.command` is the container's, a list, an
 
 def field_of(key: str) -> str:
     """Where a key would stand in a spec, such as `ledger.readOnlyDirectories`."""
-    return ".".join(to_camel(name) for name in key.replace(_INTERFACE, "client_interface").split("."))
+    return ".".join(to_camel(name) for name in key.replace(INTERFACE, "client_interface").split("."))
 
 
 def why_owned(key: str) -> str:

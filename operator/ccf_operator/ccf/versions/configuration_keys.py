@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from functools import cache
 from typing import Any, Final
 
+from ccf_operator.api.owned_keys import INTERFACE
 from ccf_operator.ccf.versions.capabilities import Evidence
 from ccf_operator.ccf.versions.releases import ALL, Releases, since
 from ccf_operator.ccf.versions.version import CCFVersion
@@ -31,16 +32,14 @@ def _keys(parent: str, names: str) -> tuple[str, ...]:
     return tuple(f"{parent}.{name}".lstrip(".") for name in names.split())
 
 
-_INTERFACE: Final = "network.rpc_interfaces.*"
-
 COMMON: Final[tuple[str, ...]] = (
     *_keys("network.node_to_node_interface", "bind_address published_address"),
-    *_keys(_INTERFACE, "bind_address published_address protocol app_protocol endorsement.authority accepted_endpoints"),
-    *_keys(_INTERFACE, "max_open_sessions_soft max_open_sessions_hard forwarding_timeout_ms"),
-    *_keys(f"{_INTERFACE}.http_configuration", "max_body_size max_header_size max_headers_count"),
-    *_keys(f"{_INTERFACE}.http_configuration", "max_concurrent_streams_count initial_window_size max_frame_size"),
-    *_keys(f"{_INTERFACE}.redirections.to_primary", "kind target"),
-    *_keys(f"{_INTERFACE}.redirections.to_backup", "kind target"),
+    *_keys(INTERFACE, "bind_address published_address protocol app_protocol endorsement.authority accepted_endpoints"),
+    *_keys(INTERFACE, "max_open_sessions_soft max_open_sessions_hard forwarding_timeout_ms"),
+    *_keys(f"{INTERFACE}.http_configuration", "max_body_size max_header_size max_headers_count"),
+    *_keys(f"{INTERFACE}.http_configuration", "max_concurrent_streams_count initial_window_size max_frame_size"),
+    *_keys(f"{INTERFACE}.redirections.to_primary", "kind target"),
+    *_keys(f"{INTERFACE}.redirections.to_backup", "kind target"),
     *_keys("command", "type service_certificate_file"),
     *_keys("command.start", "constitution_files initial_service_certificate_validity_days service_subject_name"),
     *_keys("command.start.cose_signatures", "issuer subject"),
@@ -73,7 +72,7 @@ CHANGES: Final[tuple[Change, ...]] = (
     Change(
         (
             "network.acme.configurations.*",
-            f"{_INTERFACE}.endorsement.acme_configuration",
+            f"{INTERFACE}.endorsement.acme_configuration",
         ),
         since("6.0.0"),
         "#7414",
@@ -89,7 +88,7 @@ CHANGES: Final[tuple[Change, ...]] = (
         "#7317",
     ),
     Change(("command.join.fetch_snapshot_max_size",), since("7.0.0-dev5"), "#7373"),
-    Change((f"{_INTERFACE}.enabled_operator_features",), since("6.0.17", "7.0.0-dev5"), "#7440"),
+    Change((f"{INTERFACE}.enabled_operator_features",), since("6.0.17", "7.0.0-dev5"), "#7440"),
     Change(
         (
             *_keys("command.recover.self_healing_open", "identity.intrinsic_id identity.published_address"),
@@ -124,7 +123,7 @@ CHANGES: Final[tuple[Change, ...]] = (
     Change(("jwt.key_refresh_max_response_size",), since("7.0.7"), "#7989"),
     Change(("ledger.max_transaction_size",), since("7.0.13"), "#7992"),
     Change(("pending_node_timeout",), since("7.0.16"), "#8173"),
-    Change((f"{_INTERFACE}.http_configuration.max_request_target_size",), since("7.0.16"), "#8333"),
+    Change((f"{INTERFACE}.http_configuration.max_request_target_size",), since("7.0.16"), "#8333"),
     Change(_keys("network.node_to_node_tls_interface", "bind_address published_address"), since("7.0.22"), "#8617"),
 )
 """Keys that some versions know."""
@@ -192,8 +191,8 @@ _NAMED: Final = frozenset({"network.rpc_interfaces", "network.acme.configuration
 _FREE: Final = frozenset(
     {
         "network.acme.configurations.*",
-        f"{_INTERFACE}.redirections.to_primary.target",
-        f"{_INTERFACE}.redirections.to_backup.target",
+        f"{INTERFACE}.redirections.to_primary.target",
+        f"{INTERFACE}.redirections.to_backup.target",
     }
 )
 """Objects that the table takes as one value."""

@@ -10,23 +10,20 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any, Final
 
-from ccf_operator.api.owned_keys import why_owned
+from ccf_operator.api.owned_keys import HTTP, INTERFACE, why_owned
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.configuration_keys import releases_of
 from ccf_operator.ccf.versions.version import CCFVersion
 
-_INTERFACE: Final = "network.rpc_interfaces.*"
-_HTTP: Final = f"{_INTERFACE}.http_configuration"
-
 FIELDS: Final[Mapping[str, str]] = {
-    f"{_INTERFACE}.max_open_sessions_soft": "clientInterface.maxOpenSessionsSoft",
-    f"{_INTERFACE}.max_open_sessions_hard": "clientInterface.maxOpenSessionsHard",
-    f"{_INTERFACE}.forwarding_timeout_ms": "clientInterface.forwardingTimeoutMs",
-    f"{_HTTP}.max_body_size": "clientInterface.httpConfiguration.maxBodySize",
-    f"{_HTTP}.max_header_size": "clientInterface.httpConfiguration.maxHeaderSize",
-    f"{_HTTP}.max_headers_count": "clientInterface.httpConfiguration.maxHeadersCount",
-    f"{_HTTP}.max_request_target_size": "clientInterface.httpConfiguration.maxRequestTargetSize",
+    f"{INTERFACE}.max_open_sessions_soft": "clientInterface.maxOpenSessionsSoft",
+    f"{INTERFACE}.max_open_sessions_hard": "clientInterface.maxOpenSessionsHard",
+    f"{INTERFACE}.forwarding_timeout_ms": "clientInterface.forwardingTimeoutMs",
+    f"{HTTP}.max_body_size": "clientInterface.httpConfiguration.maxBodySize",
+    f"{HTTP}.max_header_size": "clientInterface.httpConfiguration.maxHeaderSize",
+    f"{HTTP}.max_headers_count": "clientInterface.httpConfiguration.maxHeadersCount",
+    f"{HTTP}.max_request_target_size": "clientInterface.httpConfiguration.maxRequestTargetSize",
     "command.start.members[].certificate_file": "members[].certificate",
     "command.start.members[].encryption_public_key_file": "members[].encryptionPublicKey",
     "command.start.members[].data_json_file": "members[].data",

@@ -65,12 +65,16 @@ def _counter(name: str, prefix: str) -> int | None:
 
 def volume_scanner(network: str, claim_uid: str) -> str:
     """The pod that reads what a claim's volume shows by itself."""
-    return f"{network}-scan-{hashlib.sha256(claim_uid.encode()).hexdigest()[:8]}"
+    return f"{network}-scan-{_short_digest(claim_uid)}"
 
 
 def earlier_volume_scanner(network: str, claim_uid: str) -> str:
     """The name that earlier operators gave that pod."""
-    return f"{network}-explore-{hashlib.sha256(claim_uid.encode()).hexdigest()[:8]}"
+    return f"{network}-explore-{_short_digest(claim_uid)}"
+
+
+def _short_digest(text: str) -> str:
+    return hashlib.sha256(text.encode()).hexdigest()[:8]
 
 
 def history_sender(receiver: str) -> str:

@@ -40,7 +40,7 @@ tooling: $(STAMP) ## What the tests and the docs are made with: simulator, test 
 	$(PYTEST) --numprocesses=logical --dist=worksteal tests/tooling
 
 soak: $(STAMP) ## Thousands of histories of the decisions' model, others each time; HISTORIES=n of each kind (default 3000)
-	CCF_SOAK=1 CCF_HISTORIES=$(or $(HISTORIES),3000) $(PYTEST) tests/unit/simulation
+	CCF_SOAK=1 CCF_HISTORIES=$(or $(HISTORIES),3000) $(PYTEST) --numprocesses=logical --dist=worksteal tests/unit/simulation
 
 contract: $(STAMP) ## The simulator against recordings and ledgers of real CCF nodes
 	$(PYTEST) $(DEADLINE) --numprocesses=auto --dist=loadfile tests/contract

@@ -45,8 +45,10 @@ soak: $(STAMP) ## Thousands of histories of the decisions' model, others each ti
 contract: $(STAMP) ## The simulator against recordings and ledgers of real CCF nodes
 	$(PYTEST) $(DEADLINE) --numprocesses=auto --dist=loadfile tests/contract
 
+INTEGRATION = $(PYTEST) $(DEADLINE) --numprocesses=auto --dist=worksteal tests/integration
+
 integration: $(STAMP) ## The operator against a real API server, one for each processor; CCF_VERSION=7.0.22 of the simulator
-	$(PYTEST) $(DEADLINE) --numprocesses=auto --dist=worksteal tests/integration
+	$(INTEGRATION)
 
 # Those marked `alone` come last, which the order is kept for.
 SCENARIOS = $(PYTEST) --numprocesses=$(LANES) --dist=loadgroup --no-loadscope-reorder e2e
@@ -55,9 +57,11 @@ e2e: $(STAMP) ## The scenarios of `make test` on real kubelets; SCENARIO=name ru
 	$(SCENARIOS) $(if $(SCENARIO),-k "$(SCENARIO)",-m "not extended")
 
 e2e-all: $(STAMP) ## All scenarios and the integration tests, the simulator playing one version of CCF after the other; CCF_VERSION=… only that
-	@for version in $(if $(CCF_IMAGE)$(CCF_VERSION),"$(CCF_VERSION)",6.0.28 7.0.0-dev5 7.0.0 7.0.22); do \
-		echo "CCF $$version"; CCF_VERSION=$$version $(SCENARIOS) || failed=1; \
-		$(if $(CCF_IMAGE),,CCF_VERSION=$$version $(MAKE) --no-print-directory integration || failed=1;) \
+	@$(if $(CCF_IMAGE),,$(INTEGRATION) -m "not runs_ccf" --junitxml=$(RESULTS)/integration-without-ccf.xml || failed=1;) \
+	for version in $(if $(CCF_IMAGE)$(CCF_VERSION),"$(CCF_VERSION)",6.0.28 7.0.0-dev5 7.0.0 7.0.22); do \
+		echo "CCF $$version"; export CCF_VERSION=$$version; \
+		$(SCENARIOS) --junitxml=$(RESULTS)/e2e-all$${version:+-$$version}.xml || failed=1; \
+		$(if $(CCF_IMAGE),,$(INTEGRATION) -m runs_ccf --junitxml=$(RESULTS)/integration-$$version.xml || failed=1;) \
 	done; exit $${failed:-0}
 
 bench: $(STAMP) ## The operator's recovery against a script that has nothing to decide; RUNS=n of each (default 5)

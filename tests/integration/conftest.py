@@ -38,6 +38,16 @@ _PLACEHOLDER = "namespace-of-a-test"
 Helm = Callable[..., str]
 
 
+def pytest_configure(config: pytest.Config) -> None:
+    config.addinivalue_line("markers", "runs_ccf: it starts nodes, so `make e2e-all` repeats it for each version")
+
+
+def pytest_itemcollected(item: pytest.Item) -> None:
+    """Whoever has a world runs nodes; a test that makes one without these fixtures has the mark itself."""
+    if {"world", "at"} & set(getattr(item, "fixturenames", ())):
+        item.add_marker("runs_ccf")
+
+
 @pytest.fixture(scope="session")
 def binaries() -> Path:
     """Where etcd, kube-apiserver, kubectl and helm are; built first where they are not (minutes, once)."""

@@ -59,6 +59,7 @@ def workstation(personal_environment: dict[str, str], tmp_path: Path) -> Iterato
         yield Workstation(terminal, home)
 
 
+@pytest.mark.runs_ccf
 async def test_the_page(
     workstation: Workstation,
     control_plane: ControlPlane,

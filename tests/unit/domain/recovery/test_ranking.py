@@ -38,6 +38,17 @@ def test_the_same_is_chosen_with_snapshots_as_without(a: int | None, b: int | No
     assert best(of) == "v-a"
 
 
+@pytest.mark.parametrize("shorter", [None, 10])
+@pytest.mark.parametrize("longer", [None, 10])
+def test_the_longer_ledger_wins_though_a_snapshot_lets_another_recover_first(
+    shorter: int | None, longer: int | None
+) -> None:
+    first = recovered("a", "2.19", snapshot=shorter)
+    replaying = candidate("b", survey=survey("2.20"), stage="Reading", snapshot=longer)
+    assert surpassed_candidates(attempt(first, replaying)) == [], "it is waited for"
+    assert best(attempt(first, recovered("b", "2.20", snapshot=longer))) == "v-b"
+
+
 @pytest.mark.parametrize(
     "result",
     [

@@ -897,7 +897,9 @@ spec:
                   keep: 3
                 properties:
                   txCount:
-                    description: Transactions between two snapshots. Nodes start from one that spares them at least so many.
+                    description: Most transactions between two snapshots; where entries are large the operator has more made,
+                      if it can. Nodes start from one that spares them at least so many, or half of a ledger of 64 MiB or
+                      more.
                     type: integer
                     minimum: 10
                     maximum: 1000000000
@@ -907,7 +909,7 @@ spec:
                     description: 'How long what is committed may wait for a snapshot. Before CCF 7.0.0, where the version
                       is not known, and of nodes that are older than a change of this, the operator has it made; before 7.0.0
                       that takes `governance.operatorMember`. The operator waits for 20 transactions since the last. Absent:
-                      snapshots are made by number of transactions only.'
+                      none is made by time.'
                     type: string
                     maxLength: 32
                     x-kubernetes-validations:
@@ -2810,6 +2812,10 @@ spec:
                           description: Seqno of the newest snapshot that the ledger proves.
                           type: integer
                           format: int64
+                        snapshotBytes:
+                          description: Size of the newest snapshot, proven or not.
+                          type: integer
+                          format: int64
                         provenSnapshots:
                           description: Seqnos of the snapshots that the ledger proves, the newest eight at most.
                           type: array
@@ -4225,7 +4231,7 @@ spec:
                     - at
                     - committed
               requestedSnapshot:
-                description: The last snapshot that the primary was asked for, by time or for a rollout.
+                description: 'The last snapshot that the primary was asked for: by time, by growth, for a rollout.'
                 type: object
                 properties:
                   at:

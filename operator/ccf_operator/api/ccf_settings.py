@@ -191,14 +191,15 @@ class Snapshots(ApiModel):
         default=10_000,
         ge=10,
         le=1_000_000_000,
-        description="Transactions between two snapshots. Nodes start from one that spares them at least so many.",
+        description="Most transactions between two snapshots; where entries are large the operator has more made, if "
+        "it can. Nodes start from one that spares them at least so many, or half of a ledger of 64 MiB or more.",
     )
     time_interval: Duration | None = Field(
         default=None,
         description="How long what is committed may wait for a snapshot. Before CCF 7.0.0, where the version is not "
         "known, and of nodes that are older than a change of this, the operator has it made; before 7.0.0 that takes "
-        "`governance.operatorMember`. The operator waits for 20 transactions since the last. Absent: snapshots are "
-        "made by number of transactions only.",
+        "`governance.operatorMember`. The operator waits for 20 transactions since the last. Absent: none is "
+        "made by time.",
     )
     keep: int = Field(
         default=3,

@@ -257,7 +257,7 @@ class NetworkStatus(RenamedStatusModel):
         default=None, description="The member whose key the operator has, where the spec names one."
     )
     requested_snapshot: ProposedSnapshot | None = Field(
-        default=None, description="The last snapshot that the primary was asked for, by time or for a rollout."
+        default=None, description="The last snapshot that the primary was asked for: by time, by growth, for a rollout."
     )
     decisions: list[DecisionRecord] = Field(default_factory=list, description="The last decisions, newest first.")
     history: list[AttemptSummary] = Field(default_factory=list, description="The last attempts, newest first.")

@@ -46,6 +46,7 @@ class LedgerCheck(StatusModel):
     newest_snapshot: int | None = Field(
         default=None, description="Seqno of the newest snapshot that the ledger proves."
     )
+    snapshot_bytes: int | None = Field(default=None, description="Size of the newest snapshot, proven or not.")
     proven_snapshots: list[int] = Field(
         default_factory=list, description="Seqnos of the snapshots that the ledger proves, the newest eight at most."
     )

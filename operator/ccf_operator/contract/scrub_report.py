@@ -34,6 +34,8 @@ class ScrubReport:
     removed: tuple[int, ...] = ()
     proven_snapshots: tuple[int, ...] = ()
     unproven_snapshots: tuple[int, ...] = ()
+    snapshot_bytes: int | None = None
+    """Of the newest, proven or not."""
 
 
 def dump_report(report: ScrubReport) -> str:

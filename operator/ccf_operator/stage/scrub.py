@@ -87,6 +87,7 @@ def scrub(volume: Path, writable: Path, order: ScrubOrder, say: Say) -> ScrubRep
         damage=found.damage,
         snapshots=len(left),
         newest_snapshot=proven,
+        snapshot_bytes=left[0].path.stat().st_size if left else None,
         ledger_bytes=found.size,
         free_bytes=room.free,
         size_bytes=room.total,

@@ -1131,6 +1131,13 @@ MUTATIONS = (
         ),
     ),
     Mutation(
+        26,
+        "a candidate needs no room for the snapshot of the opening",
+        "stage.room.expected_snapshot_bytes",
+        lambda *_: 0,
+        UnitTest("stage.test_staging", "test_a_candidate_needs_room_for_the_snapshot_of_the_opening", {"least": 1}),
+    ),
+    Mutation(
         24,
         "a joiner may start before the snapshot of the primary",
         "domain.membership.ledger_history.history_for_joiner",
@@ -1269,7 +1276,7 @@ MUTATIONS = (
         24,
         "candidates start from snapshots that joiners cannot be sent",
         "domain.membership.ledger_history.least_snapshot_of_candidates",
-        lambda spec, _checks: spec.snapshots.tx_count,
+        lambda context, _checks: context.spec.snapshots.tx_count,
         UnitTest(
             "domain.recovery.test_fencing", "test_candidates_read_all_where_a_volume_could_not_be_read_beside_its_node"
         ),

@@ -29,6 +29,7 @@ def test_a_whole_ledger_is_verified_up_to_its_last_committed_file(volume: Path) 
     before = fingerprints(volume / "gen-0")
     found = scrub(volume, volume, ScrubOrder(0, keep_snapshots=2), silent)
     assert (found.up_to, found.damage, found.snapshots, found.newest_snapshot) == (TxID(2, 167), None, 2, 42)
+    assert found.snapshot_bytes == next(volume.glob("gen-0/snapshots/snapshot_167_*")).stat().st_size
     assert 0 < found.free_bytes < found.size_bytes
     assert fingerprints(volume / "gen-0") == before
 

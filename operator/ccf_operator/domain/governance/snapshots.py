@@ -1,4 +1,5 @@
-"""When the operator has a snapshot made: for a backup, for a rollout, and for nodes that make none by time themselves.
+"""When the operator has a snapshot made: for a backup, for a rollout, for a ledger that has grown by many bytes, and
+for nodes that make none by time themselves.
 
 A snapshot closes the chunk that nodes write (CCF facts §4.1), so that a backup can take it. Nodes that make none by
 time are of a version that cannot (CCF facts §5), or were planned while the spec let snapshots wait for longer.
@@ -17,6 +18,8 @@ from ccf_operator.ccf.versions.version import version_or_none
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import CreateSnapshot
 from ccf_operator.domain.membership.ledger_history import least_snapshot
+from ccf_operator.domain.nodes.scrubbing import present_check
+from ccf_operator.domain.nodes.volume_use import snapshot_spacing, transactions_left
 from ccf_operator.domain.observation import is_copier
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.model.durations import milliseconds
@@ -25,10 +28,18 @@ from ccf_operator.model.labels import AWAITED_SEQNO
 LEAST = 20
 """Transactions that must have been committed since the last one: the proposal itself makes some."""
 
+OPEN_FOR_GROWTH = timedelta(minutes=1)
+"""How long a proposal for growth stays open: nobody has asked for it, so it is not left to wait for members' votes."""
+
 
 def is_snapshot_wanted(context: ReadOnlyContext) -> bool:
     """Whether a proposal of one may stay open: members are not asked to vote for a backup that is over."""
-    return bool(context.spec.snapshots.time_interval or _awaited_seqnos(context)) or _would_spare_joiner(context)
+    if context.spec.snapshots.time_interval or _awaited_seqnos(context) or _would_spare_joiner(context):
+        return True
+    own = context.status.operator_member
+    last = own.snapshot if own is not None else None
+    is_recent = last is not None and context.now - last.at < OPEN_FOR_GROWTH
+    return _is_due_by_growth(context, None if is_recent else last)
 
 
 def _awaited_seqnos(context: ReadOnlyContext) -> list[int]:
@@ -39,8 +50,8 @@ def _awaited_seqnos(context: ReadOnlyContext) -> list[int]:
 
 
 def is_snapshot_due(context: ReadOnlyContext, primary: str) -> bool:
-    """Whether what was committed since the last snapshot proposed is awaited by a backup or a rollout, or has waited
-    for as long as the spec lets it, unless the primary, a node's name, sees to that by itself.
+    """Whether what was committed since the last snapshot proposed is awaited by a backup or a rollout, is many
+    bytes, or has waited for as long as the spec lets it, unless the primary, a node's name, sees to that by itself.
     """
     own = context.status.operator_member
     mark, opened_at = context.status.high_water_mark, context.status.service.opened_at
@@ -51,12 +62,12 @@ def is_snapshot_due(context: ReadOnlyContext, primary: str) -> bool:
     # Not before the mark has reached it: by the mark it is known afterwards that this one was proposed.
     if any(closed < seqno <= mark.tx_id.seqno for seqno in _awaited_seqnos(context)):
         return True
-    return _is_due_for_rollout(context, last) or _is_due_by_time(context, primary, last)
+    return _is_due(context, primary, last)
 
 
 def snapshot_request(context: ReadOnlyContext, service: ServiceView) -> CreateSnapshot | None:
-    """One that is due by time or for a rollout, and that no member of the operator proposes. It is to be recorded as
-    `status.requestedSnapshot`: one that fails is not asked for again before the next is due.
+    """One that is due by time, by growth or for a rollout, and that no member of the operator proposes. It is to be
+    recorded as `status.requestedSnapshot`: one that fails is not asked for again before the next is due.
     """
     status = context.status
     if status.operator_member is not None and status.operator_member.usable:
@@ -64,8 +75,7 @@ def snapshot_request(context: ReadOnlyContext, service: ServiceView) -> CreateSn
     primary = status.node(service.primary or "")
     if primary is None or not service.is_open() or status.attempt is not None or status.start is not None:
         return None
-    last = status.requested_snapshot
-    if not _is_due_for_rollout(context, last) and not _is_due_by_time(context, primary.name, last):
+    if not _is_due(context, primary.name, status.requested_snapshot):
         return None
     return CreateSnapshot(through=primary.name) if can_be_asked_for_snapshot(primary) else None
 
@@ -81,6 +91,35 @@ def makes_snapshots_within(record: NodeRecord, interval: timedelta) -> bool:
     return record.snapshot_interval_ms is not None and record.snapshot_interval_ms <= milliseconds(interval)
 
 
+def _is_due(context: ReadOnlyContext, primary: str, last: ProposedSnapshot | None) -> bool:
+    return (
+        _is_due_for_rollout(context, last)
+        or _is_due_by_growth(context, last)
+        or _is_due_by_time(context, primary, last)
+    )
+
+
+def _is_due_by_growth(context: ReadOnlyContext, last: ProposedSnapshot | None) -> bool:
+    """Whether entries are so large that `txCount` leaves a joiner too many bytes, as far as scrubbing has measured.
+
+    `last` is the last one that the operator had made. Nobody knows how large the next will be: the state may have grown
+    by as much as the ledger. So few are made between two scrubbings, and none that might fill a volume.
+    """
+    mark, opened_at = context.status.high_water_mark, context.status.service.opened_at
+    checks = [it for record in context.live_nodes() if (it := present_check(context, record)) is not None]
+    if mark is None or opened_at is None or not checks:
+        return False
+    spacing = max(LEAST, *(snapshot_spacing(context, it) for it in checks))
+    made = last.committed.seqno if last is not None and last.at >= opened_at else 0
+    scrubbed = max(it.up_to.seqno if it.up_to is not None else 0 for it in checks)
+    if spacing >= context.spec.snapshots.tx_count or made > scrubbed + spacing:
+        return False
+    since_measured = mark.tx_id.seqno - max(it.newest_snapshot or 0 for it in checks)
+    if any(room is not None and room < 2 * since_measured for room in map(transactions_left, checks)):
+        return False
+    return min(since_measured, mark.tx_id.seqno - made) >= spacing
+
+
 def _is_due_for_rollout(context: ReadOnlyContext, last: ProposedSnapshot | None) -> bool:
     """Once: each new node copies what came after its snapshot, while it counts in the quorum already."""
     rollout = context.status.rollout
@@ -89,7 +128,7 @@ def _is_due_for_rollout(context: ReadOnlyContext, last: ProposedSnapshot | None)
 
 def _would_spare_joiner(context: ReadOnlyContext) -> bool:
     """Whether a rollout starts a node, and the ledger is long enough for nodes to start from snapshots."""
-    rollout, mark, least = context.status.rollout, context.status.high_water_mark, least_snapshot(context.spec)
+    rollout, mark, least = context.status.rollout, context.status.high_water_mark, least_snapshot(context)
     starts_node = rollout is not None and rollout.phase is RolloutPhase.STARTING_NODE
     return starts_node and least is not None and mark is not None and mark.tx_id.seqno >= least
 

@@ -20,7 +20,7 @@ from ccf_operator.domain.effects import DeletePod, Effect, SendHistory
 from ccf_operator.domain.image_versions import least_snapshot_of_joiners
 from ccf_operator.domain.membership.backfill import backfill_source, receiving_pod
 from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES
-from ccf_operator.domain.nodes.volume_use import known_ledger_bytes
+from ccf_operator.domain.nodes.volume_use import known_ledger_bytes, last_measurement
 from ccf_operator.domain.observation import PodView, is_history_sender
 from ccf_operator.model import names
 
@@ -32,13 +32,24 @@ LARGE_LEDGER = 64 << 20
 each of two joiners within the default request of memory."""
 
 
-def least_snapshot(spec: CCFNetworkSpec) -> int | None:
+def least_snapshot(context: ReadOnlyContext) -> int | None:
     """The least seqno of a snapshot that is worth starting from; None: no second pod can mount a volume, and so nobody
-    can be sent one."""
-    return None if spec.storage.access_mode is AccessMode.READ_WRITE_ONCE_POD else spec.snapshots.tx_count
+    can be sent one.
+
+    Of a ledger of few large entries it must spare half: joiners that have a snapshot start side by side, and two that
+    copy nearly all cost the primary more memory than one after the other without.
+    """
+    spec, mark = context.spec, context.status.high_water_mark
+    if spec.storage.access_mode is AccessMode.READ_WRITE_ONCE_POD:
+        return None
+    # In a recovery the nodes are gone by which the size is known.
+    measured = (it.ledger_bytes or 0 for it in map(last_measurement, context.status.volumes) if it is not None)
+    if mark is None or max([known_ledger_bytes(context), *measured]) < LARGE_LEDGER:
+        return spec.snapshots.tx_count
+    return min(spec.snapshots.tx_count, (mark.tx_id.seqno + 1) // 2)
 
 
-def least_snapshot_of_candidates(spec: CCFNetworkSpec, checks: Iterable[LedgerCheck | None]) -> int | None:
+def least_snapshot_of_candidates(context: ReadOnlyContext, checks: Iterable[LedgerCheck | None]) -> int | None:
     """The least seqno of a snapshot that candidates may start from; None: they read the ledger from its first entry.
 
     Once a node that has started from a snapshot leads, it refuses whoever starts before that. So each joiner must be
@@ -47,7 +58,7 @@ def least_snapshot_of_candidates(spec: CCFNetworkSpec, checks: Iterable[LedgerCh
     have made a newer one since, and a new volume has none.
     """
     could_not_read = any(check is not None and check.problem is not None for check in checks)
-    return None if could_not_read else least_snapshot(spec)
+    return None if could_not_read else least_snapshot(context)
 
 
 def history_for_joiner(
@@ -55,7 +66,7 @@ def history_for_joiner(
 ) -> LedgerHistory | None:
     """What is planned for a joiner of a spec on a volume that joins through the primary `target`; None: it copies the
     ledger."""
-    said, least = context.answers(target), least_snapshot(context.spec)
+    said, least = context.answers(target), least_snapshot(context)
     if said is None or said.state is None:
         return None
     required = max(said.state.startup_seqno, least_snapshot_of_joiners(spec, context.status))

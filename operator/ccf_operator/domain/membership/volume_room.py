@@ -27,8 +27,9 @@ def missing_room(context: ReadOnlyContext, volume: VolumeRecord) -> int:
     ledger = known_ledger_bytes(context)
     damaged = volume.check is not None and volume.check.damage is not None
     has_it = volume.lineage and volume.service == context.status.service.public_key and not damaged
-    least, mark = least_snapshot(context.spec), context.status.high_water_mark
-    spared = has_it and least is not None and mark is not None and mark.tx_id.seqno >= least
+    least, mark = least_snapshot(context), context.status.high_water_mark
+    # Before so many transactions there may be no snapshot.
+    spared = has_it and least is not None and mark is not None and mark.tx_id.seqno >= context.spec.snapshots.tx_count
     return max(0, (ledger // SPARED if spared else ledger) - measured.free_bytes)
 
 

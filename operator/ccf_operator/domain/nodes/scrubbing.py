@@ -23,7 +23,12 @@ from ccf_operator.domain.effects import DeletePod, Effect, ScrubVolume
 from ccf_operator.domain.image_versions import least_snapshot_of_joiners
 from ccf_operator.domain.nodes.clock_skew import clock_skew
 from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES, start_deadline_of
-from ccf_operator.domain.nodes.volume_use import has_grown_since, known_ledger_bytes, transactions_left
+from ccf_operator.domain.nodes.volume_use import (
+    has_grown_since,
+    known_ledger_bytes,
+    snapshot_spacing,
+    transactions_left,
+)
 from ccf_operator.domain.observation import PodView, is_copier, is_scrubber
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.model import names
@@ -139,7 +144,7 @@ def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
             continue
         before = check.committed.seqno if check is not None and check.committed is not None else 0
         # A short ledger is read in no time, at a recovery too; of a long one less than a tenth is left to read then.
-        grown = committed - before >= max(context.spec.snapshots.tx_count, before // 10)
+        grown = committed - before >= max(snapshot_spacing(context, check), before // 10)
         grown = grown or (check is not None and _needs_measuring(context, record, check, committed - before))
         grown = grown and not _gives_way_to_joiners(context, since)
         last_whole = check.whole_at if check is not None else None
@@ -310,6 +315,7 @@ def _updated_check(
         damage=report.damage or _describe_shrinking(before, report) or unread_damage,
         snapshots=report.snapshots,
         newest_snapshot=report.newest_snapshot,
+        snapshot_bytes=report.snapshot_bytes,
         proven_snapshots=list(report.proven_snapshots),
         unproven_snapshots=list(report.unproven_snapshots),
         ledger_bytes=report.ledger_bytes,

@@ -18,6 +18,9 @@ FILLING = 5
 NEARLY_FULL = 20
 """It is nearly full when less than such a part is."""
 
+LEAST_GROWTH = 64 << 20
+"""Bytes of the ledger between two snapshots that are never too many: a joiner copies them in a second or two."""
+
 
 @dataclass(frozen=True)
 class VolumeUse:
@@ -123,3 +126,15 @@ def transactions_left(check: LedgerCheck) -> int | None:
     if not check.ledger_bytes or check.free_bytes is None or check.committed is None:
         return None
     return check.free_bytes * check.committed.seqno // check.ledger_bytes
+
+
+def snapshot_spacing(context: ReadOnlyContext, check: LedgerCheck | None) -> int:
+    """After how many transactions like those of a ledger a snapshot is due: `txCount`, or fewer where they are large.
+
+    So many as make a twentieth of the ledger, `LEAST_GROWTH`, or four snapshots, whichever is the most: where the state
+    is as large as the ledger, snapshots spare nobody anything, and fill the volumes.
+    """
+    if check is None or check.up_to is None or not check.ledger_bytes:
+        return context.spec.snapshots.tx_count
+    growth = max(LEAST_GROWTH, check.ledger_bytes // 20, 4 * (check.snapshot_bytes or 0))
+    return min(context.spec.snapshots.tx_count, max(1, growth * check.up_to.seqno // check.ledger_bytes))

@@ -190,7 +190,7 @@ def history_for_candidate(context: ReadOnlyContext, candidate: Candidate) -> Led
         return LedgerHistory()
     volumes = {one.volume for one in context.attempt.candidates}
     checks = (it.check for it in context.status.volumes if it.name in volumes)
-    return LedgerHistory(least_snapshot=least_snapshot_of_candidates(context.spec, checks))
+    return LedgerHistory(least_snapshot=least_snapshot_of_candidates(context, checks))
 
 
 def _has_testified(record: NodeRecord, observed: ServiceView) -> bool:

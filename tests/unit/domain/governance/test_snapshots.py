@@ -1,5 +1,7 @@
 from __future__ import annotations
 
+from typing import Any
+
 import pytest
 
 from ccf_operator.api.node_status import Command
@@ -7,11 +9,25 @@ from ccf_operator.api.operator_member_status import OperatorMemberStatus, Propos
 from ccf_operator.api.rollout_status import Revision, RolloutPhase, RolloutStatus
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.domain.effects import CreateSnapshot
 from ccf_operator.domain.governance.snapshots import is_snapshot_due, is_snapshot_wanted
 from ccf_operator.domain.nodes.new_records import new_node, new_volume
 from ccf_operator.domain.pipeline import decide
-from unit.domain.given import OLD, START, at, configuration, context, observation, pod, quorum, record, spec, status
+from unit.domain.given import (
+    OLD,
+    START,
+    at,
+    configuration,
+    context,
+    observation,
+    pod,
+    quorum,
+    record,
+    spec,
+    status,
+    volume,
+)
 
 HOUR = 3600
 
@@ -120,3 +136,59 @@ def test_without_a_member_the_primary_is_asked_once_and_again_when_more_was_writ
 @pytest.mark.parametrize(("version", "own"), [("ccf-6.0.28", None), ("ccf-7.0.22", HOUR * 1000)])
 def test_no_primary_is_asked_that_cannot_be_or_makes_them_in_time(version: str, own: int | None) -> None:
     assert asked(running(version, own), HOUR)[0] == 0
+
+
+MIB = 1 << 20
+
+
+def measured(committed: int, **found: Any) -> NetworkStatus:
+    """Entries of a mebibyte: a thousand were scrubbed, with a small snapshot after 990."""
+    usual = {"up_to": "2.1000", "ledger_bytes": 1000 * MIB, "newest_snapshot": 990, "snapshot_bytes": MIB}
+    fields = {**usual, "free_bytes": 10**6 * MIB, **found}
+    check = LedgerCheck(at=START, generation=0, committed=fields["up_to"], **fields)
+    of = running("ccf-7.0.22")
+    of.volumes = [volume(f"v-{name}", check=check) for name in "abc"]
+    of.high_water_mark = HighWaterMark(tx_id=f"2.{committed}", service=OLD, seen_at=START)
+    return of
+
+
+@pytest.mark.parametrize(
+    ("found", "proposed", "committed", "due"),
+    [
+        pytest.param({}, None, 1053, False, id="less than 64 MiB"),
+        pytest.param({}, None, 1054, True, id="64 MiB"),
+        pytest.param({}, 1054, 1117, False, id="less since the last proposed"),
+        pytest.param({}, 1054, 1118, True, id="as much again"),
+        pytest.param({}, 1118, 2000, False, id="scrubbing has yet to measure those"),
+        pytest.param({"newest_snapshot": None, "snapshot_bytes": None}, None, 1000, True, id="there is none"),
+        pytest.param({"ledger_bytes": 2000 * MIB}, None, 1039, False, id="less than a twentieth"),
+        pytest.param({"ledger_bytes": 2000 * MIB}, None, 1040, True, id="a twentieth"),
+        pytest.param({"snapshot_bytes": 100 * MIB}, None, 1389, False, id="less than four snapshots"),
+        pytest.param({"snapshot_bytes": 100 * MIB}, None, 1390, True, id="four snapshots"),
+        pytest.param({"free_bytes": 127 * MIB}, None, 1054, False, id="it might fill a volume"),
+        pytest.param({"ledger_bytes": MIB}, None, 100_000, False, id="small entries are left to txCount"),
+        pytest.param({"up_to": "2.50", "newest_snapshot": 50}, None, 69, False, id="none for what one writes itself"),
+        pytest.param({"up_to": None, "ledger_bytes": 0}, None, 5000, False, id="no file is closed"),
+    ],
+)
+def test_one_is_proposed_when_the_ledger_has_grown_by_many_bytes(
+    found: dict[str, Any], proposed: int | None, committed: int, due: bool
+) -> None:
+    of = measured(committed, **found)
+    last = ProposedSnapshot(at=at(1), committed=f"2.{proposed}") if proposed is not None else None
+    of.operator_member = OperatorMemberStatus(usable=True, snapshot=last)
+    assert is_snapshot_due(context(of, after=HOUR), "a") is due
+    assert is_snapshot_wanted(context(of, after=HOUR)) is due
+
+
+@pytest.mark.parametrize(("after", "wanted"), [(59, True), (60, False)])
+def test_a_proposal_for_growth_that_does_not_pass_by_itself_is_withdrawn(after: int, wanted: bool) -> None:
+    of = measured(1054)
+    of.operator_member = OperatorMemberStatus(usable=True, snapshot=ProposedSnapshot(at=START, committed="2.1054"))
+    assert is_snapshot_wanted(context(of, after=after)) is wanted
+
+
+def test_without_a_member_the_primary_is_asked_once_for_growth() -> None:
+    count, after = asked(measured(1054), 1, "2.1054")
+    assert count == 1
+    assert asked(after, 600, "2.1058")[0] == 0

@@ -107,7 +107,25 @@ def test_candidates_start_from_snapshots_only_where_every_joiner_can_be_sent_one
     mode: str, checks: list[LedgerCheck | None], least: int | None
 ) -> None:
     wanted = spec(snapshots={"txCount": 100}, storage={"accessMode": mode})
-    assert least_snapshot_of_candidates(wanted, checks) == least
+    assert least_snapshot_of_candidates(context(status(), spec=wanted), checks) == least
+
+
+@pytest.mark.parametrize(
+    ("size", "committed", "least"),
+    [
+        pytest.param(LARGE_LEDGER - 1, 80, 100, id="short in bytes too"),
+        pytest.param(LARGE_LEDGER, 80, 40, id="few large entries"),
+        pytest.param(LARGE_LEDGER, 1000, 100, id="no more is asked than of small ones"),
+    ],
+)
+def test_a_snapshot_that_spares_half_of_a_large_ledger_is_used(size: int, committed: int, least: int) -> None:
+    """It was measured beside a node that is gone, as in a recovery."""
+    measured = volume("v-c", check=LedgerCheck(at=START, generation=0, ledger_bytes=size, free_bytes=size))
+    mark = HighWaterMark(tx_id=f"2.{committed}", service=OLD, seen_at=START)
+    of = status(LEADER, volumes=[measured], high_water_mark=mark, attempt=attempt(winner=chosen_node("a")))
+    joiner = planned(committed, of=of)
+    assert (joiner.least_snapshot if joiner is not None else None) == (least if least <= committed else None)
+    assert least_snapshot_of_candidates(context(of, spec=SMALL), [measured.check]) == least
 
 
 def test_a_volume_without_a_ledger_of_this_service_gives_nothing() -> None:

@@ -144,6 +144,12 @@ def test_a_node_that_was_spared_the_old_ledger_has_it_read_soon() -> None:
     assert changes(of, after=HOUR, storage=tidy) == [ScrubVolume("a", whole=True, remove=(0,))]
 
 
+@pytest.mark.parametrize(("committed", "expected"), [(163, []), (164, [ScrubVolume("a")])])
+def test_a_ledger_of_large_entries_is_read_after_fewer_of_them(committed: int, expected: list[Effect]) -> None:
+    large = check(committed="2.100", up_to="2.100", ledger_bytes=100 << 20)
+    assert changes(network(large, large, committed=committed), after=600) == expected
+
+
 def test_one_volume_after_the_other() -> None:
     assert changes(network(committed=500), scrubber()) == []
 
@@ -210,6 +216,7 @@ def ended(report: ScrubReport | None, message: str = "", **fields: Any) -> PodVi
 
 def report(**fields: Any) -> ScrubReport:
     known = {"whole": True, "up_to": "2.480", "damage": None, "snapshots": 2, "newest_snapshot": 400}
+    known["snapshot_bytes"] = 5
     return ScrubReport(**{**known, "ledger_bytes": 5, "free_bytes": 7, "size_bytes": 9, **fields})
 
 
@@ -221,6 +228,7 @@ def test_what_it_has_found_is_on_record_before_it_goes() -> None:
     assert (found.proven_snapshots, found.unproven_snapshots) == ([400], [490])
     assert (found.at, found.whole_at, found.up_to, found.committed) == (at(50), at(50), TxID(2, 480), TxID(2, 500))
     assert (found.snapshots, found.newest_snapshot, found.free_bytes, found.size_bytes) == (2, 400, 7, 9)
+    assert found.snapshot_bytes == 5
     assert list(scrub_changes(ctx)) == [DeletePod(SCRUB, f"uid-{SCRUB}"), ScrubVolume("b")]
 
 

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
+from ccf_operator.domain.nodes.volume_use import LEAST_GROWTH
 from e2e.bench.__main__ import remove, say
 from e2e.harness.client import lengthen_ledger
 from e2e.harness.environment import Environment, NotReady, prepare
@@ -20,6 +21,8 @@ from e2e.harness.waiting import NeverHappened
 
 ENTRY = 20_000
 """Bytes of one entry of the journal."""
+OPEN_CHUNK = 400
+"""More transactions of that size than a file of the ledger holds by default."""
 NEVER = 1_000_000_000
 """Transactions between two snapshots where there are to be none."""
 
@@ -73,7 +76,26 @@ def open_with_ledger(network: Network, size: int, tx_count: int) -> None:
     network.spec["snapshots"] = {"txCount": tx_count}
     network.open()
     fill_ledger(network, size)
-    _wait_until_scrubbed(network, tx_count)
+    _wait_until_scrubbed(network, 0.05 * _written(network), _has_snapshots_within(network, 2 * tx_count))
+
+
+def open_with_default_snapshots(network: Network, size: int) -> None:
+    """The same with the spec's defaults, for a version whose primary the operator can ask for a snapshot.
+
+    It asks once the ledger is measured. Half of what may follow a snapshot is written after that, as on an average day.
+    """
+    growth = max(LEAST_GROWTH, size // 20)
+    tail = min(growth, size) // 2
+    fill_ledger(network.open(), size - tail)
+    least = _written(network) - growth // ENTRY * 5 // 4
+
+    def is_made(status: dict[str, Any]) -> bool:
+        asked = tx_id((status.get("requestedSnapshot") or {}).get("committed") or "0.0")[1]
+        return max(asked, *_newest_snapshots(status)) >= least
+
+    _wait_until_scrubbed(network, OPEN_CHUNK, is_made)
+    fill_ledger(network, tail)
+    _wait_until_scrubbed(network, OPEN_CHUNK, _has_snapshots_within(network, 2 * growth // ENTRY))
 
 
 def fill_ledger(network: Network, size: int) -> None:
@@ -86,9 +108,26 @@ def fill_ledger(network: Network, size: int) -> None:
     say(f"written in {time.monotonic() - began:.0f} s")
 
 
-def _wait_until_scrubbed(network: Network, tx_count: int) -> None:
-    """As a network is that has run for a day: ledgers are verified and have recent snapshots, and nobody reads them."""
-    written = tx_id(network.client.committed[-1].tx_id)[1]
+def _written(network: Network) -> int:
+    return tx_id(network.client.committed[-1].tx_id)[1]
+
+
+def _newest_snapshots(status: dict[str, Any]) -> list[int]:
+    return [(one.get("check") or {}).get("newestSnapshot") or 0 for one in status["volumes"]]
+
+
+def _has_snapshots_within(network: Network, transactions: int) -> Callable[[dict[str, Any]], bool]:
+    """Whether a status shows one on every volume, no more than so many transactions before what is written by now."""
+    least = _written(network) - transactions
+    return lambda status: min(_newest_snapshots(status)) >= least
+
+
+def _wait_until_scrubbed(network: Network, unread: float, has_snapshots: Callable[[dict[str, Any]], bool]) -> None:
+    """As a network is that has run for a day: ledgers are verified and have recent snapshots, and nobody reads them.
+
+    So many transactions may stay `unread`: the file that is still written is not scrubbed.
+    """
+    written = _written(network)
     say("waiting until all ledgers are verified")
     network.spec["storage"] = {"scrubInterval": "10s"}
     network.kubectl.apply(network.manifest())
@@ -96,8 +135,7 @@ def _wait_until_scrubbed(network: Network, tx_count: int) -> None:
     def verified(status: dict[str, Any]) -> bool:
         checks = [one.get("check") or {} for one in status["volumes"]]
         up_to = min(tx_id(one.get("upTo") or "0.0")[1] for one in checks)
-        snapshot = min(one.get("newestSnapshot") or 0 for one in checks)
-        return up_to >= 0.95 * written and (tx_count == NEVER or snapshot >= written - 2 * tx_count)
+        return up_to >= written - unread and has_snapshots(status)
 
     network.wait_for("all ledgers are verified", verified, within=600)
     network.spec["storage"]["scrubInterval"] = "24h"

@@ -1,5 +1,5 @@
-"""`python -m e2e.bench.long_ledger [--size 1GB]`: recover a long ledger from snapshots, an empty one, and a long one
-without snapshots. `EARLIER_OPERATOR` names the checkout of a build that knows none, for the last to run on.
+"""`python -m e2e.bench.long_ledger [--size 1GB]`: recover an empty ledger, a long one from snapshots five times in a
+row, and a long one without. `EARLIER_OPERATOR` names the checkout of a build that knows none, for the last to run on.
 
 Volumes and processes are looked at where they are, so it takes the project's own cluster.
 """
@@ -8,20 +8,35 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).parents[2] / "tests"))
 
+from ccf_operator.ccf.versions.capabilities import Capability, supports
+from ccf_operator.ccf.versions.version import version_or_none
 from e2e.bench import by_operator
 from e2e.bench.earlier_operator import EARLIER, earlier_operator
-from e2e.bench.filled_network import NEVER, fill_ledger, main, new_network, open_with_ledger, snapshot_interval
+from e2e.bench.filled_network import (
+    NEVER,
+    fill_ledger,
+    main,
+    new_network,
+    open_with_default_snapshots,
+    open_with_ledger,
+    snapshot_interval,
+)
 from e2e.bench.milestones import Cast, Milestone, shown
 from e2e.bench.recorder import Recorder
 from e2e.bench.setup import Setup
 from e2e.harness.environment import Environment
 from e2e.harness.network import Network
+
+EMPTY_RUNS = 3
+IN_A_ROW = 5
+"""Recoveries of the long ledger; the first alone is compared with the others' times."""
 
 
 @dataclass(frozen=True)
@@ -30,6 +45,7 @@ class Result:
 
     took: Mapping[Milestone, float]
     ledger: int
+    """Its files alone, without snapshots."""
     written: int
     """The most to the volume of one joiner."""
     memory: int
@@ -38,14 +54,28 @@ class Result:
 
 def measure(environment: Environment, size: int) -> Iterator[str]:
     """Write a ledger of so many bytes, lose the majority, and have the service open again."""
+    empties = []
+    for _ in range(EMPTY_RUNS):
+        with new_network(environment) as network:
+            network.open().write(5)
+            version = version_or_none((network.status().get("ccf") or {}).get("version"))
+            empties.append(_recover(network))
+    empty = sorted(empties, key=lambda found: found.took[Milestone.OPEN])[EMPTY_RUNS // 2]
+    yield f"empty, the median of {_seconds_until_open(empties)}: {_describe(empty)}"
     with new_network(environment) as network:
-        open_with_ledger(network, size, snapshot_interval(size))
+        if version is not None and supports(version, Capability.SNAPSHOT_CREATION):
+            yield "snapshots: by the spec's defaults"
+            open_with_default_snapshots(network, size)
+        else:
+            tx_count = snapshot_interval(size)
+            yield f"snapshots: txCount {tx_count}, not the default: without a member none can be asked of CCF {version}"
+            open_with_ledger(network, size, tx_count)
         long = _recover(network)
-    yield f"with snapshots: {_describe(long)}"
-    with new_network(environment) as network:
-        network.open().write(5)
-        empty = _recover(network)
-    yield f"empty: {_describe(empty)}"
+        yield f"with snapshots: {_describe(long)}"
+        later = _recover_again(network)
+        held = max(_used(network, claim) for claim in network.volumes())
+    yield f"the recoveries right after it, with next to nothing after the last snapshot: {_seconds_until_open(later)}"
+    yield f"the fullest volume after {IN_A_ROW} recoveries: {held / long.ledger:.2f} of the ledger (aim: 1.3)"
     with earlier_operator(environment), new_network(environment) as network:
         if not EARLIER:
             network.spec["snapshots"] = {"txCount": NEVER}
@@ -53,10 +83,26 @@ def measure(environment: Environment, size: int) -> Iterator[str]:
         baseline = _recover(network)
     yield f"{'the earlier build' if EARLIER else 'without snapshots'}: {_describe(baseline)}"
     took = long.took[Milestone.OPEN]
-    yield f"loss to open: {took / baseline.took[Milestone.OPEN]:.2f} of the last (aim for 1 GB: 0.30)"
+    compared = "the earlier build (aim for 1 GB: 0.30)" if EARLIER else "this build without snapshots (no aim)"
+    yield f"loss to open: {took / baseline.took[Milestone.OPEN]:.2f} of that of {compared}"
     yield f"loss to open: {took / empty.took[Milestone.OPEN]:.2f} of that of the empty ledger (aim: 1.5)"
     yield f"written to a joiner's volume: {long.written / long.ledger:.2f} of the ledger (aim: 0.1)"
     yield f"peak memory of the winner: {long.memory / long.ledger:.2f} of the ledger (aim: 0.4, or 300 MB)"
+
+
+def _recover_again(network: Network) -> list[Result]:
+    """The recoveries that follow the first, each once all nodes serve; they do after the last one, too."""
+    results = []
+    for done in range(1, IN_A_ROW):
+        network.let_members_recover(done, within=300)
+        network.write(5)
+        results.append(_recover(network))
+    network.let_members_recover(IN_A_ROW, within=300)
+    return results
+
+
+def _seconds_until_open(results: Sequence[Result]) -> str:
+    return ", ".join(f"{found.took[Milestone.OPEN]:.1f}" for found in results) + " s until open"
 
 
 def _describe(found: Result) -> str:
@@ -76,6 +122,7 @@ def _recover(network: Network) -> Result:
     with Recorder(network.kubectl) as recorder:
         setup = Setup(network, recorder, network.object(), killed=[primary, backups[0]], survivor=backups[1])
         before = {claim: _used(network, claim) for claim in network.volumes()}
+        ledger = max(_used(network, claim, "ledger_*") for claim in before)
         zero = setup.kill()
         winner, marks = by_operator.recover(setup)
     cast = Cast(killed=frozenset(setup.killed), old=frozenset(setup.old), winner=winner)
@@ -83,30 +130,34 @@ def _recover(network: Network) -> Result:
     chosen = network.volume_of(winner)
     return Result(
         {milestone: at - zero for milestone, at in {**shown(recorder.events, cast), **marks}.items()},
-        ledger=max(before.values()),
+        ledger=ledger,
         written=max(size - before.get(claim, 0) for claim, size in volumes.items() if claim != chosen),
         memory=_peak_memory(winner),
     )
 
 
-def _used(network: Network, claim: str) -> int:
-    """Bytes on a volume; a file with several names counts once."""
+def _used(network: Network, claim: str, pattern: str = "*") -> int:
+    """Bytes of the files so named on a volume; a file with several names counts once."""
     root = network.setting.faults.volume_path(network.kubectl, claim)
-    found = {(stat.st_dev, stat.st_ino): stat.st_blocks * 512 for path in root.rglob("*") if (stat := path.lstat())}
+    found = {}
+    for path in root.rglob(pattern):
+        with suppress(FileNotFoundError):  # nodes rename their files, and scrubbers remove some
+            stat = path.lstat()
+            found[stat.st_dev, stat.st_ino] = stat.st_blocks * 512
     return sum(found.values())
 
 
 def _peak_memory(pod: str) -> int:
-    """The most that the CCF process of a pod has held, in bytes."""
+    """The most that the CCF process of a pod has held, in bytes. Raises RuntimeError where there is none."""
     for process in Path("/proc").glob("[0-9]*"):
         try:
             ours = f"HOSTNAME={pod}\0" in (process / "environ").read_text(errors="replace")
-            status = (process / "status").read_text()
+            status, command = (process / "status").read_text(), (process / "cmdline").read_bytes()
         except OSError:
             continue
-        if ours and "VmHWM:" in status and b"--config" in (process / "cmdline").read_bytes():
+        if ours and "VmHWM:" in status and b"--config" in command:
             return int(status.partition("VmHWM:")[2].split()[0]) * 1024
-    return 0
+    raise RuntimeError(f"no process of {pod} is found on this machine, so its memory is not known")
 
 
 if __name__ == "__main__":

@@ -2539,14 +2539,15 @@ spec:
                           description: Whether a joiner may not start before that.
                           type: boolean
                         lineage:
-                          description: 'Of a joiner: generations of its volume that hold a ledger of the service.'
+                          description: 'Of a joiner: generations of its volume that hold a ledger.'
                           type: array
                           items:
                             type: integer
                             format: int64
                           x-kubernetes-list-type: atomic
                         service:
-                          description: Public key of the service whose ledger that is.
+                          description: 'Public key of the service whose ledger that is; absent: of an earlier one, so that
+                            it counts only as far as what the joiner is sent proves it.'
                           type: string
                         until:
                           description: 'The TxID up to which it is part of the ledger joined; absent: as far as committed.'
@@ -3726,6 +3727,9 @@ spec:
                     description: How many bytes more it needed, where that is known.
                     type: integer
                     format: int64
+                  noSnapshot:
+                    description: Whether the last one could start only from a snapshot, and got none.
+                    type: boolean
                   specDigest:
                     description: 'Digest of all of the spec that its objects were made of: when that changes, the next is
                       not waited for.'
@@ -4312,7 +4316,7 @@ spec:
                       type: string
                     failedSnapshot:
                       description: Seqno of the snapshot that the winner had started from, where it then ended by itself with
-                        an error.
+                        an error, or its joiners got no snapshot.
                       type: integer
                       format: int64
                     candidates:

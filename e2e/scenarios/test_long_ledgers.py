@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -149,6 +150,57 @@ def test_a_joiner_fetches_its_snapshot_from_a_node(network: NewNetwork) -> None:
     bank.check_every_node_gives_receipts()
 
 
+@contextmanager
+def _no_senders(bank: Network) -> Iterator[None]:
+    """The API server refuses the pods that send joiners what they lack, in the namespace of this network."""
+    name, namespace = f"{bank.kubectl.namespace}-no-senders", bank.kubectl.namespace
+    head = {"apiVersion": "admissionregistration.k8s.io/v1", "metadata": {"name": name}}
+    senders = {
+        "resourceRules": [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}],
+        "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": namespace}},
+        "objectSelector": {"matchLabels": {"ccf.dev/role": "sender"}},
+    }
+    policy = {"matchConstraints": senders, "validations": [{"expression": "false", "message": "no senders"}]}
+    binding = {"policyName": name, "validationActions": ["Deny"]}
+    try:
+        bank.kubectl.apply(
+            {**head, "kind": "ValidatingAdmissionPolicy", "spec": policy},
+            {**head, "kind": "ValidatingAdmissionPolicyBinding", "spec": binding},
+        )
+        yield
+    finally:
+        bank.kubectl.delete("validatingadmissionpolicybinding", [name])
+        bank.kubectl.delete("validatingadmissionpolicy", [name])
+
+
+@pytest.mark.extended
+@pytest.mark.alone
+def test_where_a_joiner_gets_no_snapshot_a_person_has_the_ledger_replayed(
+    network: NewNetwork, operator: Operator
+) -> None:
+    """The joiner on the empty volume waits two minutes for a sender before it gives up."""
+    bank = network(spec=SCRUBBED).busy()
+    with _no_senders(bank):
+        bank.write(3 * EVERY)
+        _wait_for_snapshots_on_every_volume(bank)
+        with operator.away():
+            bank.kill(*bank.trusted())
+            bank.setting.faults.wipe(bank.kubectl, min(bank.volumes()))
+        told = bank.wait_for("the way out is told", lambda s: '"Abort"' in s.get("nextStep", ""), within=300)
+        assert told["joinFailures"]["noSnapshot"]
+        assert bank.decide("Abort", told["attempt"]["token"])["status"]["state"] == "Applied"
+        paused = bank.wait_for("it is paused", lambda s: s.get("paused") and not s.get("attempt"))
+        assert paused["history"][0]["failedSnapshot"] >= EVERY
+        assert bank.decide("Resume", paused["paused"]["token"])["status"]["state"] == "Applied"
+        attempt = bank.wait_for_winner(within=180)
+    assert [one for one in attempt["candidates"] if "snapshot" in one] == []
+    bank.let_members_recover(within=240)
+    winner = bank.interface(attempt["winner"]["node"])
+    assert winner.ask(lambda client: client.get("/node/state"))["startup_seqno"] == 0
+    bank.check_every_node_gives_receipts()
+    bank.check_nothing_is_missing()
+
+
 # What may have become of the volume that has the snapshots
 
 
@@ -280,6 +332,32 @@ def test_a_volume_that_was_filled_recovers_alone(network: NewNetwork, operator: 
     (filled,) = bank.volumes() - before
     assert [record["history"].get("backfill") for record in bank.records() if record["volume"] == filled] == [True]
     _recover_from_one_alone(bank, operator, filled)
+
+
+@pytest.mark.extended
+@pytest.mark.alone
+def test_volumes_that_missed_a_recovery_do_not_hold_the_ledger_twice(network: NewNetwork, operator: Operator) -> None:
+    """One node is wanted while the service is recovered, so that the other volumes stay those of the one before."""
+    bank = network(spec=LONG).busy()
+    bank.write(3 * EVERY)
+    volumes = bank.volumes()
+    with operator.away():
+        bank.kill(*bank.trusted())
+        bank.nodes = 1
+        bank.kubectl.apply(bank.manifest())
+    missed = volumes - {bank.let_members_recover()["history"][0]["winnerVolume"]}
+    bank.write(2 * EVERY)
+    bank.nodes = 3
+    bank.kubectl.apply(bank.manifest())
+    bank.let_members_recover()
+    joiners = [record for record in map(bank.record, bank.serving()) if record["volume"] in missed]
+    assert len(joiners) == 2
+    for joiner in joiners:
+        root = bank.setting.faults.volume_path(bank.kubectl, joiner["volume"])
+        (first,) = root.glob(f"gen-{joiner['generation']}/history/ledger_1-*.committed")
+        assert first.samefile(root / "gen-0" / "ledger" / first.name)
+    bank.check_every_node_gives_receipts()
+    bank.check_nothing_is_missing()
 
 
 @pytest.mark.extended

@@ -351,7 +351,7 @@ class AttemptSummary(StatusModel):
     failed_snapshot: int | None = Field(
         default=None,
         description="Seqno of the snapshot that the winner had started from, where it then ended by itself with an "
-        "error.",
+        "error, or its joiners got no snapshot.",
     )
     candidates: dict[str, str] = Field(default_factory=dict, description="Volume: result and TxID.")
     approval: Approval | None = Field(default=None, description="A person's approval of what might have been missing.")

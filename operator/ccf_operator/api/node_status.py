@@ -195,9 +195,13 @@ class LedgerHistory(StatusModel):
     )
     required: bool = Field(default=False, description="Whether a joiner may not start before that.")
     lineage: list[int] = Field(
-        default_factory=list, description="Of a joiner: generations of its volume that hold a ledger of the service."
+        default_factory=list, description="Of a joiner: generations of its volume that hold a ledger."
     )
-    service: str | None = Field(default=None, description="Public key of the service whose ledger that is.")
+    service: str | None = Field(
+        default=None,
+        description="Public key of the service whose ledger that is; absent: of an earlier one, so that it counts only "
+        "as far as what the joiner is sent proves it.",
+    )
     until: RecordedTxID | None = Field(
         default=None, description="The TxID up to which it is part of the ledger joined; absent: as far as committed."
     )

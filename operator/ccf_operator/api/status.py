@@ -100,6 +100,9 @@ class JoinFailures(RenamedStatusModel):
         default=None, description="The volume that had no room for what the last one was to write, if that was it."
     )
     missing_bytes: int | None = Field(default=None, description="How many bytes more it needed, where that is known.")
+    no_snapshot: bool | None = Field(
+        default=None, description="Whether the last one could start only from a snapshot, and got none."
+    )
     spec_digest: str | None = Field(
         default=None,
         description="Digest of all of the spec that its objects were made of: when that changes, the next is not "

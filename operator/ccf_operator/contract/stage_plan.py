@@ -40,7 +40,7 @@ class HistoryPlan:
     Of a joiner: `lineage` are the generations of its volume that hold the ledger of the service with the key `service`,
     which is part of the one joined up to `until` (None: as far as it is committed). `required`: whoever starts before
     `least_snapshot` is refused. `joins` is the key of the service joined; `token` is known to whoever sends it what it
-    lacks.
+    lacks. Without a `service` the ledger is of an earlier one, and may or may not be part of the one joined.
     """
 
     least_snapshot: int | None

@@ -29,6 +29,7 @@ class Outcome(StrEnum):
     BAD_PLAN = "BadPlan"
     FAILED = "Failed"
     NO_ROOM = "NoRoom"
+    NO_SNAPSHOT = "NoSnapshot"
 
 
 class ExitCode(IntEnum):
@@ -45,6 +46,8 @@ class ExitCode(IntEnum):
     NO_ROOM = 8
     DISK_ERROR = 9
     """Of a scrubber: the disk or its file system has failed."""
+    NO_SNAPSHOT = 10
+    """Of a joiner: it may start only from a snapshot, and has got none."""
 
 
 @dataclass(frozen=True)

@@ -1,9 +1,9 @@
 """What spares a joiner the copying of the ledger from its first entry: a snapshot, and all that came before it.
 
-Both are on its volume already where that holds a ledger of the same service. A snapshot that is missing is fetched from
-a node that serves it; all else, and what no node serves, is sent from the volume of the node it joins through. Wherever
-it is from, the ledger's own signatures must prove it. Where the plan says so the joiner starts with a snapshot alone,
-and the rest follows (`backfill`).
+Both are on its volume already where that holds a ledger of the same service, and the beginning is where it holds that
+of an earlier one. A snapshot that is missing is fetched from a node that serves it; all else, and what no node serves,
+is sent from the volume of another node. Wherever it is from, the ledger's own signatures must prove it. Where the plan
+says so the joiner starts with a snapshot alone, and the rest follows (`backfill`).
 """
 
 from __future__ import annotations
@@ -201,6 +201,8 @@ def _own_starting_point(
     """The newest snapshot on the volume that the joiner can start from; what there is of the ledger is laid out."""
     if own is not None:
         link_files(own[0].committed, generation / HISTORY, copy_file)
+    elif history.service is None:
+        link_files(files_of_earlier_service(volume, history, say, reading), generation / HISTORY, copy_file)
     follows = _given_to_joiners(volume, generation, held_up_to(generation / HISTORY), say, reading)
     link_files(follows, generation / HISTORY, copy_file)
     if own is None:
@@ -217,12 +219,29 @@ def _own_ledger(volume: Path, history: HistoryPlan, say: Say, reading: Reading) 
     What a service has committed stays, but for a recovery that was chosen in spite of a loss: then it may end before.
     """
     directories = ledger_directories(volume, history.lineage)
-    if not directories or not all(directory.is_dir() for directory in directories):
+    if history.service is None or not directories or not all(directory.is_dir() for directory in directories):
         return None
     lineage = read_lineage(directories)
     found = survey_and_remember(volume, lineage, say, reading)
     ends_in_time = found.last_signed is not None and (history.until is None or found.last_signed <= history.until)
     return (lineage, found) if found.sound and found.service_key == history.service and ends_in_time else None
+
+
+def files_of_earlier_service(volume: Path, history: HistoryPlan, say: Say, reading: Reading) -> Sequence[LedgerFile]:
+    """The files of a volume that has missed a recovery with which the ledger that is joined may begin.
+
+    They may be of a branch that was not chosen: only what is received after them proves them. Raises OSError.
+    """
+    directories = [path for path in ledger_directories(volume, history.lineage) if path.is_dir()]
+    files, until = chain(read_lineage(directories).committed), history.until
+    recovered = [file for file in files if until is None or (file.last or 0) <= until.seqno]
+    return _as_far_as_signed(volume, recovered, say, reading)
+
+
+def _as_far_as_signed(volume: Path, files: Sequence[LedgerFile], say: Say, reading: Reading) -> Sequence[LedgerFile]:
+    """Of committed files from the first entry on, those before the first that is damaged."""
+    signed = survey_and_remember(volume, Lineage(tuple(files), ()), say, reading).last_signed if files else None
+    return [file for file in files if signed is not None and (file.last or 0) <= signed.seqno]
 
 
 def _given_to_joiners(volume: Path, generation: Path, after: int, say: Say, reading: Reading) -> Sequence[LedgerFile]:
@@ -237,10 +256,8 @@ def _given_to_joiners(volume: Path, generation: Path, after: int, say: Say, read
     newest = next((path for path in given if held_up_to(path) > after), None)
     if newest is None:
         return ()
-    files = tuple(chain(read_lineage([newest]).committed))
-    signed = survey_and_remember(volume, Lineage(files, ()), say, reading).last_signed
-    whole = signed.seqno if signed is not None else 0
-    return [file for file in files if file.first > after and (file.last or 0) <= whole]
+    whole = _as_far_as_signed(volume, chain(read_lineage([newest]).committed), say, reading)
+    return [file for file in whole if file.first > after]
 
 
 def _clear_what_joiners_left(volume: Path, needed: Set[str]) -> None:

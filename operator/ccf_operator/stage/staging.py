@@ -64,7 +64,9 @@ def stage(
         return Report(Outcome.WRITTEN, plan.generation, error=str(written)[:_WHY_LIMIT], alive=written.alive[:_NAMED])
     except Missing as missing:
         return Report(Outcome.MISSING, plan.generation, error=str(missing))
-    except (NoSnapshot, BelongsToAnother) as reason:
+    except NoSnapshot as reason:
+        return Report(Outcome.NO_SNAPSHOT, plan.generation, error=str(reason))
+    except BelongsToAnother as reason:
         return Report(Outcome.FAILED, plan.generation, error=str(reason))
     except OSError as error:
         return report_failure(error, plan.generation)

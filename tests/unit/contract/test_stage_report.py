@@ -152,4 +152,5 @@ def test_each_outcome_has_its_exit_code() -> None:
         "Outdated": 6,
         "Written": 7,
         "NoRoom": 8,
+        "NoSnapshot": 10,
     }

@@ -119,6 +119,8 @@ class Process:
     """Of a joiner: of the service it was told to join."""
     partial: bool = False
     """Of a candidate: some of the ledger it was given could not be read."""
+    startup_seqno: int = 0
+    """Of a candidate: seqno of the snapshot that it has started from."""
     lie: int = 0
     """Of a candidate: what it says wrongly (`Ccf.answers`)."""
     reading: int = 0
@@ -365,7 +367,7 @@ class Ccf:
         told = NodeAnswers(
             reached=True,
             node_id=process.node_id,
-            state=NodeState(process.node_id, where, len(log), 0, False),
+            state=NodeState(process.node_id, where, len(log), process.startup_seqno, False),
             network=NetworkInfo(status, f"PEM {key}", key, process.view, primary, recoveries_in(log), made),
             nodes=tuple(self._rows(process)),
             consensus=ConsensusDetails(

@@ -209,6 +209,8 @@ class Kubernetes:
         """Those that somebody else has deleted."""
         self.too_little_for: str | None = None
         """Which container of the next candidates needs more memory than it gets: `stage` or `ccf`."""
+        self.snapshot: int | None = None
+        """Seqno of the snapshot that candidates find, if they may start from one. No joiner can be sent it."""
         self.sticks: list[PodState] = []
         """Where the next pods get stuck, one each."""
         self.spoiled = dict[str, str]()
@@ -494,6 +496,10 @@ class Kubernetes:
             return
         claim.claimed[generation], claim.lineages[generation] = pod.name, pod.lineage
         claim.recoveries[generation] = pod.recoveries
+        if self.snapshot is not None and pod.record.history is not None and pod.record.history.required:
+            pod.stage_code = 10
+            pod.stage_message = json.dumps({"version": 1, "outcome": "NoSnapshot", "error": "none can be had"})
+            return
         running = [p for p in self._writers(pod.volume) if not _is_late(pod, p)]
         disk = claim.generations.setdefault(generation, Generation(0))
         if pod.record.command is Command.RECOVER:
@@ -545,14 +551,16 @@ class Kubernetes:
             return
         whole = log if claim.damage is None else log[: claim.damage]
         found = {**_survey(whole, len(log)), **_later_services(claim, pod)}
-        pod.stage_code, pod.stage_message = 0, json.dumps({"version": 1, "survey": found})
+        planned = pod.record.history
+        snapshot = self.snapshot if planned is not None and planned.least_snapshot is not None else None
+        pod.stage_code, pod.stage_message = 0, json.dumps({"version": 1, "survey": found, "snapshot": snapshot})
         if not whole:
             pod.process = self.ccf.recover(pod.name, log[:1], disk)
             self._end(pod.process)
             return
         disk.base = len(whole)
         pod.process = self.ccf.recover(pod.name, whole, disk)
-        pod.process.partial = len(whole) < len(log)
+        pod.process.partial, pod.process.startup_seqno = len(whole) < len(log), snapshot or 0
 
     def _end(self, process: Process) -> None:
         process.alive = process.leads = False

@@ -667,6 +667,29 @@ def the_winner_dies_before_anybody_was_asked() -> None:
     assert [past.result for past in history.status.history].count(AttemptResult.SUPERSEDED) >= 1
 
 
+def joiners_get_no_snapshot(until: Callable[[History], bool]) -> None:
+    """The winner lives, and so it is a person who ends its attempt; the one that succeeds has read the whole ledger."""
+    history = opened()
+    history.cluster.snapshot = 3
+    kill(history)
+    reconcile_until(history, lambda: history.status.join_failures is not None and until(history), passes=200)
+    assert not history.status.history
+    assert '"Abort"' in history.status.next_step
+    history.decide(Action.ABORT)
+    reconcile_until(history, lambda: history.status.paused is not None)
+    history.decide(Action.RESUME)
+    ends_whole(history)
+    assert history.status.history[-1].failed_snapshot == 3
+
+
+def joiners_get_no_snapshot_before_members_are_asked() -> None:
+    joiners_get_no_snapshot(lambda history: not asked(history))
+
+
+def joiners_get_no_snapshot_and_members_are_asked() -> None:
+    joiners_get_no_snapshot(asked)
+
+
 def the_winners_disk_fills(*received: int, after: tuple[Callable[[History], None], ...] = ()) -> None:
     """Nobody but the members does anything: they go on with its joiners, or with another winner.
 
@@ -1525,6 +1548,8 @@ ALL: tuple[Scenario, ...] = (
     opened_and_lost_while_nobody_looked,
     opened_by_two_that_die_while_the_others_cannot_go_on,
     the_winner_dies_before_anybody_was_asked,
+    joiners_get_no_snapshot_before_members_are_asked,
+    joiners_get_no_snapshot_and_members_are_asked,
     the_winners_disk_fills_before_its_joiners_have_received_anything,
     every_disk_fills_after_the_choice,
     a_retired_node_is_not_hurried,

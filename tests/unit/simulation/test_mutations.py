@@ -1274,6 +1274,60 @@ MUTATIONS = (
             "domain.recovery.test_fencing", "test_candidates_read_all_where_a_volume_could_not_be_read_beside_its_node"
         ),
     ),
+    Mutation(
+        24,
+        "that joiners get no snapshot is neither told nor remembered",
+        "domain.recovery.recovered_network.snapshot_that_joiners_lack",
+        lambda _context: None,
+        scenarios.joiners_get_no_snapshot_before_members_are_asked,
+    ),
+    Mutation(
+        24,
+        "a node that has sent no snapshot is asked for ever",
+        "domain.membership.ledger_history.history_source",
+        lambda context, joiner, _sender: context.status.node(joiner.join_target),
+        UnitTest(
+            "domain.membership.test_ledger_history",
+            "test_after_a_joiner_that_got_no_snapshot_the_nodes_take_turns_to_send",
+            {"no_snapshot": True, "generation": 1, "silent": "", "source": "b"},
+        ),
+    ),
+    Mutation(
+        26,
+        "a volume that has missed a recovery is sent the whole ledger",
+        "stage.joining.files_of_earlier_service",
+        lambda *_: (),
+        UnitTest("stage.test_joining", "test_a_volume_that_missed_a_recovery_does_not_hold_the_ledger_twice"),
+    ),
+    Mutation(
+        17,
+        "files of an earlier service that no snapshot proves are left in",
+        "stage.history.keep_files",
+        lambda _directory, _files: None,
+        UnitTest("stage.test_joining", "test_what_it_has_beyond_the_snapshot_does_not_get_into_its_history"),
+    ),
+    Mutation(
+        19,
+        "what is backfilled need not prove the snapshot",
+        "ccf.ledger.snapshots.is_proven",
+        _yes,
+        UnitTest(
+            "stage.test_backfill",
+            "test_what_does_not_prove_the_snapshot_never_gets_where_the_node_reads",
+            {"fixture": "no-tail"},
+        ),
+    ),
+    Mutation(
+        27,
+        "joiners that copy a long ledger are trusted together",
+        "domain.membership.reconfiguration.joiners_in_turn",
+        lambda joiners, _trusted, _copying: list(joiners),
+        UnitTest(
+            "domain.membership.test_scaling",
+            "test_members_are_asked_for_one_joiner_at_a_time_that_copies_a_long_ledger",
+            {"trusted": "abc", "tx_count": 10, "from_snapshot": "", "silent": "", "expected": "d"},
+        ),
+    ),
 )
 
 
@@ -1287,8 +1341,8 @@ def test_every_rule_is_broken_at_least_once_and_checked() -> None:
 
 def test_every_rule_of_decisions_is_checked_in_every_history() -> None:
     """Rule 3 is checked by the model of Kubernetes, when a candidate starts; 19 to 21 are no decisions'; for 23
-    somebody must have made nodes that fail; for 24 to 26 the model would need ledgers that are long."""
-    assert rules_checked() | {3, 19, 20, 21, 23, 24, 25, 26} == RULES
+    somebody must have made nodes that fail; for 24 to 27 the model would need ledgers that are long."""
+    assert rules_checked() | {3, 19, 20, 21, 23, 24, 25, 26, 27} == RULES
 
 
 def test_there_is_no_way_to_delete_a_volume() -> None:

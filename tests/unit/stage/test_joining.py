@@ -7,6 +7,7 @@ import json
 import shutil
 import socket
 import ssl
+import struct
 import threading
 from pathlib import Path
 from types import SimpleNamespace
@@ -23,8 +24,9 @@ from ccf_operator.stage.joining import HistoryRequest
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.staging import stage
 from ccf_operator.stage.transfer import Receiver, TransferFailed
+from unit.ccf.written_service import WrittenService
 from unit.stage.transfers import Carried, from_nobody
-from unit.stage.volumes import COMMITTED, LEDGERS, fingerprints, names, plan, silent, with_snapshots
+from unit.stage.volumes import COMMITTED, LEDGERS, fingerprints, names, plan, put_ledger, silent, with_snapshots
 
 SERVICE = survey([LEDGERS / "damaged" / "intact" / "ledger"]).service_key
 OWN = {"lineage": [0], "service": SERVICE, "joins": SERVICE}
@@ -111,6 +113,99 @@ def test_a_volume_that_has_the_ledger_gets_only_what_it_lacks(source: Path, targ
     assert linked == {"ledger_1-42.committed", "ledger_43-115.committed"}
 
 
+MISSED = {"lineage": [0], "joins": SERVICE}
+"""The plan for a volume that has missed a recovery: nobody says that its ledger is part of the one joined."""
+
+
+def shared(directory: Path) -> set[str]:
+    """The files that take no room of their own."""
+    return {path.name for path in directory.iterdir() if path.stat().st_nlink > 1}
+
+
+@pytest.mark.parametrize(("until", "after"), [(None, 167), ("2.167", 167), ("2.166", 115), ("2.41", 0)])
+def test_a_volume_that_missed_a_recovery_is_not_sent_what_it_has_of_the_recovered_ledger(
+    source: Path, target: Path, until: str | None, after: int
+) -> None:
+    with_snapshots(target)
+    carried = Carried(source)
+    report = joined(target, 1, {**MISSED, "until": until}, carried)
+    assert (report.snapshot, carried.asked) == (167, HistoryRequest(after, 1))
+    assert names(target / "gen-1" / "history") == COMMITTED
+    assert shared(target / "gen-1" / "history") == {it for it in COMMITTED if int(it[:-10].split("-")[1]) <= after}
+
+
+def test_a_volume_that_missed_a_recovery_does_not_hold_the_ledger_twice(tmp_path: Path) -> None:
+    with_snapshots(source := tmp_path / "source")
+    with_snapshots(target := tmp_path / "target")
+    assert joined(target, 1, MISSED, Carried(source)).snapshot == 167
+    assert shared(target / "gen-1" / "history") == COMMITTED
+
+
+@pytest.mark.parametrize("fixture", ["divergent/n0", "lagging/n0"])
+def test_what_it_has_of_another_ledger_does_not_get_into_its_history(source: Path, target: Path, fixture: str) -> None:
+    old = put_ledger(target, 0, fixture)
+    before = fingerprints(old)
+    assert joined(target, 1, MISSED, Carried(source)).snapshot == 167
+    assert (names(target / "gen-1" / "history"), shared(target / "gen-1" / "history")) == (COMMITTED, set())
+    assert fingerprints(old) == before
+
+
+def test_a_file_that_is_whole_by_itself_and_fits_by_its_name_alone_is_sent_anew(source: Path, target: Path) -> None:
+    other = WrittenService(target / "gen-0" / "ledger")
+    other.create()
+    other.open()
+    other.business(39)
+    other.sign(end_chunk=True)
+    other.close()
+    assert "ledger_1-42.committed" in names(target / "gen-0" / "ledger")
+    sent = BreaksAt("none")
+    assert joined(target, 1, MISSED, Carried(source, on_file=sent)).snapshot == 167
+    assert sent.sent.index("ledger_43-115.committed") < sent.sent.index("ledger_1-42.committed"), "it was tried"
+    assert (names(target / "gen-1" / "history"), shared(target / "gen-1" / "history")) == (COMMITTED, set())
+
+
+def test_what_it_has_beyond_the_snapshot_does_not_get_into_its_history(tmp_path: Path) -> None:
+    with_snapshots(source := tmp_path / "source")
+    with_snapshots(target := tmp_path / "target")
+    (source / "gen-0" / "snapshots" / "snapshot_167_174.committed").unlink()
+    assert joined(target, 1, MISSED, Carried(source)).snapshot == 42
+    assert names(target / "gen-1" / "history") == {"ledger_1-42.committed"}
+
+
+def merge(ledger: Path, first: int, middle: int, last: int) -> None:
+    """Make one file of two. Each has the offset of its table, its entries, and the table of where these begin."""
+    entries, table = b"", b""
+    for path in (ledger / f"ledger_{first}-{middle}.committed", ledger / f"ledger_{middle + 1}-{last}.committed"):
+        content = path.read_bytes()
+        end = int.from_bytes(content[:8], "little")
+        table += b"".join(struct.pack("<I", at + len(entries)) for (at,) in struct.iter_unpack("<I", content[end:]))
+        entries += content[8:end]
+        path.unlink()
+    (ledger / f"ledger_{first}-{last}.committed").write_bytes(struct.pack("<Q", 8 + len(entries)) + entries + table)
+
+
+def test_where_its_files_end_elsewhere_than_the_senders_all_are_sent(source: Path, target: Path) -> None:
+    merge(source / "gen-0" / "ledger", 43, 115, 167)
+    old = with_snapshots(target) / "ledger"
+    merge(old, 1, 42, 115)
+    (old / "ledger_116-167.committed").unlink()
+    assert joined(target, 1, {**MISSED, "leastSnapshot": 167, "required": True}, Carried(source)).snapshot == 167
+    assert names(target / "gen-1" / "history") == {"ledger_1-42.committed", "ledger_43-167.committed"}
+
+
+def test_without_a_sender_nothing_proves_what_it_has(target: Path) -> None:
+    with_snapshots(target)
+    report = joined(target, 1, MISSED)
+    assert (report.outcome, report.snapshot) == (Outcome.STAGED, None)
+    assert (names(target / "gen-1" / "history"), names(target / "gen-1" / "snapshots")) == (set(), set())
+
+
+def test_a_damaged_file_of_it_is_sent_anew(source: Path, target: Path) -> None:
+    put_ledger(target, 0, "damaged/committed-chunk-bits-flipped")
+    assert joined(target, 1, MISSED, Carried(source)).snapshot == 167
+    assert survey(ledger_directories(target, [1])).last_signed == TxID(2, 167)
+
+
 def test_files_of_a_connection_that_broke_do_no_harm(source: Path, target: Path) -> None:
     """What proved the snapshot of then comes before the one of now: the same files in another place."""
 
@@ -186,7 +281,7 @@ def test_joiners_that_fail_one_after_the_other_leave_no_more_than_the_first(sour
     taken = []
     for generation in range(3):
         breaks = Carried(source, on_file=BreaksAt("ledger_168"), patience=1)
-        assert joined(target, generation, {**EMPTY, "required": True}, breaks).outcome is Outcome.FAILED
+        assert joined(target, generation, {**EMPTY, "required": True}, breaks).outcome is Outcome.NO_SNAPSHOT
         taken.append(used(target) - used(target / "verified"))
     assert taken[2] - taken[0] < 4096
     last = BreaksAt("none")
@@ -249,7 +344,7 @@ def test_what_a_failed_joiner_received_after_its_own_ledger_is_not_sent_again(so
     (old / "ledger" / "ledger_168").unlink()
     breaks = Carried(source, on_file=BreaksAt("ledger_168"), patience=1)
     failed = joined(target, 1, {**OWN, "required": True}, breaks)
-    assert failed.outcome is Outcome.FAILED
+    assert failed.outcome is Outcome.NO_SNAPSHOT
     carried = Carried(source)
     assert (joined(target, 2, OWN, carried).snapshot, carried.asked) == (167, HistoryRequest(167, 1))
 
@@ -328,7 +423,7 @@ def test_an_old_snapshot_of_its_own_is_used_only_if_there_is_no_later_one(
 def test_without_a_sender_it_copies_the_ledger_unless_it_would_be_refused(target: Path) -> None:
     assert joined(target, 0, EMPTY).outcome is Outcome.STAGED
     refused = joined(target, 1, {**EMPTY, "required": True, "leastSnapshot": 167})
-    assert refused.outcome is Outcome.FAILED
+    assert refused.outcome is Outcome.NO_SNAPSHOT
     assert "before 167" in (refused.error or "")
 
 

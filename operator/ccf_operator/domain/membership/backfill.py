@@ -114,12 +114,19 @@ def backfill_source(context: ReadOnlyContext, record: NodeRecord, sender: PodVie
 
     One beside which a `sender` is stays it.
     """
+    return source_in_turn(context, record, sender, record.backfill.failures if record.backfill is not None else 0)
+
+
+def source_in_turn(
+    context: ReadOnlyContext, record: NodeRecord, sender: PodView | None, turn: int
+) -> NodeRecord | None:
+    """Of the nodes that serve with the whole ledger, the one beside which a `sender` is, else whose turn it is to send
+    to a joiner; turn 0 is of the one that it joins through."""
     sources = sorted(_sources(context), key=lambda it: (it.name != record.join_target, it.name))
     if sender is not None:
         return next((it for it in sources if it.volume == sender.volume), None)
     answering = [it for it in sources if context.answers(it) is not None]
-    failures = record.backfill.failures if record.backfill is not None else 0
-    return answering[failures % len(answering)] if answering else None
+    return answering[turn % len(answering)] if answering else None
 
 
 def _sources(context: ReadOnlyContext) -> list[NodeRecord]:

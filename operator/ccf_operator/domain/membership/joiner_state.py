@@ -33,6 +33,7 @@ from ccf_operator.domain.nodes.termination import (
     describe_ccf_failure,
     describe_termination,
     found_no_room,
+    found_no_snapshot,
     missing_bytes,
 )
 from ccf_operator.domain.nodes.unreported import unreported_end
@@ -286,5 +287,6 @@ def count_failure(context: ReadOnlyContext, record: NodeRecord, why: str) -> Joi
         out_of_memory=record.ended is not None and record.ended.out_of_memory,
         full_volume=record.volume if record.ended is not None and found_no_room(record.ended) else None,
         missing_bytes=missing_bytes(record.ended) if record.ended is not None else None,
+        no_snapshot=True if record.ended is not None and found_no_snapshot(record.ended) else None,
         spec_digest=record.spec_digest,
     )

@@ -7,22 +7,26 @@ whoever starts before that (CCF facts §14.3), or where they upgrade the network
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Set
 from datetime import timedelta
 
 from ccf_operator.api.node_status import Command, LedgerHistory, NodeRecord, StopReason
+from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.api.spec import AccessMode, CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import LedgerCheck, VolumeRecord
+from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.states import IN_A_SERVICE
+from ccf_operator.contract.stage_report import parse_report
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import DeletePod, Effect, SendHistory
 from ccf_operator.domain.image_versions import least_snapshot_of_joiners
-from ccf_operator.domain.membership.backfill import backfill_source, receiving_pod
+from ccf_operator.domain.membership.backfill import backfill_source, receiving_pod, source_in_turn
 from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES
 from ccf_operator.domain.nodes.volume_use import known_ledger_bytes
 from ccf_operator.domain.observation import PodView, is_history_sender
 from ccf_operator.model import names
+from ccf_operator.model.txid import TxID, recovered_tx_id
 
 UNHEARD = timedelta(minutes=1)
 """How long a joiner that is not heard yet passes for one that will copy the ledger."""
@@ -70,11 +74,19 @@ def history_for_joiner(
         # The primary should have one by now.
         recent_snapshot=max(0, said.state.last_signed_seqno - 2 * context.spec.snapshots.tx_count),
         required=required > 0,
-        lineage=list(volume.lineage) if own else [],
+        lineage=list(volume.lineage),
         service=service if own else None,
-        until=recovered.tx_id if recovered is not None else None,
+        until=recovered.tx_id if recovered is not None else None if own else _recovered_from(context.status.service),
         joins=recovered.public_key if recovered is not None else context.status.service.public_key,
     )
+
+
+def _recovered_from(service: ServiceStatus) -> TxID | None:
+    """The last TxID that a service has of the one before it; None: it is the first, or that is not known."""
+    try:
+        return recovered_tx_id(service.create_tx_id) if service.create_tx_id is not None else None
+    except ValueError:
+        return None
 
 
 def file_sources(status: NetworkStatus, joiner: NodeRecord) -> list[NodeRecord]:
@@ -108,12 +120,36 @@ def is_copying_long_ledger(context: ReadOnlyContext, target: NodeRecord) -> bool
 
     The primary holds in memory what slow joiners have not taken yet (CCF facts §14.5).
     """
-    said = context.answers(target)
-    if said is None or said.state is None:
-        return False
-    if said.state.last_signed_seqno < context.spec.snapshots.tx_count and known_ledger_bytes(context) < LARGE_LEDGER:
+    if not _is_ledger_long(context, context.answers(target)):
         return False
     return any(_copies(context, record) for record in context.live_nodes() if record.join_target == target.name)
+
+
+def copying_joiners(context: ReadOnlyContext, leader: NodeAnswers, trusted: Set[str]) -> frozenset[str]:
+    """CCF ids of the joiners that copy a long ledger from its first entry, or will once they are `trusted`.
+
+    Their `stage` tells, so that one which waits counts also in a pass in which it is silent. One that is trusted and
+    silent holds up nobody.
+    """
+    if not _is_ledger_long(context, leader):
+        return frozenset()
+    coming = (it for it in context.live_nodes() if it.command is Command.JOIN and it.joined_at is None)
+    counting = (it for it in coming if it.stop is None and (it.node_id not in trusted or context.answers(it)))
+    return frozenset(it.node_id for it in counting if it.node_id is not None and not _has_snapshot(context, it))
+
+
+def _has_snapshot(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
+    pod = context.pod(joiner)
+    staged = pod.stage.terminated if pod is not None else None
+    report = parse_report(staged.message) if staged is not None else None
+    return report is not None and report.snapshot is not None
+
+
+def _is_ledger_long(context: ReadOnlyContext, leader: NodeAnswers | None) -> bool:
+    if leader is None or leader.state is None:
+        return False
+    has_many = leader.state.last_signed_seqno >= context.spec.snapshots.tx_count
+    return has_many or known_ledger_bytes(context) >= LARGE_LEDGER
 
 
 def _copies(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
@@ -161,8 +197,20 @@ def _outlives_its_node(context: ReadOnlyContext, sender: PodView) -> bool:
     return is_awaited and is_free and sender.ready and context.status.attempt is None
 
 
+def history_source(context: ReadOnlyContext, joiner: NodeRecord, sender: PodView | None) -> NodeRecord | None:
+    """The node from whose volume a joiner's `stage` is sent what it lacks: the one that it joins through.
+
+    In an open service the nodes take turns once a joiner has got no snapshot. They do so by the joiner's generation: by
+    the count of failures, joiners that fail side by side could meet the same node every time.
+    """
+    target, failures = context.status.node(joiner.join_target or ""), context.status.join_failures
+    if context.status.attempt is not None or failures is None or not failures.no_snapshot:
+        return target
+    return source_in_turn(context, joiner, sender, joiner.generation) or target
+
+
 def _transfers(context: ReadOnlyContext) -> Iterator[SendHistory]:
-    """One to each pod that says that it lacks something: to a joiner's `stage` from the node that it joins through.
+    """One to each pod that says that it lacks something.
 
     One that has not been heard yet, by an operator that has just been started, may be receiving it.
     """
@@ -170,7 +218,7 @@ def _transfers(context: ReadOnlyContext) -> Iterator[SendHistory]:
         if joiner.history is None or joiner.stop is not None:
             continue
         if (pod := context.pod(joiner)) is not None and pod.stage.running:
-            source = context.status.node(joiner.join_target or "")
+            source = history_source(context, joiner, context.observation.pods.get(names.history_sender(pod.name)))
         elif (pod := receiving_pod(context, joiner)) is not None and pod.scanner.running:
             source = backfill_source(context, joiner, context.observation.pods.get(names.history_sender(pod.name)))
         else:

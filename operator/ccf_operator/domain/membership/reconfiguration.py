@@ -26,7 +26,8 @@ class Membership:
 
     `trusted` is the one configuration in force, `ended` those who have provably ended, `following` those who are seen
     to follow `primary`, itself included. Of these, `behind` lack some of what is committed. The volumes of
-    those `incomplete` lack some of the ledger. Those `disrupted` are about to be ended by Kubernetes.
+    those `incomplete` lack some of the ledger. Those `disrupted` are about to be ended by Kubernetes. Those
+    `copying` copy a long ledger from its first entry, or will once they are trusted.
     """
 
     trusted: Set[str]
@@ -36,6 +37,7 @@ class Membership:
     behind: Set[str] = frozenset()
     incomplete: Set[str] = frozenset()
     disrupted: Set[str] = frozenset()
+    copying: Set[str] = frozenset()
 
 
 @dataclass(frozen=True)
@@ -89,12 +91,24 @@ def next_change(now: Membership, joiners: Sequence[str], spare: Sequence[str], w
     """
     gone = now.trusted & now.ended
     staying = now.trusted - gone
+    joiners = joiners_in_turn(joiners, now.trusted, now.copying)
     trust = tuple(joiners[: _may_come(now, len(staying), min(len(joiners), wanted - len(staying)), wanted)])
     if gone or trust:
         return NodeChange(tuple(sorted(gone)), trust)
     if len(staying) > wanted:
         return NodeChange(remove=_may_go(now, spare))
     return NodeChange()
+
+
+def joiners_in_turn(joiners: Sequence[str], trusted: Set[str], copying: Set[str]) -> list[str]:
+    """The joiners without those that must wait until another has copied the ledger; `copying` as of `Membership`.
+
+    The primary holds in memory what each of these has not taken yet (CCF facts §14.5). Beside a node that is alone two
+    copy at once: with one, the quorum would depend on a node that has nothing yet.
+    """
+    places = 2 if len(trusted) == 1 else 0 if trusted & copying else 1
+    later = [node for node in joiners if node in copying][places:]
+    return [node for node in joiners if node not in later]
 
 
 def _may_come(now: Membership, staying: int, most: int, wanted: int) -> int:

@@ -19,7 +19,8 @@ from ccf_operator.domain.changes import Change, Stop
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import DeleteRetiredNode
 from ccf_operator.domain.membership.joiner_planning import WantedJoiners, service_joiners
-from ccf_operator.domain.membership.reconfiguration import Membership, Replacement
+from ccf_operator.domain.membership.ledger_history import copying_joiners
+from ccf_operator.domain.membership.reconfiguration import Membership, Replacement, joiners_in_turn
 from ccf_operator.domain.nodes.disruptions import disruption_of
 from ccf_operator.domain.nodes.scrubbing import damaged_volumes
 from ccf_operator.domain.pending_events import Event
@@ -131,14 +132,17 @@ def membership_changes(
     """What is the members' to decide; `joiners` are those that are coming."""
     trusted = observed.trusted
     status = {row.node_id: row.status for row in leader.nodes}
-    trust = tuple(
+    waiting = tuple(
         r for r in joiners if r.stop is None and r.node_id is not None and status.get(r.node_id) == NodeStatus.PENDING
     )
+    heard_first = [r.node_id or "" for r in sorted(waiting, key=lambda r: context.answers(r) is None)]
+    in_turn = joiners_in_turn(heard_first, trusted, copying_joiners(context, leader, trusted))
+    trust = tuple(r for r in waiting if r.node_id in in_turn)
     dead = [node for node in sorted(trusted) if (r := context.by_node_id(node)) is not None and r.ended is not None]
     # Nodes that lack some of the ledger need another beside them.
     staying = max(context.spec.nodes, len(_incomplete(context, trusted)) + 1)
     too_many = max(0, len(trusted) - len(dead) - staying)
-    return MembershipChanges(trust, tuple(dead), tuple(_spare(context, observed, trusted)), too_many, trust)
+    return MembershipChanges(trust, tuple(dead), tuple(_spare(context, observed, trusted)), too_many, waiting)
 
 
 def _spare(context: ReadOnlyContext, observed: ServiceView, trusted: frozenset[str]) -> list[str]:
@@ -191,6 +195,7 @@ def current_membership(context: ReadOnlyContext, observed: ServiceView) -> Membe
         behind=frozenset(node for node in trusted if _is_behind(context, leader, node)),
         incomplete=_incomplete(context, trusted),
         disrupted=frozenset(node for node in trusted if (r := context.by_node_id(node)) and disruption_of(context, r)),
+        copying=copying_joiners(context, leader, trusted),
     )
 
 

@@ -26,10 +26,14 @@ def missing_room(context: ReadOnlyContext, volume: VolumeRecord) -> int:
         return 0
     ledger = known_ledger_bytes(context)
     damaged = volume.check is not None and volume.check.damage is not None
-    has_it = volume.lineage and volume.service == context.status.service.public_key and not damaged
     least, mark = least_snapshot(context.spec), context.status.high_water_mark
-    spared = has_it and least is not None and mark is not None and mark.tx_id.seqno >= least
-    return max(0, (ledger // SPARED if spared else ledger) - measured.free_bytes)
+    if not volume.lineage or damaged or least is None or mark is None or mark.tx_id.seqno < least:
+        written = ledger
+    elif volume.service == context.status.service.public_key:
+        written = ledger // SPARED
+    else:  # it has missed a recovery, and has the beginning
+        written = max(ledger // SPARED, ledger - (measured.ledger_bytes or 0))
+    return max(0, written - measured.free_bytes)
 
 
 def _is_known(context: ReadOnlyContext, volume: VolumeRecord, measured_at: datetime) -> bool:

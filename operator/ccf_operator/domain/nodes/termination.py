@@ -140,6 +140,11 @@ def found_no_room(ended: Ended) -> bool:
     return ended.never_ran is NeverRan.STAGE_FAILED and ended.exit_code == ExitCode.NO_ROOM
 
 
+def found_no_snapshot(ended: Ended) -> bool:
+    """Whether `stage` ended because its joiner may start only from a snapshot, and has got none."""
+    return ended.never_ran is NeverRan.STAGE_FAILED and ended.exit_code == ExitCode.NO_SNAPSHOT
+
+
 def missing_bytes(ended: Ended) -> int | None:
     """How much more of its volume would have had to be free for a node to start; None: that is not what ended it."""
     if not found_no_room(ended) or not ended.message:

@@ -30,7 +30,7 @@ from ccf_operator.domain.presentation.network_advice import (
 )
 from ccf_operator.domain.presentation.next_step import NextStep, for_decision, for_members, for_person
 from ccf_operator.domain.presentation.obstacle_advice import advice
-from ccf_operator.domain.presentation.obstacles import obstacles_of, shorten
+from ccf_operator.domain.presentation.obstacles import advise_on_obstacles, obstacles_of, shorten
 from ccf_operator.domain.presentation.silent_nodes_advice import (
     advise_on_machines,
     advise_on_silent_nodes,
@@ -47,7 +47,13 @@ from ccf_operator.domain.presentation.summary import (
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.recovery.awaited_steps import AwaitedStep, awaited_step, decryption_progress
 from ccf_operator.domain.recovery.fencing import STOPPING
-from ccf_operator.domain.recovery.recovered_network import awaited_joiners, joiners, losers
+from ccf_operator.domain.recovery.recovered_network import (
+    awaited_joiners,
+    joiners,
+    losers,
+    may_have_been_accepted,
+    snapshot_that_joiners_lack,
+)
 from ccf_operator.domain.recovery.two_services import has_given_up_the_old
 from ccf_operator.domain.recovery.volume_snapshots import awaited_volume_snapshots, is_overdue
 from ccf_operator.model import names
@@ -117,14 +123,33 @@ def summarize_recovery(context: ReadOnlyContext, recovering: ServiceView | None)
     if _is_leaderless(context):
         return _leaderless(context)
     if attempt.phase is AttemptPhase.JOINING:
-        return _joining(context, chosen)
+        return _offer_replay(context, _joining(context, chosen))
     if recovering is None or recovering.primary is None:
         return PhaseSummary(
             Phase.AWAITING_MEMBERS,
             Reason.ELECTING,
             f"{chosen}; its nodes elect a primary; then the members go on with it",
         )
-    return _awaiting_members(context, recovering)
+    return _offer_replay(context, _awaiting_members(context, recovering))
+
+
+def _offer_replay(context: ReadOnlyContext, summary: PhaseSummary) -> PhaseSummary:
+    """Add the way out where joiners get no snapshot, as long as the attempt can be aborted."""
+    seqno = snapshot_that_joiners_lack(context)
+    if seqno is None or may_have_been_accepted(context):
+        return summary
+    said = (
+        f"{summary.message}; the winner admits nobody who starts before its snapshot at {seqno}, and a joiner got "
+        "none: opened so, the service may stay short of nodes"
+    )
+    words = (
+        "if the pod <joiner>-history cannot be made to run, or sends what proves nothing, abort this attempt before "
+        "the members vote, and then resume: the next one starts from no snapshot, so that joiners need none: "
+        f"{decision_command(context.observation, Action.ABORT, context.attempt.token)}"
+    )
+    step = summary.step or advise_on_obstacles(context.status.obstacles, context.namespace)
+    offered = NextStep(words) if step is None else replace(step, words=f"{step.words} . But {words}")
+    return replace(summary, message=said, step=offered)
 
 
 def _awaiting_volume_snapshots(context: ReadOnlyContext) -> PhaseSummary:

@@ -27,6 +27,7 @@ from ccf_operator.domain.context import Context, ReadOnlyContext
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.recovery.next_attempt import new_attempt
+from ccf_operator.domain.recovery.recovered_network import snapshot_that_joiners_lack
 from ccf_operator.domain.recovery.transitions import check
 from ccf_operator.domain.rollout.fallback import fallback_events
 from ccf_operator.model.plurals import counted
@@ -187,7 +188,7 @@ def _end(context: Context, result: AttemptResult, message: str) -> None:
         message=message,
         winner_volume=winner.volume if winner is not None else None,
         tx_id=winner.tx_id if winner is not None else None,
-        failed_snapshot=_failed_snapshot_of_winner(context),
+        failed_snapshot=_failed_snapshot_of_winner(context) or snapshot_that_joiners_lack(context),
         candidates={c.volume: _in_words(c) for c in attempt.candidates},
         approval=attempt.approval,
         start=attempt.start,

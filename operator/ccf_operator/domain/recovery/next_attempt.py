@@ -68,6 +68,18 @@ def _led_nowhere(context: ReadOnlyContext) -> list[AttemptSummary]:
     return list(takewhile(lambda past: past.result is AttemptResult.SUPERSEDED, context.status.history))
 
 
+def _failed_snapshot(context: ReadOnlyContext) -> int | None:
+    """A snapshot that has failed an attempt just before: one that led nowhere, or was abandoned during this loss."""
+    since = context.status.quorum.since
+
+    def counts(past: AttemptSummary) -> bool:
+        is_of_this_loss = since is None or since <= past.ended_at
+        return past.result is AttemptResult.SUPERSEDED or (past.result is AttemptResult.ABANDONED and is_of_this_loss)
+
+    before = takewhile(counts, context.status.history)
+    return next((past.failed_snapshot for past in before if past.failed_snapshot), None)
+
+
 def unfinished_start(context: ReadOnlyContext) -> Start | None:
     """The decision that began the last attempt, where that led nowhere: the next one goes on with it, if no other loss
     has come since."""
@@ -92,7 +104,7 @@ def new_attempt(context: ReadOnlyContext) -> Attempt:
         **dict(base),
     )
     # All candidates, for volumes have copies of the same snapshots.
-    failed_snapshot = next((past.failed_snapshot for past in _led_nowhere(context) if past.failed_snapshot), None)
+    failed_snapshot = _failed_snapshot(context)
     attempt.candidates = [one.model_copy(update={"failed_snapshot": failed_snapshot}) for one in attempt.candidates]
     attempt.token = attempt_token(context.uid, attempt)
     return attempt

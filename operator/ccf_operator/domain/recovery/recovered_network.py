@@ -263,6 +263,19 @@ def missing_joiners(context: ReadOnlyContext, target: NodeRecord, network: Netwo
     return WantedJoiners(missing, target, network.service_certificate, context.node_spec, context.attempt.number)
 
 
+def snapshot_that_joiners_lack(context: ReadOnlyContext) -> int | None:
+    """Seqno of the snapshot that the winner has started from, where the last of its joiners failed for want of one.
+
+    A winner that reads the ledger from its first entry would admit it. This one lives, and its members may open it at
+    any moment, asked or not: so only a person ends the attempt for that (rules 13 and 15).
+    """
+    attempt, failures = context.attempt, context.status.join_failures
+    winner = attempt.winner
+    if winner is None or failures is None or not failures.no_snapshot or failures.last_at < winner.chosen_at:
+        return None
+    return next((one.snapshot for one in attempt.candidates if one.node == winner.node), None)
+
+
 def are_joiners_settled(context: ReadOnlyContext) -> bool:
     """Whether members are kept waiting for no joiner any more, neither one that is there nor one that is missing."""
     living = [r for r in _network(context) if r.ended is None and r.stop is None]

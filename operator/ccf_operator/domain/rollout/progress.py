@@ -147,7 +147,7 @@ def _with_next_step(context: ReadOnlyContext, observed: ServiceView, changes: Me
     """Joiners that are missing are trusted at once; the one more only as the next step of the rollout."""
     trusted = observed.configs[-1].nodes
     missing = max(0, context.spec.nodes - len(trusted) + len(changes.ended))
-    needed = changes.waiting[:missing]
+    needed = changes.trust[:missing]
     now = current_membership(context, observed)
     if needed or changes.ended or changes.too_many or now is None:
         return replace(changes, trust=needed)

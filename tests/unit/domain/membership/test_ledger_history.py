@@ -7,6 +7,7 @@ import pytest
 
 from ccf_operator.api.node_status import Backfill, LedgerHistory, StopReason
 from ccf_operator.api.service_status import HighWaterMark, LedgerVersions
+from ccf_operator.api.status import JoinFailures
 from ccf_operator.api.volume_status import LedgerCheck, StagedRoom
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.effects import DeletePod, Effect, SendHistory
@@ -29,6 +30,7 @@ from unit.domain.given import (
     attempt,
     candidate,
     chosen_node,
+    claim,
     context,
     end,
     pod,
@@ -110,10 +112,16 @@ def test_candidates_start_from_snapshots_only_where_every_joiner_can_be_sent_one
     assert least_snapshot_of_candidates(wanted, checks) == least
 
 
-def test_a_volume_without_a_ledger_of_this_service_gives_nothing() -> None:
-    ctx = context(status(LEADER), answers=led(200), spec=SMALL)
+@pytest.mark.parametrize(("created", "until"), [("4.21", "2.20"), ("2.1", None), (None, None)])
+def test_the_ledger_of_another_service_is_named_and_not_vouched_for(created: str | None, until: str | None) -> None:
+    ctx = context(status(LEADER, service=service(create_tx_id=created)), answers=led(200), spec=SMALL)
     found = history_for_joiner(ctx, volume("v-b", (3,), service=NEW), LEADER, ctx.spec)
-    assert found == LedgerHistory(least_snapshot=100, joins=OLD)
+    assert found == LedgerHistory(least_snapshot=100, lineage=[3], service=None, until=until, joins=OLD)
+
+
+def test_what_the_open_service_has_committed_counts_beyond_its_recovery() -> None:
+    found = planned(200, of=status(LEADER, service=service(create_tx_id="4.21")))
+    assert found == LedgerHistory(least_snapshot=100, lineage=[0], service=OLD, joins=OLD)
 
 
 def test_a_snapshot_of_its_own_should_be_no_older_than_what_the_primary_has() -> None:
@@ -171,6 +179,32 @@ def test_nobody_is_sent_in_vain(fields: dict[str, Any]) -> None:
     assert changes(**fields) == []
     assert changes(sender(), **fields) == [DeletePod(pod=SENDER, uid=f"uid-{SENDER}")]
     assert changes(sender(deleting=True), **fields) == []
+
+
+@pytest.mark.parametrize(
+    ("no_snapshot", "generation", "silent", "source"),
+    [
+        pytest.param(True, 1, "", "b", id="the next"),
+        pytest.param(True, 2, "", "c", id="the one after it"),
+        pytest.param(True, 3, "", "a", id="and round again"),
+        pytest.param(True, 1, "b", "c", id="none that is silent"),
+        pytest.param(True, 1, "abc", "a", id="there is no other"),
+        pytest.param(False, 1, "", "a", id="the last joiner has failed otherwise"),
+    ],
+)
+def test_after_a_joiner_that_got_no_snapshot_the_nodes_take_turns_to_send(
+    no_snapshot: bool, generation: int, silent: str, source: str
+) -> None:
+    serving = [record(name, serving=True) for name in "abc"]
+    failures = JoinFailures(count=1, last_at=START, no_snapshot=no_snapshot)
+    ctx = context(
+        status(*serving, JOINER.model_copy(update={"generation": generation}), join_failures=failures),
+        pods={"j": STAGES},
+        read=AWAITS,
+        claims={it.volume: claim(it.volume) for it in serving},
+        answers={name: answers(name) for name in "abc" if name not in silent},
+    )
+    assert list(sender_changes(ctx)) == [SendHistory(node="j", source=source, receiver="j")]
 
 
 def test_an_operator_that_has_heard_nothing_yet_neither_begins_a_transfer_nor_ends_one() -> None:

@@ -60,6 +60,26 @@ def test_a_node_that_is_alone_is_joined_by_two_at_once(joiners: str, wanted: int
     assert change("a", joiners=joiners, wanted=wanted) == ("", expected)
 
 
+@pytest.mark.parametrize(
+    ("trusted", "ended", "joiners", "copying", "wanted", "expected"),
+    [
+        pytest.param("abc", "", "de", "de", 5, ("", "d"), id="one of two"),
+        pytest.param("abc", "", "de", "e", 5, ("", "de"), id="one has a snapshot"),
+        pytest.param("abc", "", "def", "de", 6, ("", "df"), id="one with a snapshot does not wait"),
+        pytest.param("abcd", "", "e", "de", 5, ("", ""), id="a trusted one still copies"),
+        pytest.param("abcd", "", "e", "e", 5, ("", "e"), id="it has caught up"),
+        pytest.param("abcde", "de", "fg", "fg", 5, ("de", "f"), id="the dead go all the same"),
+        pytest.param("a", "", "def", "def", 5, ("", "de"), id="a node that is alone needs two"),
+    ],
+)
+def test_one_joiner_at_a_time_is_trusted_that_copies_a_long_ledger(
+    trusted: str, ended: str, joiners: str, copying: str, wanted: int, expected: tuple[str, str]
+) -> None:
+    now = Membership(set(trusted), set(ended), set(trusted) - set(ended), "a", copying=set(copying))
+    found = next_change(now, list(joiners), (), wanted)
+    assert ("".join(found.remove), "".join(found.trust)) == expected
+
+
 def test_surplus_nodes_leave_one_at_a_time_and_never_the_primary() -> None:
     assert change("abcde", surplus="edcba") == ("e", "")
     assert change("abc", surplus="abc", wanted=1) == ("b", "")
@@ -84,7 +104,8 @@ def memberships(draw: st.DrawFn) -> tuple[Membership, list[str], list[str], int]
     ended = draw(st.sets(st.sampled_from(trusted))) - following
     joiners = list(JOINERS[: draw(st.integers(0, 9))])
     surplus = draw(st.permutations(trusted))
-    return Membership(set(trusted), ended, following, "a"), joiners, list(surplus), draw(st.integers(1, 9))
+    now = Membership(set(trusted), ended, following, "a", copying=draw(st.sets(st.sampled_from(JOINERS))))
+    return now, joiners, list(surplus), draw(st.integers(1, 9))
 
 
 def after(now: Membership, change: NodeChange) -> set[str]:

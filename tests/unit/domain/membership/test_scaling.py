@@ -2,11 +2,15 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
 from ccf_operator.api.node_status import Command, NodeRecord
 from ccf_operator.ccf.node_responses import NodeAnswers
+from ccf_operator.contract.stage_report import Outcome, Report, termination_message
 from ccf_operator.domain.context import Context
 from ccf_operator.domain.effects import DeleteRetiredNode
-from ccf_operator.domain.membership.scaling import MembershipChanges
+from ccf_operator.domain.membership.reconfiguration import next_change
+from ccf_operator.domain.membership.scaling import MembershipChanges, current_membership
 from ccf_operator.domain.steps.scaling import ensure_nodes
 from unit.domain.given import (
     answers,
@@ -15,8 +19,10 @@ from unit.domain.given import (
     configuration,
     context,
     end,
+    ended_container,
     node_id,
     pending,
+    pod,
     quorum,
     record,
     spec,
@@ -72,6 +78,37 @@ def test_a_dead_member_gets_a_replacement_that_members_must_trust_as_they_remove
     assert [r.name for r in asked.trust] == ["j"]
     assert asked.remove == (node_id("c"),)
     assert "c" not in stops(ctx), "its end is the members' to deal with"
+
+
+@pytest.mark.parametrize(
+    ("trusted", "tx_count", "from_snapshot", "silent", "expected"),
+    [
+        pytest.param("abc", 10, "", "", "d", id="both would copy a long ledger"),
+        pytest.param("abc", 10_000, "", "", "de", id="a short one"),
+        pytest.param("abc", 10, "e", "", "de", id="one starts from a snapshot"),
+        pytest.param("abc", 10, "", "d", "e", id="the first is silent"),
+        pytest.param("abcd", 10, "", "", "", id="the first is trusted, and has not caught up"),
+        pytest.param("abcd", 10, "d", "", "e", id="from a snapshot"),
+        pytest.param("abcd", 10, "", "d", "e", id="it has fallen silent"),
+    ],
+)
+def test_members_are_asked_for_one_joiner_at_a_time_that_copies_a_long_ledger(
+    trusted: str, tx_count: int, from_snapshot: str, silent: str, expected: str
+) -> None:
+    rows = {name: "Trusted" if name in trusted else "Pending" for name in "abcde"}
+    said = quorum("a", "b", "c", members=trusted, rows=rows) | {it: pending(it) for it in "de" if it not in silent}
+    staged = ended_container(0, message=termination_message(Report(Outcome.STAGED, 0, snapshot=15)))
+    ctx = context(
+        status(*(record(it, joined_at=at(0)) for it in "abc"), *(record(it, join_target="a") for it in "de")),
+        answers=said,
+        pods={it: pod(it, stage=staged) if it in from_snapshot else pod(it) for it in "abcde"},
+        spec=spec(nodes=5, snapshots={"txCount": tx_count}),
+    )
+    asked, now = ensure_nodes(ctx, view(ctx)), current_membership(ctx, view(ctx))
+    assert "".join(it.name for it in asked.trust) == expected
+    assert now is not None
+    alive = [node_id(it.name) for it in asked.waiting if it.name not in silent]
+    assert next_change(now, alive, (), 5).trust == tuple(map(node_id, expected)), "the operator's member does the same"
 
 
 def test_fewer_nodes_are_the_members_to_remove_the_newest_first_and_never_the_primary() -> None:

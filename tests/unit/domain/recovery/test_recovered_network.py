@@ -22,7 +22,7 @@ from ccf_operator.domain.observation import ContainerView
 from ccf_operator.domain.quorum.loss import QuorumLoss
 from ccf_operator.domain.recovery.attempt_steps import reconcile_recovered_network
 from ccf_operator.domain.recovery.fencing import history_for_candidate
-from ccf_operator.domain.recovery.lifecycle import begin_attempt
+from ccf_operator.domain.recovery.lifecycle import abandon_attempt, begin_attempt
 from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.model.txid import TxID
 from unit.domain.given import (
@@ -346,6 +346,29 @@ def test_after_a_winner_that_fails_with_a_snapshot_candidates_start_without(
     assert past(ctx) is AttemptResult.SUPERSEDED
     if since is not None:
         ctx.status.history.insert(0, AttemptSummary(number=2, result=since, ended_at=at(0)))
+    planned = [history_for_candidate(ctx, one) for one in begin_attempt(ctx).candidates]
+    assert {one.least_snapshot is None for one in planned} == {replays}
+
+
+@pytest.mark.parametrize(
+    ("snapshot", "no_snapshot", "failed_at", "lost_since", "replays"),
+    [
+        pytest.param(167, True, 5, -60, True, id="a joiner got no snapshot"),
+        pytest.param(167, None, 5, -60, False, id="it failed otherwise"),
+        pytest.param(167, True, -5, -60, False, id="it was of the service before"),
+        pytest.param(None, True, 5, -60, False, id="the winner had none"),
+        pytest.param(167, True, 5, 60, False, id="this is another loss"),
+    ],
+)
+def test_after_an_attempt_was_aborted_whose_joiners_got_no_snapshot_candidates_start_without(
+    snapshot: int | None, no_snapshot: bool | None, failed_at: int, lost_since: int, replays: bool
+) -> None:
+    of = running()
+    of.candidates[0].snapshot = snapshot
+    ctx = after_pass(winner(), of=of, answers=led("r-a"), after=10)
+    ctx.status.join_failures = JoinFailures(count=1, last_at=at(failed_at), no_snapshot=no_snapshot)
+    abandon_attempt(ctx, "a person says so")
+    ctx.status.quorum.since = at(lost_since)
     planned = [history_for_candidate(ctx, one) for one in begin_attempt(ctx).candidates]
     assert {one.least_snapshot is None for one in planned} == {replays}
 

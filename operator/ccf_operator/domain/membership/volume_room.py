@@ -26,11 +26,16 @@ def missing_room(context: ReadOnlyContext, volume: VolumeRecord) -> int:
         return 0
     ledger = known_ledger_bytes(context)
     damaged = volume.check is not None and volume.check.damage is not None
-    has_it = volume.lineage and volume.service == context.status.service.public_key and not damaged
-    least, mark = least_snapshot(context), context.status.high_water_mark
+    mark = context.status.high_water_mark
     # Before so many transactions there may be no snapshot.
-    spared = has_it and least is not None and mark is not None and mark.tx_id.seqno >= context.spec.snapshots.tx_count
-    return max(0, (ledger // SPARED if spared else ledger) - measured.free_bytes)
+    is_long = mark is not None and mark.tx_id.seqno >= context.spec.snapshots.tx_count
+    if not volume.lineage or damaged or least_snapshot(context) is None or not is_long:
+        written = ledger
+    elif volume.service == context.status.service.public_key:
+        written = ledger // SPARED
+    else:  # it has missed a recovery, and has the beginning
+        written = max(ledger // SPARED, ledger - (measured.ledger_bytes or 0))
+    return max(0, written - measured.free_bytes)
 
 
 def _is_known(context: ReadOnlyContext, volume: VolumeRecord, measured_at: datetime) -> bool:

@@ -3,8 +3,8 @@
 One file of so many small entries is read by our reader, by that of the checkout which `EARLIER_OPERATOR` names, and by
 that of PyPI's `ccf` 7: each in a process of its own on one core, in turn; as a committed file, and as one that is still
 written. What counts is the least processor time of the rounds, less that for a ledger of a few entries, which is the
-start of the program. Then a ledger of so many megabytes is surveyed twice. Not a test: its numbers are for
-docs/performance.md.
+start of the program. Then a ledger of so many megabytes is surveyed twice, as by a candidate. Not a test: its numbers
+are for docs/performance.md.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from pathlib import Path
 from ccf_operator.ccf.ledger.files import read_lineage
 from ccf_operator.contract.layout import VERIFIED
 from ccf_operator.stage.reading import Reading
-from ccf_operator.stage.surveying import survey_and_remember
+from ccf_operator.stage.surveying import survey_all_bytes
 from contract.ccf_7 import install_ccf_7
 from unit.ccf.written_service import WrittenService
 from unit.stage.volumes import silent
@@ -98,7 +98,7 @@ def _survey_twice(volume: Path, megabytes: int) -> None:
     (volume / VERIFIED).mkdir()
     for what in ("never verified", "verified before"):
         began, used = time.monotonic(), time.process_time()
-        found = survey_and_remember(volume, read_lineage([volume / "ledger"]), silent, Reading())
+        found = survey_all_bytes(volume, read_lineage([volume / "ledger"]), silent, Reading())
         seconds, processor = time.monotonic() - began, time.process_time() - used
         assert found.sound, found.problems
         print(f"{f'{megabytes:,} MB, {what}':30} {seconds:6.2f} s, {processor:4.2f} s of a processor")

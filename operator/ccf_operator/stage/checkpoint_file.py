@@ -6,6 +6,7 @@ Nothing depends on it but time: a file that is missing, torn or wrong is as good
 from __future__ import annotations
 
 import os
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -25,6 +26,13 @@ def read_verified(volume: Path) -> VerifiedLedger:
         return load((volume / VERIFIED / NAME).read_bytes())
     except (OSError, ValueError):
         return NOTHING
+
+
+def forget_verified(volume: Path) -> None:
+    """Have the next survey of this volume read all. A full disk does not hinder that, and one that does lets no node
+    start either."""
+    with suppress(OSError):
+        (volume / VERIFIED / NAME).unlink()
 
 
 def write_verified(directory: Path, ledger: VerifiedLedger) -> None:

@@ -21,7 +21,7 @@ from ccf_operator.stage.later_services import possible_openings
 from ccf_operator.stage.ownership import BelongsToAnother, refuse_files_of_another
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.room import measure_room, refuse_full_volume, report_failure, require_room_for_ledger
-from ccf_operator.stage.surveying import Say, report_survey, survey_and_remember, survey_on_volume
+from ccf_operator.stage.surveying import Say, report_survey, survey_all_bytes, survey_on_volume
 
 if TYPE_CHECKING:
     from ccf_operator.ccf.ledger.survey import Survey
@@ -76,7 +76,7 @@ def _recover(volume: Path, plan: StagePlan, directory: Path, say: Say, reading: 
     lineage = read_lineage(ledgers)
     if lineage.empty:
         return Report(Outcome.EMPTY, plan.generation, error=f"no ledger in generations {list(plan.lineage)}")
-    survey = survey_and_remember(volume, lineage, say, reading)
+    survey = survey_all_bytes(volume, lineage, say, reading)
     later = possible_openings(volume, plan, lambda other: survey_on_volume(volume, other, say, reading))
     found = replace(
         report_survey(survey),

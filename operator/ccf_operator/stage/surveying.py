@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -12,18 +12,18 @@ from typing import TYPE_CHECKING
 from ccf_operator.ccf.ledger.files import LedgerFile, Lineage, chain
 from ccf_operator.contract.layout import VERIFIED
 from ccf_operator.contract.stage_report import SurveyReport
-from ccf_operator.stage.checkpoint_file import read_verified, write_verified
+from ccf_operator.stage.checkpoint_file import forget_verified, read_verified, write_verified
 from ccf_operator.stage.reading import Reading
 
 if TYPE_CHECKING:
-    from ccf_operator.ccf.ledger.checkpoints import VerifiedLedger
+    from ccf_operator.ccf.ledger.checkpoints import VerifiedFile, VerifiedLedger
     from ccf_operator.ccf.ledger.survey import Survey
 
 Say = Callable[..., None]
 """Called with an event's name and its fields."""
 
 GOOD_FOR = 3 * 86400.0
-"""Seconds for which files pass for verified, if nobody has changed them: disks lose bits without a word."""
+"""Seconds for which files pass for verified by their samples alone: disks lose bits without a word."""
 
 
 def survey_on_volume(
@@ -31,12 +31,50 @@ def survey_on_volume(
 ) -> Survey:
     """Survey a lineage, but for what an earlier survey on this volume has verified lately, as far as it is the same.
 
-    Raises OSError.
+    That is judged by samples: a bit that was lost between them is not seen. Raises OSError.
     """
-    ledger, known = chain(lineage.committed), read_verified(volume)
-    verified = known.part_of(ledger)
-    if verified.skipped and 0 <= clock() - known.read_at < GOOD_FOR:
-        say("verified-before", files=verified.skipped, upTo=ledger[verified.skipped - 1].path.name)
+    verified = read_verified(volume).part_of(chain(lineage.committed))
+    if 0 <= clock() - verified.read_at < GOOD_FOR:
+        return _survey_after(verified, lineage, say, reading, clock)
+    return survey_whole(lineage, say, reading, clock)
+
+
+def survey_all_bytes(
+    volume: Path, lineage: Lineage, say: Say, reading: Reading, clock: Callable[[], float] = time.time
+) -> Survey:
+    """As `survey_and_remember`, but a file is passed over only if all its bytes are those that were verified, however
+    long ago: it finds what `survey_whole` finds. Raises OSError."""
+    began, ledger = clock(), chain(lineage.committed)
+    verified = read_verified(volume).part_of(ledger)
+    same = _count_unchanged(ledger[: verified.skipped], verified.files, reading)
+    if same < verified.skipped:
+        # At once: this survey may never end, and whoever goes by samples would pass over the file.
+        forget_verified(volume)
+        say("changed-since-verified", file=ledger[same].path.name)
+    found = _survey_after(replace(verified.first(same), read_at=began), lineage, say, reading, clock)
+    return _remember(volume, found)
+
+
+def _count_unchanged(files: Sequence[LedgerFile], known: Sequence[VerifiedFile], reading: Reading) -> int:
+    """How many files, from the first on, have the digests that are known. One that does not read has not."""
+    from ccf_operator.ccf.ledger.checkpoints import digest_all_bytes
+
+    reading.expect(sum(one.size for one in known[: len(files)]))
+    for number, file in enumerate(files):
+        reading.enter(file.path.name)
+        with suppress(OSError):
+            if digest_all_bytes(file.path, reading.reach) == known[number].digest:
+                continue
+        return number
+    return len(files)
+
+
+def _survey_after(
+    verified: VerifiedLedger, lineage: Lineage, say: Say, reading: Reading, clock: Callable[[], float]
+) -> Survey:
+    """From the last checkpoint on; from the first entry where there is none, or what follows it is not sound."""
+    if verified.skipped:
+        say("verified-before", files=verified.skipped, upTo=verified.files[verified.skipped - 1].name)
         found = survey_with_progress(lineage, say, reading, verified)
         if found.sound:
             return found
@@ -52,7 +90,10 @@ def survey_whole(lineage: Lineage, say: Say, reading: Reading, clock: Callable[[
 
 def survey_and_remember(volume: Path, lineage: Lineage, say: Say, reading: Reading) -> Survey:
     """As `survey_on_volume`; what it has verified need not be read again. Raises OSError."""
-    found = survey_on_volume(volume, lineage, say, reading)
+    return _remember(volume, survey_on_volume(volume, lineage, say, reading))
+
+
+def _remember(volume: Path, found: Survey) -> Survey:
     with suppress(OSError):  # the next survey takes longer, no more
         write_verified(volume / VERIFIED, found.verified)
     return found

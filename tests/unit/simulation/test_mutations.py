@@ -24,7 +24,7 @@ from ccf_operator.api.node_status import Command, Ended, EndEvidence, LedgerHist
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.ccf.ledger import branches
 from ccf_operator.ccf.ledger.branches import Joined
-from ccf_operator.ccf.ledger.checkpoints import VerifiedLedger
+from ccf_operator.ccf.ledger.checkpoints import SAMPLE, VerifiedLedger
 from ccf_operator.ccf.ledger.snapshots import complete_snapshots
 from ccf_operator.ccf.ledger.survey import Survey
 from ccf_operator.ccf.pinned_tls import PeerIdentity
@@ -1223,6 +1223,26 @@ MUTATIONS = (
         "ccf.ledger.checkpoints.VerifiedLedger.part_of",
         _all_of_it,
         UnitTest("stage.test_surveying", "test_a_file_that_was_replaced_is_read_again"),
+    ),
+    Mutation(
+        20,
+        "a candidate goes by samples",
+        "stage.surveying.survey_all_bytes",
+        surveying.survey_and_remember,
+        UnitTest(
+            "stage.test_surveying",
+            "test_a_candidate_finds_a_bit_that_was_lost_since_it_was_verified",
+            {"name": "ledger_43-115.committed", "offset": SAMPLE},
+        ),
+    ),
+    Mutation(
+        20,
+        "the note outlasts a candidate that has found it wrong",
+        "stage.checkpoint_file.forget_verified",
+        lambda _volume: None,
+        UnitTest(
+            "stage.test_surveying", "test_whoever_follows_that_candidate_finds_it_too", {"killed_at": "surveying"}
+        ),
     ),
     Mutation(
         20,

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import shutil
 from pathlib import Path
 
@@ -13,10 +12,19 @@ from ccf_operator.contract.scrub_report import dump_report, parse_report
 from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.model.txid import TxID
 from ccf_operator.stage.__main__ import main
-from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.scrub import ScrubOrder, scrub
 from ccf_operator.stage.staging import stage
-from unit.stage.volumes import fail_on_reading, fingerprints, names, plan, put_ledger, silent, with_snapshots
+from unit.stage.volumes import (
+    fail_on_reading,
+    fingerprints,
+    lose_a_bit,
+    names,
+    plan,
+    put_ledger,
+    silent,
+    surveyed,
+    with_snapshots,
+)
 
 
 @pytest.fixture
@@ -41,12 +49,9 @@ def test_snapshots_are_told_whether_they_are_proven_or_not(volume: Path) -> None
     assert (found.proven_snapshots, found.unproven_snapshots) == ((42,), (167, 115))
 
 
-def test_a_recovery_reads_only_what_came_after(volume: Path) -> None:
+def test_a_recovery_verifies_only_what_came_after(volume: Path) -> None:
     scrub(volume, volume, ScrubOrder(0, keep_snapshots=2), silent)
-    reading = Reading()
-    stage(volume, plan(1), silent, reading)
-    assert reading.file == "ledger_168"
-    assert reading.total < sum(path.stat().st_size for path in (volume / "gen-0" / "ledger").iterdir()) / 2
+    assert surveyed(volume, plan(1)) == ["ledger_116-167.committed", "ledger_168"]
 
 
 @pytest.mark.parametrize(
@@ -62,11 +67,8 @@ def test_what_rots_after_it_was_verified_is_found_at_the_latest_by_reading_it_al
 ) -> None:
     scrub(volume, volume, ScrubOrder(0, keep_snapshots=2), silent)
     second = volume / "gen-0" / "ledger" / "ledger_43-115.committed"
-    content, times = bytearray(second.read_bytes()), second.stat()
-    assert len(content) > SAMPLES * SAMPLE
-    content[offset] ^= 1
-    second.write_bytes(content)
-    os.utime(second, ns=(times.st_atime_ns, times.st_mtime_ns))
+    assert second.stat().st_size > SAMPLES * SAMPLE
+    lose_a_bit(second, offset)
     found = scrub(volume, volume, ScrubOrder(0, keep_snapshots=2, whole=whole), silent)
     assert (found.damage is not None) is is_found
 

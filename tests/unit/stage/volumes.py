@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import hashlib
 import json
+import os
 import shutil
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
 from ccf_operator.contract.stage_plan import StagePlan, parse_plan
+from ccf_operator.stage.staging import stage
 
 LEDGERS = Path(__file__).parents[2] / "fixtures" / "ccf" / "ledgers"
 UID = "0b6ff1c5-3a2e-4c7e-9f00-9d1f3f5b7d11"
@@ -71,6 +73,21 @@ def fingerprints(directory: Path) -> dict[str, str]:
 
 def silent(_event: str, **_facts: object) -> None:
     """Nobody listens."""
+
+
+def lose_a_bit(path: Path, offset: int) -> None:
+    """Invert a bit, as a disk may; size and time of the last change stay."""
+    content, times = bytearray(path.read_bytes()), path.stat()
+    content[offset] ^= 1
+    path.write_bytes(content)
+    os.utime(path, ns=(times.st_atime_ns, times.st_mtime_ns))
+
+
+def surveyed(volume: Path, plan: StagePlan) -> list[object]:
+    """Stage a plan: the names of the files whose entries are read for it."""
+    said: list[tuple[str, object]] = []
+    stage(volume, plan, lambda event, **facts: said.append((event, facts.get("file"))))
+    return [file for event, file in said if event == "surveying"]
 
 
 def fail_on_reading(path: Path) -> None:

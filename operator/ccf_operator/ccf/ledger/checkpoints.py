@@ -1,40 +1,48 @@
 """What a survey need not read again: committed files never change (CCF facts §4.1).
 
 A checkpoint is the state of a survey after some of a ledger's committed files. These are known again by name, size,
-time of the last change, and a digest of samples of what they hold: to read all of it would take as long as to verify it
-anew. Nothing signs a checkpoint, so the file after it is always read again: its signatures are over the root of the
+time of the last change, and a digest of samples of what they hold; where a lost bit must not be missed, also by a
+digest of all their bytes. That one is XXH3: it is against disks, not against people, who could write the checkpoint as
+well. Nothing signs a checkpoint, so the file after it is always read again: its signatures are over the root of the
 whole tree, and hold only if the checkpoint's tree is that of this very ledger.
 """
 
 from __future__ import annotations
 
 import hashlib
+import io
 import json
 import os
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import astuple, dataclass, replace
 from pathlib import Path
 from typing import Any, NamedTuple
+
+from xxhash import xxh3_128
 
 from ccf_operator.ccf.ledger.files import LedgerFile
 from ccf_operator.ccf.ledger.public_tables import Configuration, PublicState, ServiceRow, SnapshotEvidence
 from ccf_operator.model.txid import TxID
 
-VERSION = 3
+VERSION = 4
 
 SAMPLES, SAMPLE = 4, 32 << 10
 """How many samples of a file count, and their size in bytes. They are spread evenly from its head to its end, where the
 table of its entries is."""
 
+_BLOCK = 1 << 18
+"""Bytes that are digested at a time: they stay in the processor's cache."""
+
 
 class VerifiedFile(NamedTuple):
-    """A committed file as it was when it was read: size in bytes, time of the last change in nanoseconds, and the hex
-    SHA-256 of its samples."""
+    """A committed file as it was when it was read: size in bytes, time of the last change in nanoseconds, the hex
+    SHA-256 of its samples, and the hex XXH3-128 of all of it (empty: not known)."""
 
     name: str
     size: int
     modified: int
     samples: str
+    digest: str = ""
 
 
 @dataclass(frozen=True)
@@ -90,7 +98,11 @@ class VerifiedLedger:
             if known[:3] != _outside(file) or known.samples != digest_samples(file.path, known.size):
                 break
             same += 1
-        return replace(self, checkpoints=tuple(one for one in self.checkpoints if one.files <= same))
+        return self.first(same)
+
+    def first(self, files: int) -> VerifiedLedger:
+        """What of this holds if only so many of its files, from the first on, are still the same."""
+        return replace(self, checkpoints=tuple(one for one in self.checkpoints if one.files <= files))
 
 
 NOTHING = VerifiedLedger()
@@ -98,7 +110,7 @@ NOTHING = VerifiedLedger()
 
 
 def verified_file(file: LedgerFile) -> VerifiedFile:
-    """A file as it is now. Raises OSError."""
+    """A file as it is now, without the digest of all of it. Raises OSError."""
     name, size, modified = _outside(file)
     return VerifiedFile(name, size, modified, digest_samples(file.path, size))
 
@@ -113,6 +125,37 @@ def digest_samples(path: Path, size: int) -> str:
             for number in range(SAMPLES):
                 digest.update(os.pread(file.fileno(), SAMPLE, number * (size - SAMPLE) // (SAMPLES - 1)))
     return digest.hexdigest()
+
+
+def digest_all_bytes(path: Path, reach: Callable[[int], None]) -> str:
+    """The hex XXH3-128 of a file; `reach` is told up to which byte it has been read. Raises OSError."""
+    digest, block, offset = xxh3_128(), memoryview(bytearray(_BLOCK)), 0
+    with path.open("rb", buffering=0) as file:
+        while size := file.readinto(block):
+            digest.update(block[:size])
+            reach(offset := offset + size)
+    return digest.hexdigest()
+
+
+class DigestingReader(io.BufferedReader):
+    """Reads a file, and digests the very bytes that `read` returns. One may seek back, but not beyond what was read."""
+
+    def __init__(self, path: Path) -> None:
+        super().__init__(io.FileIO(path))
+        self._digest, self._digested = xxh3_128(), 0
+
+    def read(self, size: int | None = -1, /) -> bytes:
+        """As of any file."""
+        again = self._digested - self.tell()
+        data = super().read(size)
+        self._digest.update(new := data[again:])
+        self._digested += len(new)
+        return data
+
+    @property
+    def digest(self) -> str:
+        """As `digest_all_bytes`, once the file has been read to its end."""
+        return self._digest.hexdigest()
 
 
 def _outside(file: LedgerFile) -> tuple[str, int, int]:

@@ -12,7 +12,14 @@ from dataclasses import dataclass, field
 from enum import Enum
 from pathlib import Path
 
-from ccf_operator.ccf.ledger.checkpoints import NOTHING, Checkpoint, VerifiedLedger, spread, verified_file
+from ccf_operator.ccf.ledger.checkpoints import (
+    NOTHING,
+    Checkpoint,
+    DigestingReader,
+    VerifiedLedger,
+    spread,
+    verified_file,
+)
 from ccf_operator.ccf.ledger.entries import Damaged, Entry, Run, TornTail, read_entries
 from ccf_operator.ccf.ledger.files import LedgerFile, Lineage, read_lineage
 from ccf_operator.ccf.ledger.merkle import MerkleRoot
@@ -167,7 +174,7 @@ class _Walk:
             progress(file, 0)
             as_it_is = verified_file(file)
             try:
-                self._read(file, progress)
+                digest = self._read(file, progress)
             except TornTail as torn:
                 kind = Damaged if file.committed or self._beyond(file.first) else TornTail
                 raise kind(f"{file.path.name}: {torn}") from torn
@@ -179,7 +186,7 @@ class _Walk:
             if after == following:
                 break
             if file.committed:
-                self._read_files.append(as_it_is)
+                self._read_files.append(as_it_is._replace(digest=digest))
                 self._set_checkpoint()
             following = after
         missing = self._beyond(following)
@@ -207,10 +214,11 @@ class _Walk:
     def _beyond(self, seqno: int) -> LedgerFile | None:
         return min((f for f in self._files if f.first > seqno), key=lambda f: f.first, default=None)
 
-    def _read(self, file: LedgerFile, progress: Progress) -> None:
+    def _read(self, file: LedgerFile, progress: Progress) -> str:
+        """Returns the digest of all bytes of the file."""
         size = file.path.stat().st_size
         view = 0 if self.last_entry is None else self.last_entry.view
-        with file.path.open("rb") as opened:
+        with DigestingReader(file.path) as opened:
             for read in read_entries(opened, size, _TABLES, file.first, view):
                 if isinstance(read, Run):
                     self._tree.extend(read.leaves)
@@ -220,6 +228,7 @@ class _Walk:
                     self._add(read, covered=covered)
                 progress(file, opened.tell())
             progress(file, size)
+            return opened.digest
 
     def _add(self, entry: Entry, *, covered: bool) -> None:
         """`covered`: a later signature in the same file covers this entry, so its own need not be verified."""

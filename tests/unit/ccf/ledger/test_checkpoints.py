@@ -10,6 +10,7 @@ from ccf_operator.ccf.ledger.checkpoints import (
     SAMPLE,
     Checkpoint,
     VerifiedLedger,
+    digest_all_bytes,
     digest_samples,
     dump,
     load,
@@ -19,6 +20,7 @@ from ccf_operator.ccf.ledger.files import LedgerFile, Lineage, chain, read_linea
 from ccf_operator.ccf.ledger.survey import Survey, survey_lineage
 from ccf_operator.model.txid import TxID
 from unit.ccf.written_service import WrittenService
+from unit.stage.volumes import lose_a_bit
 
 LEDGERS = Path(__file__).parents[3] / "fixtures" / "ccf" / "ledgers"
 
@@ -94,21 +96,10 @@ def test_a_file_that_was_changed_in_place_is_read_again_though_nothing_outside_s
     lineage = ledger(tmp_path)
     verified = survey_lineage(lineage).verified
     third = lineage.committed[2].path
-    change_in_place(third, third.stat().st_size // 2)
+    lose_a_bit(third, third.stat().st_size // 2)
     found, read = resumed(lineage, verified)
     assert third.name in read
     assert not found.sound
-
-
-def change_in_place(path: Path, offset: int) -> None:
-    """Invert a bit, as a disk may; size and time of the last change stay."""
-    stat = path.stat()
-    with path.open("r+b") as file:
-        file.seek(offset)
-        byte = file.read(1)[0]
-        file.seek(offset)
-        file.write(bytes([byte ^ 1]))
-    os.utime(path, ns=(stat.st_atime_ns, stat.st_mtime_ns))
 
 
 MIB = 1 << 20
@@ -128,8 +119,19 @@ def test_of_a_long_file_samples_are_looked_at(tmp_path: Path, offset: int, is_no
     path = tmp_path / "ledger_1-9.committed"
     path.write_bytes(bytes(MIB))
     before = digest_samples(path, MIB)
-    change_in_place(path, offset)
+    lose_a_bit(path, offset)
     assert (digest_samples(path, MIB) != before) is is_noticed
+
+
+@pytest.mark.parametrize("sizes", [[50], [200_000] * 3, [50, 700_000, 50]], ids=["short", "long", "a long entry"])
+def test_a_survey_digests_each_byte_of_a_file_once(service: WrittenService, tmp_path: Path, sizes: list[int]) -> None:
+    """It goes back in a file for an entry that is longer than a block."""
+    for size in sizes:
+        service.write({"app.records": {b"key": os.urandom(size)}})
+    service.sign(end_chunk=True)
+    lineage = ledger(tmp_path)
+    noted = [one.digest for one in survey_lineage(lineage).verified.files]
+    assert noted == [digest_all_bytes(file.path, lambda _offset: None) for file in lineage.committed]
 
 
 def test_a_ledger_that_ends_earlier_is_gone_on_with_all_the_same(service: WrittenService, tmp_path: Path) -> None:

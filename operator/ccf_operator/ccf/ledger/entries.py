@@ -123,7 +123,8 @@ class _Walk:
         Most of the time that a ledger takes is spent here, and each operation on a number shows in it.
         """
         block, offset, seqno, view = self._block, self._offset, self._seqno, self._view
-        unpack, find, sha256 = _BEGINNING.unpack_from, block.find, hashlib.sha256
+        # A copy of a digest that has begun costs less than a new one (`merkle`).
+        unpack, find, begin = _BEGINNING.unpack_from, block.find, hashlib.sha256().copy
         end, last, before = len(block), len(block) - _BEGINNING.size, self._at - offset
         leaves: list[bytes] = []
         positions: list[int] = []
@@ -145,12 +146,12 @@ class _Walk:
             ):
                 break
             # A copy of a small entry costs less than a view of it.
-            leaf = sha256(block[offset:stop]).digest()
-            if kind == _BOTH_DIGESTS:
-                leaf = sha256(leaf + second + first).digest()
-            elif kind:
-                leaf = sha256(leaf + first).digest()
-            leaves.append(leaf)
+            digest = begin()
+            digest.update(block[offset:stop])
+            if kind:
+                written, digest = digest.digest(), begin()
+                digest.update(written + second + first if kind == _BOTH_DIGESTS else written + first)
+            leaves.append(digest.digest())
             positions.append(before + offset)
             offset = stop
             seqno += 1

@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum
 from pathlib import Path
+from typing import NamedTuple
 
 from ccf_operator.ccf.ledger.checkpoints import (
     NOTHING,
@@ -26,6 +27,7 @@ from ccf_operator.ccf.ledger.merkle import MerkleRoot
 from ccf_operator.ccf.ledger.public_tables import (
     PUBLIC_STATE_TABLES,
     Configuration,
+    PublicState,
     Unreadable,
 )
 from ccf_operator.ccf.ledger.service_signatures import (
@@ -119,22 +121,31 @@ def survey_lineage(
 
 
 class _Verify(Enum):
-    """Which signatures of a committed file are verified: its last one covers all that is before it."""
+    """Which signatures of a file are verified: its last one covers all that is before it."""
 
     LAST_OF_FILE = "the last one"
     ALL = "all"
 
 
+class _Signed(NamedTuple):
+    """An entry with signatures, the root that they must be over, and the nodes and the service as of that entry."""
+
+    entry: Entry
+    root: bytes
+    state: PublicState
+
+
 class _Walk:
     """The state of one pass over a ledger.
 
-    `on_trust`: the last signatures are of the service alone, and none of them was verified. (That of a node gives the
-    root that it signed, which is compared.)
+    `on_trust`: the last signatures were not verified, and are of an open file or of the service alone. (In a committed
+    file it will do that the signature of a node gives the root that it signed, which is compared.)
     """
 
     def __init__(self, lineage: Lineage, verified: VerifiedLedger, verify: _Verify) -> None:
         self._verify = verify
         self.on_trust = False
+        self._deferred: _Signed | None = None
         self._files = [*lineage.committed, *lineage.tail]
         self._by_first: dict[int, LedgerFile] = {}
         for file in sorted(self._files, key=lambda it: (it.committed, it.last or 0)):
@@ -219,59 +230,74 @@ class _Walk:
         size = file.path.stat().st_size
         view = 0 if self.last_entry is None else self.last_entry.view
         with DigestingReader(file.path) as opened:
-            for read in read_entries(opened, size, _TABLES, file.first, view):
-                if isinstance(read, Run):
-                    self._tree.extend(read.leaves)
-                    self.last_entry = TxID(read.view, read.seqno)
-                else:
-                    covered = self._verify is _Verify.LAST_OF_FILE and file.committed and read.seqno != file.last
-                    self._add(read, covered=covered)
-                progress(file, opened.tell())
+            try:
+                for read in read_entries(opened, size, _TABLES, file.first, view):
+                    if isinstance(read, Run):
+                        self._tree.extend(read.leaves)
+                        self.last_entry = TxID(read.view, read.seqno)
+                    else:
+                        self._add(read, file)
+                    progress(file, opened.tell())
+            finally:
+                # Which signature of an open file is the last shows only at its end, whole or not.
+                self._verify_deferred()
             progress(file, size)
             return opened.digest
 
-    def _add(self, entry: Entry, *, covered: bool) -> None:
-        """`covered`: a later signature in the same file covers this entry, so its own need not be verified."""
+    def _add(self, entry: Entry, file: LedgerFile) -> None:
         self.state.apply(entry.seqno, entry.tables)
-        signed = self._signed_by_node(entry, covered) | self._signed_by_service(entry, covered)
+        signed = _rows(entry, SIGNATURES_TABLE) or _rows(entry, SERVICE_SIGNATURES_TABLE)
+        if signed:
+            self._check_signatures(entry, file)
         self._tree.extend([entry.leaf])
         self.last_entry = TxID(entry.view, entry.seqno)
         if signed:
             self.last_signed = self.last_entry
             self.signed_service = self.state.service
 
-    def _signed_by_node(self, entry: Entry, covered: bool) -> bool:
-        rows = _rows(entry, SIGNATURES_TABLE)
-        for row in rows:
+    def _check_signatures(self, entry: Entry, file: LedgerFile) -> None:
+        """Those that a later one in the same file may cover are not verified, or not yet."""
+        covered = self._verify is _Verify.LAST_OF_FILE and not (file.committed and entry.seqno == file.last)
+        signed = _Signed(entry, self._tree.root(), PublicState(self.state.nodes, service=self.state.service))
+        self._check_of_node(signed, covered)
+        self._check_of_service(signed, covered)
+        self._deferred = signed if covered and not file.committed else None
+        self.on_trust = self._deferred is not None or (covered and not _rows(entry, SIGNATURES_TABLE))
+
+    def _verify_deferred(self) -> None:
+        signed, self._deferred = self._deferred, None
+        if signed is not None:
+            self._check_of_node(signed, covered=False)
+            self._check_of_service(signed, covered=False)
+            self.on_trust = False
+
+    def _check_of_node(self, signed: _Signed, covered: bool) -> None:
+        entry, root, state = signed
+        for row in _rows(entry, SIGNATURES_TABLE):
             signature = parse_signature(row)
             _check_place(signature.tx_id, entry)
-            if signature.root != self._tree.root():
+            if signature.root != root:
                 raise Damaged(f"{self._unsigned()} are not what was signed at {entry.view}.{entry.seqno}")
             if not covered:
                 verify_signature(signature)
-                if not self.state.knows(signature.signer):
+                if not state.knows(signature.signer):
                     raise BadSignature(f"node {signature.signer[:8]} is not of this service")
-            self.on_trust = False
-        return bool(rows)
 
-    def _signed_by_service(self, entry: Entry, covered: bool) -> bool:
-        rows = _rows(entry, SERVICE_SIGNATURES_TABLE)
+    def _check_of_service(self, signed: _Signed, covered: bool) -> None:
+        entry, root, state = signed
         if covered and _rows(entry, SIGNATURES_TABLE):
-            return True
-        for row in rows:
+            return
+        for row in _rows(entry, SERVICE_SIGNATURES_TABLE):
             signature = parse_service_signature(row)
             _check_place(signature.tx_id, entry)
             if covered:
-                self.on_trust = True
                 continue
-            if self.state.service is None:
+            if state.service is None:
                 raise BadSignature("no service is known that could have signed this")
             try:
-                verify_service_signature(signature, self._tree.root(), self.state.service.certificate)
+                verify_service_signature(signature, root, state.service.certificate)
             except BadSignature as bad:
                 raise BadSignature(f"{self._unsigned()} are not what was signed, or {bad}") from bad
-            self.on_trust = False
-        return bool(rows)
 
     def _unsigned(self) -> str:
         return f"entries since {'the beginning' if self.last_signed is None else self.last_signed}"

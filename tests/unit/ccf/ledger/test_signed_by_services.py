@@ -106,6 +106,52 @@ def test_a_signature_that_is_not_the_services_own_here_proves_nothing(
     assert problem in found.problems[0]
 
 
+@MODES
+@pytest.mark.parametrize("end", [b"", b"\x01\x00\xff", b"no entry" * 20], ids=["whole", "torn", "garbage"])
+@pytest.mark.parametrize("forged", [0, 1, 2])
+def test_an_open_file_is_proven_up_to_its_last_signature_that_holds(
+    tmp_path: Path, mode: SignMode, end: bytes, forged: int
+) -> None:
+    """However it ends, and though only its last signature is verified at first."""
+    service = written(tmp_path / "ledger", mode)
+    service.sign()
+    service.signer = WrittenService(tmp_path / "other" / "ledger", sign_mode=mode).signer
+    for _ in range(forged):
+        service.sign()
+    service.business(1)
+    service.close()
+    with (tmp_path / "ledger" / "ledger_30").open("ab") as tail:
+        tail.write(end)
+    found = survey([tmp_path / "ledger"])
+    assert (found.last_signed, found.last_entry) == (TxID(2, 33), TxID(2, 33 if forged else 34))
+    assert found.sound is (not forged and not end.startswith(b"no entry"))
+
+
+@MODES
+def test_damage_in_an_open_file_leaves_what_was_signed_before_it(tmp_path: Path, mode: SignMode) -> None:
+    service = written(tmp_path / "ledger", mode)
+    service.write({"public:app.records": {b"key": b"as it was"}})
+    service.sign()
+    service.sign()
+    service.close()
+    tail = tmp_path / "ledger" / "ledger_30"
+    tail.write_bytes(tail.read_bytes().replace(b"as it was", b"as it is!"))
+    found = survey([tmp_path / "ledger"])
+    assert (found.last_signed, found.last_entry, found.sound) == (TxID(2, 32), TxID(2, 33), False)
+    assert "entries since 2.32 are not what was signed" in found.problems[0]
+
+
+def test_a_last_signature_is_judged_by_the_nodes_that_there_were_then(tmp_path: Path) -> None:
+    service = written(tmp_path / "ledger", SignMode.DUAL)
+    stranger = WrittenService(tmp_path / "other" / "ledger")
+    service.signer = stranger.signer._replace(service_key=service.signer.service_key)
+    service.sign()
+    service.nodes({stranger.node_id: "Trusted"})
+    service.close()
+    found = survey([tmp_path / "ledger"])
+    assert (found.last_signed, found.sound) == (TxID(2, 32), False)
+
+
 def test_a_network_may_go_over_to_signatures_of_the_service_alone(tmp_path: Path) -> None:
     service = written(tmp_path / "ledger", SignMode.DUAL)
     service.signer = service.signer._replace(mode=SignMode.COSE_ONLY)

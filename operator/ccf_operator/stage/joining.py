@@ -35,7 +35,7 @@ from ccf_operator.stage.history import (
     start_from,
 )
 from ccf_operator.stage.reading import Reading
-from ccf_operator.stage.surveying import Say, survey_and_remember
+from ccf_operator.stage.surveying import Say, survey_all_bytes, survey_and_remember
 
 if TYPE_CHECKING:
     from ccf_operator.ccf.ledger.survey import Survey
@@ -228,8 +228,9 @@ def _own_ledger(volume: Path, history: HistoryPlan, say: Say, reading: Reading) 
 def _given_to_joiners(volume: Path, generation: Path, after: int, say: Say, reading: Reading) -> Sequence[LedgerFile]:
     """What follows the seqno `after` of what joiners before this one had been given: it need not be received again.
 
-    It is of the last one that had been given any, as far as it is whole. Whether it is of the ledger that is joined is
-    seen by what is received.
+    It is of the last one that had been given any, as far as it is whole in every byte: these may be the very files for
+    whose damage the volume's own ledger is not used. Whether it is of the ledger that is joined is seen by what is
+    received.
     """
     others = (volume / directory_name(number) / HISTORY for number in generation_numbers(volume))
     laid_out = (path for path in others if path.parent != generation)
@@ -238,7 +239,7 @@ def _given_to_joiners(volume: Path, generation: Path, after: int, say: Say, read
     if newest is None:
         return ()
     files = tuple(chain(read_lineage([newest]).committed))
-    signed = survey_and_remember(volume, Lineage(files, ()), say, reading).last_signed
+    signed = survey_all_bytes(volume, Lineage(files, ()), say, reading).last_signed
     whole = signed.seqno if signed is not None else 0
     return [file for file in files if file.first > after and (file.last or 0) <= whole]
 

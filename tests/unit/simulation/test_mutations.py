@@ -1246,6 +1246,17 @@ MUTATIONS = (
     ),
     Mutation(
         20,
+        "a joiner takes over a ledger that is known to be damaged",
+        "domain.membership.ledger_history.is_known_damaged",
+        lambda _volume: False,
+        UnitTest(
+            "domain.membership.test_ledger_history",
+            "test_a_ledger_that_is_known_to_be_damaged_is_not_taken_over",
+            {"generation": 3, "damage": "rot", "lineage": []},
+        ),
+    ),
+    Mutation(
+        20,
         "a checkpoint needs no signature that fits",
         "stage.surveying.survey_with_progress",
         _sound_from_a_checkpoint_on,

@@ -14,6 +14,7 @@ from typing import Any
 
 import pytest
 
+from ccf_operator.ccf.ledger.checkpoints import SAMPLE
 from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.contract.stage_report import Outcome, Report
 from ccf_operator.model.txid import TxID
@@ -24,7 +25,7 @@ from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.staging import stage
 from ccf_operator.stage.transfer import Receiver, TransferFailed
 from unit.stage.transfers import Carried, from_nobody
-from unit.stage.volumes import COMMITTED, LEDGERS, fingerprints, names, plan, silent, with_snapshots
+from unit.stage.volumes import COMMITTED, LEDGERS, fingerprints, lose_a_bit, names, plan, silent, with_snapshots
 
 SERVICE = survey([LEDGERS / "damaged" / "intact" / "ledger"]).service_key
 OWN = {"lineage": [0], "service": SERVICE, "joins": SERVICE}
@@ -305,6 +306,17 @@ def test_what_a_joiner_before_had_been_given_is_not_sent_again(source: Path, tar
     again = Carried(source)
     assert (joined(target, 1, EMPTY, again).snapshot, again.asked) == (167, HistoryRequest(167, 1))
     assert {path.stat().st_nlink for path in (target / "gen-1" / "history").iterdir()} == {2}
+
+
+def test_what_has_rotted_of_what_it_had_been_given_is_sent_anew(source: Path, target: Path) -> None:
+    """The note on the volume does not know of it: a backup has found it, say, and the plan names no lineage."""
+    with_snapshots(target)
+    assert joined(target, 1, OWN).snapshot == 167
+    lose_a_bit(target / "gen-1" / "history" / "ledger_43-115.committed", SAMPLE)
+    carried = Carried(source)
+    assert joined(target, 2, EMPTY, carried).snapshot == 167
+    assert survey([target / "gen-2" / "history"]).sound
+    assert carried.asked == HistoryRequest(42, 1)
 
 
 def test_what_it_had_been_given_of_another_ledger_is_sent_anew(source: Path, target: Path) -> None:

@@ -64,7 +64,7 @@ def history_for_joiner(
     attempt = context.status.attempt
     recovered = attempt.winner if attempt is not None else None
     service = attempt.base_service if attempt is not None else context.status.service.public_key
-    own = service is not None and volume.service == service
+    own = service is not None and volume.service == service and not is_known_damaged(volume)
     return LedgerHistory(
         least_snapshot=required or least,
         # The primary should have one by now.
@@ -75,6 +75,14 @@ def history_for_joiner(
         until=recovered.tx_id if recovered is not None else None,
         joins=recovered.public_key if recovered is not None else context.status.service.public_key,
     )
+
+
+def is_known_damaged(volume: VolumeRecord) -> bool:
+    """Whether a scrubber or a copier has found damage in a generation of the ledger that a volume holds.
+
+    A joiner may not see that itself: it goes by samples, and by a note that neither of them need have mended.
+    """
+    return volume.check is not None and volume.check.damage is not None and volume.check.generation in volume.lineage
 
 
 def file_sources(status: NetworkStatus, joiner: NodeRecord) -> list[NodeRecord]:

@@ -116,6 +116,25 @@ def test_a_volume_without_a_ledger_of_this_service_gives_nothing() -> None:
     assert found == LedgerHistory(least_snapshot=100, joins=OLD)
 
 
+@pytest.mark.parametrize(
+    ("generation", "damage", "lineage"),
+    [
+        pytest.param(2, None, [2, 3], id="whole"),
+        pytest.param(3, "rot", [], id="damaged"),
+        pytest.param(2, "rot", [], id="damaged before it was gone on with"),
+        pytest.param(1, "rot", [2, 3], id="a damaged ledger has been replaced"),
+    ],
+)
+def test_a_ledger_that_is_known_to_be_damaged_is_not_taken_over(
+    generation: int, damage: str | None, lineage: list[int]
+) -> None:
+    ctx = context(status(LEADER), answers=led(200), spec=SMALL)
+    used = volume("v-b", (2, 3), check=LedgerCheck(at=START, generation=generation, damage=damage))
+    found = history_for_joiner(ctx, used, LEADER, ctx.spec)
+    assert found is not None
+    assert found.lineage == lineage
+
+
 def test_a_snapshot_of_its_own_should_be_no_older_than_what_the_primary_has() -> None:
     found = planned(1050)
     assert found is not None

@@ -45,7 +45,7 @@ def survey_all_bytes(
     """As `survey_and_remember`, but a file is passed over only if all its bytes are those that were verified, however
     long ago: it finds what `survey_whole` finds. Raises OSError."""
     began, ledger = clock(), chain(lineage.committed)
-    verified = read_verified(volume).part_of(ledger)
+    verified = read_verified(volume).outwardly_part_of(ledger)
     same = _count_unchanged(ledger[: verified.skipped], verified.files, reading)
     if same < verified.skipped:
         # At once: this survey may never end, and whoever goes by samples would pass over the file.

@@ -1,7 +1,7 @@
 """What a survey need not read again: committed files never change (CCF facts §4.1).
 
 A checkpoint is the state of a survey after some of a ledger's committed files. These are known again by name, size,
-time of the last change, and a digest of samples of what they hold; where a lost bit must not be missed, also by a
+time of the last change, and a digest of samples of what they hold; where a lost bit must not be missed, a
 digest of all their bytes. That one is XXH3: it is against disks, not against people, who could write the checkpoint as
 well. Nothing signs a checkpoint, so the file after it is always read again: its signatures are over the root of the
 whole tree, and hold only if the checkpoint's tree is that of this very ledger.
@@ -93,9 +93,17 @@ class VerifiedLedger:
 
         Raises OSError.
         """
+        alike = self.outwardly_part_of(ledger)
+        for number, known in enumerate(self.files[: alike.skipped]):
+            if known.samples != digest_samples(ledger[number].path, known.size):
+                return alike.first(number)
+        return alike
+
+    def outwardly_part_of(self, ledger: Sequence[LedgerFile]) -> VerifiedLedger:
+        """As `part_of`, by names, sizes and times alone: for whoever compares all bytes. Raises OSError."""
         same = 0
         for known, file in zip(self.files, ledger[:-1], strict=False):
-            if known[:3] != _outside(file) or known.samples != digest_samples(file.path, known.size):
+            if known[:3] != _outside(file):
                 break
             same += 1
         return self.first(same)

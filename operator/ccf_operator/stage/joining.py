@@ -35,7 +35,7 @@ from ccf_operator.stage.history import (
     start_from,
 )
 from ccf_operator.stage.reading import Reading
-from ccf_operator.stage.surveying import Say, survey_and_remember
+from ccf_operator.stage.surveying import Say, survey_all_bytes, survey_and_remember
 
 if TYPE_CHECKING:
     from ccf_operator.ccf.ledger.survey import Survey
@@ -240,15 +240,16 @@ def files_of_earlier_service(volume: Path, history: HistoryPlan, say: Say, readi
 
 def _as_far_as_signed(volume: Path, files: Sequence[LedgerFile], say: Say, reading: Reading) -> Sequence[LedgerFile]:
     """Of committed files from the first entry on, those before the first that is damaged."""
-    signed = survey_and_remember(volume, Lineage(tuple(files), ()), say, reading).last_signed if files else None
+    signed = survey_all_bytes(volume, Lineage(tuple(files), ()), say, reading).last_signed if files else None
     return [file for file in files if signed is not None and (file.last or 0) <= signed.seqno]
 
 
 def _given_to_joiners(volume: Path, generation: Path, after: int, say: Say, reading: Reading) -> Sequence[LedgerFile]:
     """What follows the seqno `after` of what joiners before this one had been given: it need not be received again.
 
-    It is of the last one that had been given any, as far as it is whole. Whether it is of the ledger that is joined is
-    seen by what is received.
+    It is of the last one that had been given any, as far as it is whole in every byte: these may be the very files for
+    whose damage the volume's own ledger is not used. Whether it is of the ledger that is joined is seen by what is
+    received.
     """
     others = (volume / directory_name(number) / HISTORY for number in generation_numbers(volume))
     laid_out = (path for path in others if path.parent != generation)

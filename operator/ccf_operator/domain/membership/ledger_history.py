@@ -79,14 +79,14 @@ def history_for_joiner(
     attempt = context.status.attempt
     recovered = attempt.winner if attempt is not None else None
     service = attempt.base_service if attempt is not None else context.status.service.public_key
-    own = service is not None and volume.service == service
+    own, is_damaged = service is not None and volume.service == service, is_known_damaged(volume)
     return LedgerHistory(
         least_snapshot=required or least,
         # The primary should have one by now.
         recent_snapshot=max(0, said.state.last_signed_seqno - 2 * context.spec.snapshots.tx_count),
         required=required > 0,
-        lineage=list(volume.lineage),
-        service=service if own else None,
+        lineage=[] if is_damaged else list(volume.lineage),
+        service=service if own and not is_damaged else None,
         until=recovered.tx_id if recovered is not None else None if own else _recovered_from(context.status.service),
         joins=recovered.public_key if recovered is not None else context.status.service.public_key,
     )
@@ -98,6 +98,14 @@ def _recovered_from(service: ServiceStatus) -> TxID | None:
         return recovered_tx_id(service.create_tx_id) if service.create_tx_id is not None else None
     except ValueError:
         return None
+
+
+def is_known_damaged(volume: VolumeRecord) -> bool:
+    """Whether a scrubber or a copier has found damage in a generation of the ledger that a volume holds.
+
+    A joiner may not see that itself: it goes by samples, and by a note that neither of them need have mended.
+    """
+    return volume.check is not None and volume.check.damage is not None and volume.check.generation in volume.lineage
 
 
 def file_sources(status: NetworkStatus, joiner: NodeRecord) -> list[NodeRecord]:

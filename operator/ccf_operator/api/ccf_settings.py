@@ -204,7 +204,8 @@ class Snapshots(ApiModel):
         default=3,
         ge=1,
         le=1000,
-        description="How many of a node's snapshots stay; older ones go when it is scrubbed. So all stay with "
+        description="How many of a node's snapshots stay; older ones go when it is scrubbed, also those that earlier "
+        "nodes have left on its volume, unless a recovery may need their ledgers. So all stay with "
         "`storage.scrubInterval: 0s`, and on `ReadWriteOncePod` volumes.",
     )
 

@@ -39,6 +39,9 @@ class LedgerCheck(StatusModel):
     )
     committed: RecordedTxID | None = Field(default=None, description="TxID that was committed by then.")
     up_to: RecordedTxID | None = Field(default=None, description="TxID up to which the ledger was found whole.")
+    earlier_up_to: RecordedTxID | None = Field(
+        default=None, description="TxID up to which it was found whole before, where that was farther."
+    )
     damage: str | None = Field(default=None, description="What is damaged or missing; absent: nothing.")
     problem: str | None = Field(default=None, description="Why it could not be read, where it could not.")
     failure: ScrubFailure | None = Field(default=None, description="Of which kind that problem is.")
@@ -52,6 +55,10 @@ class LedgerCheck(StatusModel):
     unproven_snapshots: list[int] = Field(
         default_factory=list,
         description="The same of those that its committed files do not prove: damaged, of another branch, or too new.",
+    )
+    generations_with_snapshots: list[int] = Field(
+        default_factory=list,
+        description="Earlier generations, not of this ledger, in which snapshots are left; the oldest 64.",
     )
     clock_skew_seconds: int | None = Field(
         default=None, description="How far the clock of its machine was ahead, or behind; absent below five minutes."

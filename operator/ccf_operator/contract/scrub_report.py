@@ -20,7 +20,9 @@ class ScrubReport:
 
     `newest_snapshot` is the seqno of the newest of the `snapshots` that the ledger proves; `proven_snapshots` and
     `unproven_snapshots` are the seqnos of the newest few of each kind, the newest first. `removed` are generations
-    of the volume that scrubbers have emptied, or begun to: one that was killed has told nobody. Sizes are in bytes.
+    of the volume that scrubbers have emptied, or begun to: one that was killed has told nobody.
+    `generations_with_snapshots` are those before the ledger's own in which snapshots are left, the oldest few. Sizes
+    are in bytes.
     """
 
     whole: bool
@@ -34,6 +36,7 @@ class ScrubReport:
     removed: tuple[int, ...] = ()
     proven_snapshots: tuple[int, ...] = ()
     unproven_snapshots: tuple[int, ...] = ()
+    generations_with_snapshots: tuple[int, ...] = ()
 
 
 def dump_report(report: ScrubReport) -> str:
@@ -49,7 +52,8 @@ def parse_report(text: str) -> ScrubReport | None:
     try:
         found = json.loads(text)
         up_to = TxID.parse(found["up_to"]) if found["up_to"] is not None else None
-        lists = {key: tuple(found.get(key, ())) for key in ("removed", "proven_snapshots", "unproven_snapshots")}
+        listed = ("removed", "proven_snapshots", "unproven_snapshots", "generations_with_snapshots")
+        lists = {key: tuple(found.get(key, ())) for key in listed}
         return ScrubReport(**{**found, "up_to": up_to, **lists})
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
         return None

@@ -279,7 +279,7 @@ class Executor:
                     raise NotRenderable(f"{node} is gone")
                 image = record.stage_image or self.platform.stage_image
                 return await self.objects.create(backfill_pod(observation.spec, network, image, record, name))
-            case ScrubVolume(node, whole, remove):
+            case ScrubVolume(node, whole, remove, prune, at_least):
                 record = status.node(node)
                 if record is None:
                     raise NotRenderable(f"{node} is gone")
@@ -288,7 +288,9 @@ class Executor:
                 volume_record = status.volume(record.volume)
                 lineage = volume_record.lineage if volume_record is not None else ()
                 return await self.objects.create(
-                    scrubber_pod(observation.spec, network, image, record, whole, remove, peers, lineage)
+                    scrubber_pod(
+                        observation.spec, network, image, record, whole, remove, peers, lineage, prune, at_least
+                    )
                 )
             case CreateNode(node):
                 if is_recovering_adopted(status):  # another may have begun since it was shown

@@ -12,6 +12,7 @@ from typing import Literal
 from ccf_operator.api.decision import DecisionState
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.domain.service_identity import IdentityView
+from ccf_operator.model.txid import TxID
 
 
 @dataclass(frozen=True)
@@ -116,12 +117,14 @@ class ScrubVolume:
     """Create the pod that verifies the ledger on the volume of a node that runs.
 
     `whole`: from its first entry on, and not from where it was last verified; `remove`: generations whose files go if
-    nothing is wrong.
+    nothing is wrong and the ledger reaches the TxID `at_least`; `prune`: those whose old snapshots go then.
     """
 
     node: str
     whole: bool = False
     remove: tuple[int, ...] = ()
+    prune: tuple[int, ...] = ()
+    at_least: TxID | None = None
 
 
 @dataclass(frozen=True)

@@ -28,6 +28,7 @@ from ccf_operator.contract.scrub_report import dump_report
 from ccf_operator.contract.stage_plan import BadPlan, StagePlan, parse_plan
 from ccf_operator.contract.stage_report import ExitCode, Outcome, Report, termination_message
 from ccf_operator.model import names
+from ccf_operator.model.txid import TxID
 from ccf_operator.stage.joining import HistoryRequest, Receive
 from ccf_operator.stage.json_log import say as _say
 from ccf_operator.stage.reading import Reading
@@ -100,6 +101,8 @@ def _scrub(arguments: Sequence[str]) -> int:
         "--whole", action="store_true", help="read from the first entry on, whatever was verified before"
     )
     parser.add_argument("--remove", type=int, action="append", default=[], help="a generation whose files go")
+    parser.add_argument("--prune", type=int, action="append", default=[], help="a generation whose old snapshots go")
+    parser.add_argument("--at-least", type=TxID.parse, metavar="TXID", help="neither, if the ledger ends before this")
     parser.add_argument(
         "--snapshots-from", action="append", default=[], metavar="HOST:PORT", help="a node that may have a newer one"
     )
@@ -108,7 +111,13 @@ def _scrub(arguments: Sequence[str]) -> int:
     from ccf_operator.stage.scrub import ScrubOrder, scrub
 
     order = ScrubOrder(
-        options.generation, options.keep_snapshots, options.whole, options.remove, options.snapshots_from
+        options.generation,
+        options.keep_snapshots,
+        options.whole,
+        options.remove,
+        options.snapshots_from,
+        options.prune,
+        options.at_least,
     )
     try:
         report = scrub(options.volume, options.writable, order, _say)

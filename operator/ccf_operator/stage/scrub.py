@@ -19,6 +19,7 @@ from ccf_operator.ccf.ledger.survey import Survey
 from ccf_operator.contract.layout import HISTORY, LEDGER, SNAPSHOTS, VERIFIED
 from ccf_operator.contract.layout import generation as directory_name
 from ccf_operator.contract.scrub_report import ScrubReport
+from ccf_operator.model.txid import TxID
 from ccf_operator.stage.checkpoint_file import write_verified
 from ccf_operator.stage.durable_files import create_file
 from ccf_operator.stage.fetch_snapshot import SnapshotFetcher
@@ -34,11 +35,15 @@ REMOVED = "removed"
 NAMED_SNAPSHOTS = 8
 """How many snapshots that are proven a report names, and how many that are not."""
 
+NAMED_GENERATIONS = 64
+"""How many generations with snapshots a report names; the others follow as these are pruned."""
+
 
 @dataclass(frozen=True)
 class ScrubOrder:
     """What to do: read the ledger of a generation, its first entry included if `whole`, and keep so many snapshots of
-    that and of those it goes on from. The generations `remove` are emptied once all of it was read, and is whole.
+    that and of those it goes on from. The generations `remove` are emptied once all of it was read, is whole, and
+    reaches the TxID `at_least`; then the generations `prune` also lose what is not among the newest snapshots.
     `snapshot_sources`: `host:port` of nodes that may have a newer snapshot than there is on the volume."""
 
     generation: int
@@ -46,6 +51,8 @@ class ScrubOrder:
     whole: bool = False
     remove: Sequence[int] = ()
     snapshot_sources: Sequence[str] = ()
+    prune: Sequence[int] = ()
+    at_least: TxID | None = None
 
 
 def scrub(volume: Path, writable: Path, order: ScrubOrder, say: Say) -> ScrubReport:
@@ -73,9 +80,12 @@ def scrub(volume: Path, writable: Path, order: ScrubOrder, say: Say) -> ScrubRep
         own = writable / directory_name(order.generation) / SNAPSHOTS
         fetched = SnapshotFetcher(order.snapshot_sources, own, say).newest_proven(survey, proven or 0)
         proven = fetched.seqno if fetched is not None else proven
+    present, earlier = snapshot_directories(writable, lineage), snapshot_directories(writable, order.prune)
     if proven is not None:
-        _remove_old_snapshots(snapshot_directories(writable, lineage), order.keep_snapshots, proven, say)
+        _remove_old_snapshots(present, present, order.keep_snapshots, proven, say)
     if is_complete_copy(order, survey, found.damage):
+        if proven is not None:  # apart from the ledger's own, which those of a lost branch must not displace
+            _remove_old_snapshots(earlier, [*earlier, *present], order.keep_snapshots, proven, say)
         for number in order.remove:
             _empty(writable / directory_name(number))
     left = complete_snapshots(snapshot_directories(volume, lineage))
@@ -93,17 +103,30 @@ def scrub(volume: Path, writable: Path, order: ScrubOrder, say: Say) -> ScrubRep
         removed=removed_generations(volume),
         proven_snapshots=_newest(good),
         unproven_snapshots=_newest({one.seqno for one in left} - good),
+        generations_with_snapshots=_earlier_with_snapshots(volume, lineage),
     )
 
 
 def is_complete_copy(order: ScrubOrder, survey: Survey, damage: str | None) -> bool:
-    """Whether a ledger was just read from its first entry on and found whole: only then does it need no other."""
-    return order.whole and damage is None and survey.last_signed is not None
+    """Whether a ledger was just read from its first entry on and found whole: only then does it need no other.
+
+    One that has lost its newest files reads as whole, and is known only by where it ends.
+    """
+    if not order.whole or damage is not None or survey.last_signed is None:
+        return False
+    return order.at_least is None or survey.last_signed >= order.at_least
 
 
 def removed_generations(volume: Path) -> tuple[int, ...]:
     """Those of a volume that scrubbers have emptied, or begun to, the oldest first. Raises OSError."""
     return tuple(it for it in sorted(generation_numbers(volume)) if (volume / directory_name(it) / REMOVED).exists())
+
+
+def _earlier_with_snapshots(volume: Path, lineage: Sequence[int]) -> tuple[int, ...]:
+    """Generations before the last of a lineage, and not of it, that have snapshots, finished or not."""
+    earlier = (it for it in sorted(generation_numbers(volume)) if it < lineage[-1] and it not in lineage)
+    holding = [it for it in earlier if any((volume / directory_name(it) / SNAPSHOTS).glob("*snapshot_*"))]
+    return tuple(holding[:NAMED_GENERATIONS])
 
 
 def _newest(seqnos: Iterable[int]) -> tuple[int, ...]:
@@ -131,13 +154,14 @@ def _verify(volume: Path, generation: int, read: Callable[[Lineage], Survey]) ->
     return _Verified(survey, damage, sum(file.path.stat().st_size for file in committed.committed))
 
 
-def _remove_old_snapshots(directories: Sequence[Path], kept: int, proven: int, say: Say) -> None:
-    """Remove all but the newest ones; the newest that is proven, and those after it, stay in any case.
+def _remove_old_snapshots(directories: Sequence[Path], among: Sequence[Path], kept: int, proven: int, say: Say) -> None:
+    """Remove all but those that are the newest in the directories `among`; the newest that is proven, and those after
+    it, stay in any case.
 
     One that was started from has a name in two directories.
     """
     complete = complete_snapshots(directories)
-    newest = sorted({one.seqno for one in complete}, reverse=True)[:kept]
+    newest = sorted({one.seqno for one in complete_snapshots(among)}, reverse=True)[:kept]
     old = [one.path for one in complete if one.seqno < proven and one.seqno not in newest]
     for path in [*old, *unfinished_snapshots(directories, proven)]:
         say("removing", snapshot=path.name)

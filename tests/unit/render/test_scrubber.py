@@ -5,6 +5,7 @@ import json
 import pytest
 
 from ccf_operator.api.node_status import Command, Machine, NodeRecord
+from ccf_operator.model.txid import TxID
 from ccf_operator.render.scrubber import scrubber_pod
 from unit.render import orders
 
@@ -38,3 +39,12 @@ def test_a_scrubber_changes_only_what_it_is_for_and_relabels_no_file_of_the_node
     assert mounts == [("verified", False), *snapshots, ("gen-1", False), (None, True)]
     assert container["args"][-5:] == ["--whole", "--remove", "1", "--snapshots-from", "bank-0:8444"]
     assert "m7" in json.dumps(made["spec"]["affinity"])
+
+
+def test_of_a_generation_that_is_pruned_only_the_snapshots_can_be_changed() -> None:
+    node = NodeRecord(name="bank-0a1b2-1", volume="claim", generation=3, command=Command.JOIN, planned_at=orders.NOW)
+    made = scrubber_pod(orders.spec(), orders.NETWORK, "operator:1", node, True, (), prune=(1,), at_least=TxID(2, 9))
+    [container] = made["spec"]["containers"]
+    writable = [mount["subPath"] for mount in container["volumeMounts"] if not mount.get("readOnly")]
+    assert writable == ["verified", "gen-1/snapshots", "gen-3/snapshots"]
+    assert container["args"][-4:] == ["--prune", "1", "--at-least", "2.9"]

@@ -1184,6 +1184,28 @@ MUTATIONS = (
     ),
     Mutation(
         21,
+        "a ledger that has lost its newest files counts as complete",
+        "stage.scrub.is_complete_copy",
+        lambda order, survey, damage: order.whole and damage is None and survey.last_signed is not None,
+        UnitTest(
+            "stage.test_scrub",
+            "test_a_copy_that_ends_earlier_than_it_did_is_not_complete",
+            {"lost": ("ledger_116-*", "ledger_168*"), "removed": ()},
+        ),
+    ),
+    Mutation(
+        21,
+        "snapshots go of generations that a recovery may need",
+        "domain.nodes.scrubbing.unneeded_generations",
+        _all_before,
+        UnitTest(
+            "domain.nodes.test_scrubbing",
+            "test_of_which_earlier_generations_snapshots_are_pruned",
+            {"retention": "KeepAll", "after": 3600, "pruned": [0, 6]},
+        ),
+    ),
+    Mutation(
+        21,
         "what a scrubber that was killed has removed is never told",
         "stage.scrub.removed_generations",
         lambda _volume: (),

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from ccf_operator.ccf.ledger.checkpoints import SAMPLE, SAMPLES
-from ccf_operator.contract.scrub_report import dump_report, parse_report
+from ccf_operator.contract.scrub_report import ScrubReport, dump_report, parse_report
 from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.model.txid import TxID
 from ccf_operator.stage.__main__ import main
@@ -200,3 +200,55 @@ def test_a_disk_that_fails_is_told_by_the_exit_code(volume: Path, monkeypatch: p
     monkeypatch.setattr(shutil, "disk_usage", lambda _path: Path("/proc/self/mem").read_bytes())
     arguments = ["--volume", str(volume), "--writable", str(volume), "--generation", "0", "--keep-snapshots", "1"]
     assert main(["scrub", *arguments, "--termination-log", str(volume / "log")]) == ExitCode.DISK_ERROR
+
+
+def run(volume: Path, generation: int, *arguments: str) -> ScrubReport:
+    log, where = volume / "termination-log", ["--volume", str(volume), "--writable", str(volume)]
+    assert main(["scrub", *where, "--generation", str(generation), "--termination-log", str(log), *arguments]) == 0
+    found = parse_report(log.read_text())
+    assert found is not None
+    return found
+
+
+@pytest.mark.parametrize(
+    ("lost", "removed"),
+    [((), (0,)), (("ledger_116-*", "ledger_168*"), ())],
+    ids=["it ends where it did", "it has lost its newest files"],
+)
+def test_a_copy_that_ends_earlier_than_it_did_is_not_complete(
+    tmp_path: Path, lost: tuple[str, ...], removed: tuple[int, ...]
+) -> None:
+    old, new = (put_ledger(tmp_path, number, "damaged/intact") / "ledger" for number in (0, 1))
+    for path in [path for pattern in lost for path in new.glob(pattern)]:
+        path.unlink()
+    found = run(tmp_path, 1, "--keep-snapshots", "1", "--whole", "--remove", "0", "--at-least", "2.167")
+    assert (found.damage, found.removed, old.exists()) == (None, removed, not removed)
+
+
+@pytest.mark.parametrize(
+    ("keep", "lost", "left"),
+    [
+        pytest.param(1, "nothing", {900}, id="the newest of the volume stay"),
+        pytest.param(4, "nothing", {900, 42, 30}, id="a file with two names counts once"),
+        pytest.param(1, "ledger_116-*", {900, 42, 30, 13}, id="all stay beside a damaged ledger"),
+    ],
+)
+def test_snapshots_before_the_lineage_are_pruned_and_no_file_of_a_ledger(
+    tmp_path: Path, keep: int, lost: str, left: set[int]
+) -> None:
+    """The node has started from the one at 42; that at 900 is of a lost branch, and displaces none of the node's."""
+    with_snapshots(tmp_path).rename(tmp_path / "gen-2")
+    needed, old = (put_ledger(tmp_path, number, "damaged/intact") for number in (0, 1))
+    for generation in (needed, old):
+        for name in ("snapshot_13_20", "snapshot_30_35", "snapshot_900_905"):
+            (generation / "snapshots" / f"{name}.committed").write_bytes(b"")
+    own = tmp_path / "gen-2" / "snapshots"
+    os.link(own / "snapshot_42_45.committed", old / "snapshots" / "snapshot_42_45.committed")
+    for path in (tmp_path / "gen-2" / "ledger").glob(lost):
+        path.unlink()
+    untouched = (needed, old / "ledger", own)
+    before = [fingerprints(it) for it in untouched]
+    found = run(tmp_path, 2, "--keep-snapshots", str(keep), "--whole", "--prune", "1")
+    assert {int(name.split("_")[1]) for name in names(old / "snapshots")} == left
+    assert [fingerprints(it) for it in untouched] == before
+    assert (found.removed, found.generations_with_snapshots) == ((), (0, 1))

@@ -28,6 +28,7 @@ from ccf_operator.domain.observation import PodView, is_copier, is_scrubber
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.model import names
 from ccf_operator.model.quantities import to_bytes
+from ccf_operator.model.txid import TxID
 
 LEAST_INTERVAL = timedelta(minutes=10)
 """Least time between two scrubbings of a volume whose ledger grows."""
@@ -155,9 +156,21 @@ def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
             # Damage that a copier has found may lie in what was verified before, too.
             whole = whole or (check is not None and check.damage is not None)
             # Right after a recovery nothing is removed: somebody may still regret it.
-            yield ScrubVolume(
-                node=record.name, whole=whole, remove=superseded_generations(context, record) if due else ()
-            )
+            yield _with_removals(context, record) if due else ScrubVolume(node=record.name, whole=whole)
+
+
+def _with_removals(context: ReadOnlyContext, record: NodeRecord) -> ScrubVolume:
+    """A whole reading after which goes what is not needed.
+
+    Only snapshot directories that a scrubber has seen are named: a kubelet makes what it is to mount, and a generation
+    that nobody has claimed would then look claimed.
+    """
+    volume, check = context.status.volume(record.volume), present_check(context, record)
+    remove = superseded_generations(context, record)
+    seen = check.generations_with_snapshots if check is not None else ()
+    prune = tuple(it for it in unneeded_generations(context, record) if it in seen and it not in remove)
+    at_least = _farthest_verified(volume.check) if volume is not None and (remove or prune) else None
+    return ScrubVolume(node=record.name, whole=True, remove=remove, prune=prune, at_least=at_least)
 
 
 def _gives_way_to_joiners(context: ReadOnlyContext, joined_at: datetime) -> bool:
@@ -209,10 +222,14 @@ def _last_check(context: ReadOnlyContext, node: str) -> tuple[float, str]:
 
 
 def superseded_generations(context: ReadOnlyContext, record: NodeRecord) -> tuple[int, ...]:
+    """Generations on the volume of a node whose files are to go."""
+    return () if context.spec.storage.retention is Retention.KEEP_ALL else unneeded_generations(context, record)
+
+
+def unneeded_generations(context: ReadOnlyContext, record: NodeRecord) -> tuple[int, ...]:
     """Generations before that of a node which its ledger does not need, and no other decision either."""
     volume = context.status.volume(record.volume)
-    keeps_all = context.spec.storage.retention is Retention.KEEP_ALL
-    if keeps_all or volume is None or record.generation not in volume.lineage:
+    if volume is None or record.generation not in volume.lineage:
         return ()
     needed = {*volume.lineage, *volume.possibly_opened, *(one.generation for one in volume.claimed)}
     for prior in context.status.prior_networks:
@@ -271,13 +288,14 @@ def _scrubbers(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, PodView]]
             yield record, pod
 
 
-def _describe_shrinking(before: LedgerCheck | None, report: ScrubReport) -> str | None:
-    """That closed files which were there are gone: nothing that is left tells of them."""
-    if before is None or before.up_to is None:
-        return None
-    if report.up_to is not None and report.up_to >= before.up_to:
-        return None
-    return f"it was whole up to {before.up_to}, and its closed files now end at {report.up_to or 'nothing'}"
+def _farthest_verified(check: LedgerCheck | None) -> TxID | None:
+    return (check.earlier_up_to or check.up_to) if check is not None else None
+
+
+def _shrunk_from(before: LedgerCheck | None, report: ScrubReport) -> TxID | None:
+    """Up to where a ledger was whole that now ends earlier: nothing that is left tells of files that are gone."""
+    farthest = _farthest_verified(before)
+    return farthest if farthest is not None and (report.up_to is None or report.up_to < farthest) else None
 
 
 def _capacity(context: ReadOnlyContext, record: NodeRecord) -> str | None:
@@ -301,17 +319,21 @@ def _updated_check(
         damage = known.damage or (f"its disk fails: {said}" if fails_again else None)
         return known.model_copy(update={"at": at, "problem": said, "failure": failure, "damage": damage})
     unread_damage = before.damage if before is not None and not report.whole else None
+    earlier = _shrunk_from(before, report)
+    shrinking = f"it was whole up to {earlier}, and its closed files now end at {report.up_to or 'nothing'}"
     return LedgerCheck(
         at=at,
         generation=record.generation,
         whole_at=at if report.whole else before.whole_at if before is not None else None,
         committed=committed,
         up_to=report.up_to,
-        damage=report.damage or _describe_shrinking(before, report) or unread_damage,
+        earlier_up_to=earlier,
+        damage=report.damage or (shrinking if earlier is not None else unread_damage),
         snapshots=report.snapshots,
         newest_snapshot=report.newest_snapshot,
         proven_snapshots=list(report.proven_snapshots),
         unproven_snapshots=list(report.unproven_snapshots),
+        generations_with_snapshots=list(report.generations_with_snapshots),
         ledger_bytes=report.ledger_bytes,
         free_bytes=report.free_bytes,
         size_bytes=report.size_bytes,

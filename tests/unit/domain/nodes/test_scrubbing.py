@@ -9,7 +9,7 @@ from ccf_operator.api.node_status import Backfill, NodeRecord, StopReason
 from ccf_operator.api.rollout_status import Revision, RolloutPhase, RolloutStatus
 from ccf_operator.api.service_status import HighWaterMark, LedgerVersions, QuorumStatus, Verdict
 from ccf_operator.api.status import NetworkStatus, Phase
-from ccf_operator.api.volume_status import LedgerCheck, ScrubFailure
+from ccf_operator.api.volume_status import ClaimedGeneration, LedgerCheck, ScrubFailure
 from ccf_operator.contract import backup_report
 from ccf_operator.contract.scrub_report import MOST_REMOVED, ScrubReport, dump_report
 from ccf_operator.contract.stage_report import ExitCode
@@ -323,7 +323,9 @@ def test_what_the_ledger_does_not_need_goes_only_if_somebody_says_so_and_all_of_
     tidy = {**HOURLY, "retention": "KeepLineages"}
     assert changes(of, after=601, storage=tidy) == [ScrubVolume("a")]
     assert changes(of, after=HOUR) == [ScrubVolume("a", whole=True)]
-    assert changes(of, after=HOUR, storage=tidy) == [ScrubVolume("a", whole=True, remove=(0, 1, 5, 6))]
+    assert changes(of, after=HOUR, storage=tidy) == [
+        ScrubVolume("a", whole=True, remove=(0, 1, 5, 6), at_least=TxID(2, 0))
+    ]
 
 
 def test_no_pod_is_made_for_a_claim_that_goes() -> None:
@@ -445,3 +447,46 @@ def test_only_the_newest_removed_generations_are_told_and_each_once() -> None:
     update_ledger_checks(ctx)
     assert ctx.status.volumes[0].removed == list(range(2000 - MOST_REMOVED, 2000))
     assert list(removed_generations(ctx)) == []
+
+
+@pytest.mark.parametrize(
+    ("retention", "after", "pruned"),
+    [
+        pytest.param("KeepAll", HOUR, [0, 6], id="those that nobody needs, where some were seen"),
+        pytest.param("KeepAll", 601, [], id="not before the interval is over"),
+        pytest.param("KeepLineages", HOUR, [], id="they go with their generations"),
+    ],
+)
+def test_of_which_earlier_generations_snapshots_are_pruned(retention: str, after: float, pruned: list[int]) -> None:
+    prior = PriorNetwork(
+        opening=Opening.POSSIBLE,
+        attempt=1,
+        public_key="1",
+        certificate="PEM",
+        recovery_count=1,
+        configuration=configuration("a"),
+        lineages={"v-a": [4]},
+    )
+    nodes = [record("a", serving=True, joined_at=START, generation=7)]
+    of = network(committed=500, nodes=nodes, prior_networks=[prior])
+    of.volumes[0] = volume("v-a", (7,), possibly_opened=[3], claimed=[ClaimedGeneration(generation=5)])
+    update_ledger_checks(ctx := context_with(of, ended(report(generations_with_snapshots=(0, 3, 4, 5, 6)))))
+    assert ctx.status.high_water_mark is not None
+    ctx.status.high_water_mark.tx_id = TxID(2, 900)
+    [asked] = changes(ctx.status, after=50 + after, storage={**HOURLY, "retention": retention})
+    assert isinstance(asked, ScrubVolume)
+    assert list(asked.prune) == pruned
+
+
+def test_a_ledger_that_has_shrunk_is_held_to_where_it_ended_until_it_is_there_again() -> None:
+    nodes = [record("a", serving=True, joined_at=START, generation=1)]
+    of = network(check(generation=1, up_to="2.490"), None, nodes=nodes)
+    of.volumes[0].lineage = [1]
+    for up_to, is_damaged in [(480, True), (480, True), (490, False)]:
+        [asked] = changes(of, after=2 * HOUR, storage={**HOURLY, "retention": "KeepLineages"})
+        assert asked == ScrubVolume("a", whole=True, remove=(0,), at_least=TxID(2, 490))
+        assert of.volumes[0].check is not None
+        of.volumes[0].check.at = START
+        update_ledger_checks(ctx := context_with(of, ended(report(up_to=TxID(2, up_to)))))
+        assert bool(damaged_volumes(ctx)) is is_damaged
+        of = ctx.status

@@ -386,7 +386,7 @@ spec:
                     default: ReadWriteOnce
                   scrubInterval:
                     description: 'How often the ledger on each volume is read whole and verified, beside the node that writes
-                      it. 0s: never; nor are `ReadWriteOncePod` volumes, whatever this says.'
+                      it if there is one. 0s: never; nor are `ReadWriteOncePod` volumes, whatever this says.'
                     type: string
                     maxLength: 32
                     default: 24h
@@ -914,8 +914,9 @@ spec:
                     - rule: self.matches(r'^([0-9]+(h|ms|m|s))+$')
                       message: write a number with its unit, h, m, s or ms, for example 30s, 10m or 500ms
                   keep:
-                    description: 'How many of a node''s snapshots stay; older ones go when it is scrubbed. So all stay with
-                      `storage.scrubInterval: 0s`, and on `ReadWriteOncePod` volumes.'
+                    description: 'How many of a node''s snapshots stay; older ones go when it is scrubbed, also those that
+                      earlier nodes have left on its volume, unless a recovery may need their ledgers. So all stay with `storage.scrubInterval:
+                      0s`, and on `ReadWriteOncePod` volumes.'
                     type: integer
                     minimum: 1
                     maximum: 1000
@@ -2780,6 +2781,9 @@ spec:
                           description: The generation whose node wrote the ledger meanwhile.
                           type: integer
                           format: int64
+                        withoutNode:
+                          description: 'True: no node ran on the volume, and `generation` is the last of its lineage.'
+                          type: boolean
                         wholeAt:
                           description: When the ledger was last read from its first entry on, and not from where it had been.
                           type: string
@@ -2789,6 +2793,9 @@ spec:
                           type: string
                         upTo:
                           description: TxID up to which the ledger was found whole.
+                          type: string
+                        earlierUpTo:
+                          description: TxID up to which it was found whole before, where that was farther.
                           type: string
                         damage:
                           description: 'What is damaged or missing; absent: nothing.'
@@ -2820,6 +2827,13 @@ spec:
                         unprovenSnapshots:
                           description: 'The same of those that its committed files do not prove: damaged, of another branch,
                             or too new.'
+                          type: array
+                          items:
+                            type: integer
+                            format: int64
+                          x-kubernetes-list-type: atomic
+                        generationsWithSnapshots:
+                          description: Earlier generations, not of this ledger, in which snapshots are left; the oldest 64.
                           type: array
                           items:
                             type: integer

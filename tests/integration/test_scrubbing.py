@@ -7,6 +7,7 @@ from typing import Any
 from ccf_operator.model import names
 from integration.backups import CHUNKS_OF_10
 from integration.ledger_checks import verified
+from integration.operator_member import SECRET, usable
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
 
@@ -52,4 +53,28 @@ async def test_a_recovery_is_not_waited_for_by_a_scrubber(world: World) -> None:
     await world.recovered()
     serving = {names.scrubber(one["name"]) for one in world.watch.nodes(serving=True)}
     await world.watch.until("its nodes are scrubbed", lambda s: serving & set(s.pods))
+    await world.nothing_is_missing()
+
+
+async def test_what_rots_on_a_volume_without_a_node_is_found(governed: World) -> None:
+    world = governed
+    await world.operator()
+    member = {"operatorMember": {"secretRef": {"name": SECRET}}}
+    await world.open(snapshots=CHUNKS_OF_10, governance=member, recovery={"quorumLossWindow": "30s"})
+    await world.watch.until("the operator's member is active", usable)
+    for _ in range(12):
+        await world.write()
+    await world.at_rest()
+    await world.api.patch(world.path, {"spec": {"nodes": 2, "storage": OFTEN}})
+
+    def read_alone(watch: NetworkWatch) -> list[str]:
+        checks = {one["name"]: one.get("check") or {} for one in watch.status["volumes"]}
+        return [name for name, check in checks.items() if check.get("withoutNode") and check.get("wholeAt")]
+
+    [volume] = await world.watch.until("the spare volume is verified", read_alone)
+    await world.watch.until("so are the others", lambda s: ledgers_intact(s)["status"] == "True")
+    first = min((world.kubelet.root / "volumes" / volume / "gen-0" / "ledger").glob("ledger_1-*.committed"))
+    first.write_bytes(first.read_bytes()[:-100])
+    await world.watch.until("it is told", lambda s: f"delete pvc {volume}" in ledgers_intact(s)["message"])
+    assert ledgers_intact(world.watch)["reason"] == "SpareVolumeDamaged"
     await world.nothing_is_missing()

@@ -167,8 +167,8 @@ class Storage(ApiModel):
     )
     scrub_interval: Duration = Field(
         default=Duration("24h"),
-        description="How often the ledger on each volume is read whole and verified, beside the node that writes it. "
-        "0s: never; nor are `ReadWriteOncePod` volumes, whatever this says.",
+        description="How often the ledger on each volume is read whole and verified, beside the node that writes it "
+        "if there is one. 0s: never; nor are `ReadWriteOncePod` volumes, whatever this says.",
     )
     retention: Retention = Field(
         default=Retention.KEEP_ALL,

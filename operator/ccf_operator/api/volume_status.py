@@ -33,6 +33,9 @@ class LedgerCheck(StatusModel):
 
     at: Moment = Field(description="When it ended.")
     generation: int = Field(description="The generation whose node wrote the ledger meanwhile.")
+    without_node: bool | None = Field(
+        default=None, description="True: no node ran on the volume, and `generation` is the last of its lineage."
+    )
     whole_at: Moment | None = Field(
         default=None,
         description="When the ledger was last read from its first entry on, and not from where it had been.",

@@ -57,6 +57,7 @@ from ccf_operator.domain.effects import (
     RemoveFinalizer,
     RemoveRecoveryBudget,
     ScanVolume,
+    ScrubSpareVolume,
     ScrubVolume,
     SendHistory,
     SetOwnerReference,
@@ -83,7 +84,7 @@ from ccf_operator.render.image_probe import image_probe_pod
 from ccf_operator.render.network_policy import OperatorPods, network_policy
 from ccf_operator.render.node_objects import node_objects
 from ccf_operator.render.node_spec import NotRenderable, Platform, order
-from ccf_operator.render.scrubber import scrubber_pod
+from ccf_operator.render.scrubber import scrubber_pod, spare_scrubber_pod
 from ccf_operator.render.service_identity import identity_config_map
 from ccf_operator.render.services import services
 from ccf_operator.render.volume_scanner import scanner_pod
@@ -292,6 +293,9 @@ class Executor:
                         observation.spec, network, image, record, whole, remove, peers, lineage, prune, at_least
                     )
                 )
+            case ScrubSpareVolume(name, generation):
+                image = self.platform.stage_image
+                return await self.objects.create(spare_scrubber_pod(observation.spec, network, image, name, generation))
             case CreateNode(node):
                 if is_recovering_adopted(status):  # another may have begun since it was shown
                     service = status.service
@@ -632,7 +636,7 @@ def _detail(effect: Effect) -> str | None:
     match effect:
         case CreateClaim(volume) | RecreateClaim(volume) | AnnotateClaim(volume) | ScanVolume(volume):
             return volume
-        case CreateVolumeSnapshot(name):
+        case CreateVolumeSnapshot(name) | ScrubSpareVolume(name):
             return name
         case ExpandClaim(volume, size=size):
             return f"{volume}: {size}"

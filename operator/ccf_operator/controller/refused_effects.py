@@ -35,6 +35,7 @@ from ccf_operator.domain.effects import (
     RecreateClaim,
     ReleasePod,
     ScanVolume,
+    ScrubSpareVolume,
     ScrubVolume,
     SendHistory,
     SetOwnerReference,
@@ -191,6 +192,7 @@ def _object(effect: Effect, network: str) -> str:
             | AnnotateClaim(name)
             | ExpandClaim(name)
             | ScanVolume(name)
+            | ScrubSpareVolume(name)
             | FillVolume(name)
             | ShowVolume(name)
         ):

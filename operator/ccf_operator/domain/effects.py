@@ -128,6 +128,14 @@ class ScrubVolume:
 
 
 @dataclass(frozen=True)
+class ScrubSpareVolume:
+    """Create the pod that reads whole the ledger which ends in this generation, on a volume without a node."""
+
+    volume: str
+    generation: int
+
+
+@dataclass(frozen=True)
 class CreateNode:
     """Create the ConfigMap and the pod of a node, unless they exist."""
 
@@ -310,6 +318,7 @@ Effect = (
     | SendHistory
     | BackfillVolume
     | ScrubVolume
+    | ScrubSpareVolume
     | CreateNode
     | DeletePod
     | ReleasePod
@@ -341,7 +350,7 @@ def object_names(effect: Effect) -> tuple[str, ...]:
             return (name,)
         case DeletePod(name) | ReleasePod(name) | DeleteConfigMap(name) | LabelPod(name) | HoldPod(name):
             return (name,)
-        case CreateVolumeSnapshot(volume=name) | BackfillVolume(name):
+        case CreateVolumeSnapshot(volume=name) | BackfillVolume(name) | ScrubSpareVolume(name):
             return (name,)
     return ()
 
@@ -376,6 +385,7 @@ __all__ = [
     "RemoveFinalizer",
     "RemoveRecoveryBudget",
     "ScanVolume",
+    "ScrubSpareVolume",
     "ScrubVolume",
     "SendHistory",
     "SetOwnerReference",

@@ -92,6 +92,11 @@ def scrubber(node: str) -> str:
     return f"{node}-scrub"
 
 
+def spare_scrubber(volume: str, generation: int) -> str:
+    """The pod that verifies the ledger which ends in this generation, on a volume without a node."""
+    return f"{volume}-gen-{generation}-scrub"
+
+
 def image_probe(network: str, digest: str) -> str:
     """The pod that asks an image for its version; `digest` stands for all that the pod is made of."""
     return f"{network}-version-{digest[:8]}"

@@ -1,4 +1,4 @@
-"""The pod that verifies the ledger on the volume of a node that runs."""
+"""The pods that verify the ledger on a volume: beside the node that writes it, or where none does."""
 
 from __future__ import annotations
 
@@ -12,7 +12,8 @@ from ccf_operator.contract.layout import SCANNER
 from ccf_operator.model import labels, names
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.model.txid import TxID
-from ccf_operator.render.volume_reader import mount_writable, pod_beside_node
+from ccf_operator.render.short_lived_pod import RESOURCES, schedule_like_nodes
+from ccf_operator.render.volume_reader import mount_writable, pod_beside_node, volume_reader_pod
 
 
 def scrubber_pod(
@@ -45,8 +46,7 @@ def scrubber_pod(
         role=labels.Role.SCRUBBER,
         container=SCANNER,
         arguments=[
-            *("scrub", "--volume", layout.STAGE_VOLUME, "--writable", layout.WRITABLE),
-            *("--generation", str(record.generation), "--keep-snapshots", str(spec.snapshots.keep)),
+            *_arguments(spec, record.generation),
             *(["--whole"] if whole else []),
             *(argument for number in remove for argument in ("--remove", str(number))),
             *(argument for number in prune for argument in ("--prune", str(number))),
@@ -58,3 +58,30 @@ def scrubber_pod(
     )
     mount_writable(manifest, [*snapshots, *map(layout.generation, remove)])
     return manifest
+
+
+def spare_scrubber_pod(
+    spec: CCFNetworkSpec, network: NetworkRef, image: str, volume: str, generation: int
+) -> dict[str, Any]:
+    """The same wherever a node could run on a volume that has none. It can write what it remembers, nothing else."""
+    manifest = volume_reader_pod(
+        spec,
+        network,
+        image,
+        name=names.spare_scrubber(volume, generation),
+        role=labels.Role.SCRUBBER,
+        container=SCANNER,
+        arguments=[*_arguments(spec, generation), "--whole"],
+        claim={"claimName": volume},
+    )
+    manifest["spec"]["containers"][0]["resources"] = RESOURCES
+    schedule_like_nodes(manifest, spec)
+    mount_writable(manifest, ())
+    return manifest
+
+
+def _arguments(spec: CCFNetworkSpec, generation: int) -> list[str]:
+    return [
+        *("scrub", "--volume", layout.STAGE_VOLUME, "--writable", layout.WRITABLE),
+        *("--generation", str(generation), "--keep-snapshots", str(spec.snapshots.keep)),
+    ]

@@ -6,7 +6,7 @@ import pytest
 
 from ccf_operator.api.node_status import Command, Machine, NodeRecord
 from ccf_operator.model.txid import TxID
-from ccf_operator.render.scrubber import scrubber_pod
+from ccf_operator.render.scrubber import scrubber_pod, spare_scrubber_pod
 from unit.render import orders
 
 
@@ -48,3 +48,11 @@ def test_of_a_generation_that_is_pruned_only_the_snapshots_can_be_changed() -> N
     writable = [mount["subPath"] for mount in container["volumeMounts"] if not mount.get("readOnly")]
     assert writable == ["verified", "gen-1/snapshots", "gen-3/snapshots"]
     assert container["args"][-4:] == ["--prune", "1", "--at-least", "2.9"]
+
+
+def test_the_scrubber_of_a_spare_volume_follows_no_node_and_can_remove_nothing() -> None:
+    made = spare_scrubber_pod(orders.spec(), orders.NETWORK, "operator:1", "claim", 3)
+    [container] = made["spec"]["containers"]
+    assert [mount["subPath"] for mount in container["volumeMounts"] if not mount.get("readOnly")] == ["verified"]
+    assert container["args"][-5:] == ["--generation", "3", "--keep-snapshots", "3", "--whole"]
+    assert "affinity" not in made["spec"]

@@ -33,7 +33,7 @@ from ccf_operator.domain.plan import Plan
 from ccf_operator.domain.service_identity import IdentityView
 from ccf_operator.domain.spec_digests import spec_of_node
 from ccf_operator.kube.errors import Forbidden
-from ccf_operator.model import labels
+from ccf_operator.model import labels, names
 from unit.simulation.ccf_model import (
     OPEN,
     OPENING,
@@ -306,7 +306,10 @@ class History:
             case fx.ScrubVolume(node):
                 record = status.node(node)
                 assert record is not None, "a volume is scrubbed beside a node on record"
-                self.cluster.scrub(node, record.volume, self.now)
+                self.cluster.scrub(names.scrubber(node), record.volume, self.now)
+            case fx.ScrubSpareVolume(volume, generation):
+                assert not any(it.volume == volume and it.ended is None for it in status.nodes), "no node runs on it"
+                self.cluster.scrub(names.spare_scrubber(volume, generation), volume, self.now)
             case fx.CreateNode(node):
                 record = status.node(node)
                 image = record.image if record is not None and record.image is not None else self.spec.image

@@ -244,8 +244,7 @@ class Kubernetes:
         if volume in self.claims and self.claims[volume].uid == claim_uid and name not in self.scanners:
             self.scanners[name] = Scanner(self._uid(), volume, self.network_uid, now)
 
-    def scrub(self, node: str, volume: str, now: datetime) -> None:
-        name = names.scrubber(node)
+    def scrub(self, name: str, volume: str, now: datetime) -> None:
         if volume in self.claims and name not in self.scanners:
             self.scanners[name] = Scanner(self._uid(), volume, self.network_uid, now, role=labels.Role.SCRUBBER)
 

@@ -228,7 +228,7 @@ def test_a_copy_that_ends_earlier_than_it_did_is_not_complete(
 @pytest.mark.parametrize(
     ("keep", "lost", "left"),
     [
-        pytest.param(1, "nothing", {900}, id="the newest of the volume stay"),
+        pytest.param(1, "nothing", {900, 42}, id="the newest that is proven stays, and later ones"),
         pytest.param(4, "nothing", {900, 42, 30}, id="a file with two names counts once"),
         pytest.param(1, "ledger_116-*", {900, 42, 30, 13}, id="all stay beside a damaged ledger"),
     ],

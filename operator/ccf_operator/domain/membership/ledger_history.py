@@ -46,7 +46,7 @@ def least_snapshot_of_candidates(spec: CCFNetworkSpec, checks: Iterable[LedgerCh
     found last on the volumes that hold the ledger. The snapshots that are on these count for nothing: the primary may
     have made a newer one since, and a new volume has none.
     """
-    could_not_read = any(check is not None and check.problem is not None for check in checks)
+    could_not_read = any(check is not None and check.problem is not None and not check.without_node for check in checks)
     return None if could_not_read else least_snapshot(spec)
 
 

@@ -1,4 +1,4 @@
-"""Scrubbing: the ledger on each volume is read and verified beside the node that writes it.
+"""Scrubbing: the ledger on each volume is read and verified, beside the node that writes it if there is one.
 
 So what has rotted is known before it is needed. And what has been verified need not be read in a recovery, where
 everybody waits for it (`ccf.ledger.checkpoints`).
@@ -19,7 +19,7 @@ from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.domain.changes import Update
 from ccf_operator.domain.cluster.pod_release import claim_held_by
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.effects import DeletePod, Effect, ScrubVolume
+from ccf_operator.domain.effects import DeletePod, Effect, ScrubSpareVolume, ScrubVolume
 from ccf_operator.domain.image_versions import least_snapshot_of_joiners
 from ccf_operator.domain.nodes.clock_skew import clock_skew
 from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES, start_deadline_of
@@ -43,11 +43,16 @@ none."""
 LEAST_BYTES_PER_HOUR = 10 << 30
 """A scrubber that reads less counts as hanging; that is 3 MB/s. It has an hour besides, for the next begins anew."""
 
+UNSCHEDULED = timedelta(minutes=1)
+"""How long the scrubber of a spare volume may be without a machine: the volume may be bound to one that is lost."""
+
 
 def new_ledger_checks(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, LedgerCheck]]:
     """What scrubbers and copiers that have ended have found of volumes; each is to be written before the next."""
-    for record, pod in _scrubbers(context):
-        volume = context.status.volume(record.volume)
+    beside_nodes = [(context.status.volume(it.volume), it.generation, pod) for it, pod in _scrubbers(context)]
+    pods = {pod.name: pod for pod in _own_scrubbers(context)}
+    alone = [(it, it.lineage[-1], pods[name]) for it in spare_volumes(context) if (name := _spare_name(it)) in pods]
+    for volume, generation, pod in [*beside_nodes, *alone]:
         if volume is None or pod.deleting or not _is_over(context, pod):
             continue
         ended = pod.scanner.terminated
@@ -57,7 +62,9 @@ def new_ledger_checks(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, 
         if volume.check is not None and volume.check.at >= at:
             continue
         report = parse_report(ended.message) if ended is not None else None
-        check = _updated_check(context, record, pod, report, at)
+        check = _updated_check(context, volume, generation, pod, report, at)
+        if _reads_spare_volume(context, pod):
+            check = check.model_copy(update={"without_node": True})
         if finished_at is not None:
             check = check.model_copy(update={"clock_skew_seconds": skew})
         yield volume, check
@@ -98,17 +105,89 @@ def _damage_found_by_copiers(context: ReadOnlyContext) -> Iterator[tuple[NodeRec
 
 def scrub_changes(context: ReadOnlyContext) -> Iterator[Effect]:
     """A pod for the volume whose turn it is, one at a time; it goes once it has served, or is in the way."""
-    pods = [pod for pod in context.observation.pods.values() if is_scrubber(pod) and pod.owner_uid == context.uid]
+    pods, spare = _own_scrubbers(context), spare_volumes(context) if _has_settled(context) else []
     wanted = {names.scrubber(record.name) for record in context.live_nodes() if record.stop is None}
+    wanted.update(map(_spare_name, spare))
     serving = [pod for pod in pods if pod.name in wanted and not pod.deleting and not _is_over(context, pod)]
     may_read = is_at_rest(context) or _stays_degraded(context)
     for pod in pods:
         serves = pod in serving and may_read
         holds = pod.machine is not None and claim_held_by(context.observation, pod) is not None
-        if not serves and not pod.deleting and not holds:
+        if serves or pod.deleting:
+            continue
+        if _reads_spare_volume(context, pod):
+            # A node may want the volume elsewhere, and this machine be dead. Nor does it keep a claim from going that
+            # would have gone without it.
+            yield DeletePod(pod=pod.name, uid=pod.uid, grace_seconds=0)
+        elif not holds:
             yield DeletePod(pod=pod.name, uid=pod.uid)
     if not serving and may_read:
-        yield from sorted(_due(context), key=lambda effect: _last_check(context, effect.node))[:1]
+        due: list[tuple[tuple[float, str], Effect]] = [(_last_check(context, it.node), it) for it in _due(context)]
+        for volume in spare:
+            if _is_spare_due(context, volume):
+                last = volume.check.at.timestamp() if volume.check is not None else 0.0
+                due.append(((last, volume.name), ScrubSpareVolume(volume.name, volume.lineage[-1])))
+        if due:
+            yield min(due, key=lambda it: it[0])[1]
+
+
+def spare_volumes(context: ReadOnlyContext) -> list[VolumeRecord]:
+    """Those that hold a ledger of the service and have no node: a recovery or a joiner may start one there."""
+    used, service = {record.volume for record in context.live_nodes()}, context.status.service.public_key
+    return [
+        volume
+        for volume in context.status.volumes
+        if volume.lineage and volume.service == service and volume.name not in used
+        if (claim := context.claim(volume.name)) is not None and claim.phase == "Bound" and not claim.deleting
+    ]
+
+
+def spare_checks(context: ReadOnlyContext) -> dict[str, LedgerCheck]:
+    """What was found of spare volumes since their nodes have gone, by volume."""
+    checks = {volume.name: _check_of(volume, volume.lineage[-1]) for volume in spare_volumes(context)}
+    return {name: check for name, check in checks.items() if check is not None and check.without_node}
+
+
+def damaged_spare_volumes(context: ReadOnlyContext) -> dict[str, str]:
+    """What is damaged on them, by volume. What was found beside a node has been told, and is why that has gone."""
+    return {name: check.damage for name, check in spare_checks(context).items() if check.damage is not None}
+
+
+def _has_settled(context: ReadOnlyContext) -> bool:
+    """Whether no node comes or goes, so that none is about to need a spare volume."""
+    rollout = context.status.rollout
+    if not is_at_rest(context) or (rollout is not None and rollout.is_progressing):
+        return False
+    return all(record.serves_whole_ledger and record.stop is None for record in context.live_nodes())
+
+
+def _is_spare_due(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
+    """By the interval alone, for nothing grows there; a disk that has failed is soon asked once more."""
+    storage, check = context.spec.storage, _check_of(volume, volume.lineage[-1])
+    if not is_scrubbed(storage) or any(pod.volume == volume.name for pod in context.observation.pods.values()):
+        return False
+    if check is not None and check.without_node:
+        asks_again = check.failure is ScrubFailure.DISK_ERROR and check.damage is None
+        pause = min(storage.scrub_interval, AFTER_A_PROBLEM) if asks_again else storage.scrub_interval
+        return context.now - check.at >= pause
+    if check is not None and check.damage is not None:
+        return False
+    written_since = volume.room.at if volume.room is not None else context.status.service.opened_at
+    since = (check.whole_at if check is not None else None) or written_since
+    return since is not None and context.now - since >= storage.scrub_interval
+
+
+def _spare_name(volume: VolumeRecord) -> str:
+    return names.spare_scrubber(volume.name, volume.lineage[-1])
+
+
+def _reads_spare_volume(context: ReadOnlyContext, scrubber: PodView) -> bool:
+    """Whether it was made for a volume without a node; that may have one by now."""
+    return any(volume.lineage and _spare_name(volume) == scrubber.name for volume in context.status.volumes)
+
+
+def _own_scrubbers(context: ReadOnlyContext) -> list[PodView]:
+    return [pod for pod in context.observation.pods.values() if is_scrubber(pod) and pod.owner_uid == context.uid]
 
 
 def is_scrubbed(storage: Storage) -> bool:
@@ -240,8 +319,11 @@ def unneeded_generations(context: ReadOnlyContext, record: NodeRecord) -> tuple[
 def present_check(context: ReadOnlyContext, record: NodeRecord) -> LedgerCheck | None:
     """The last check of a node's volume, if it was of what this node writes."""
     volume = context.status.volume(record.volume)
-    check = volume.check if volume is not None else None
-    return check if check is not None and check.generation == record.generation else None
+    return _check_of(volume, record.generation) if volume is not None else None
+
+
+def _check_of(volume: VolumeRecord, generation: int) -> LedgerCheck | None:
+    return volume.check if volume.check is not None and volume.check.generation == generation else None
 
 
 def is_at_rest(context: ReadOnlyContext) -> bool:
@@ -274,6 +356,8 @@ def _is_over(context: ReadOnlyContext, pod: PodView) -> bool:
 def _given_up_at(context: ReadOnlyContext, pod: PodView) -> datetime:
     """Until when a scrubber is waited for: to start, and once it runs, to have read the ledger."""
     started_by = start_deadline_of(pod, context.spec.recovery)
+    if pod.machine is None and _reads_spare_volume(context, pod):
+        return min(started_by, pod.created_at + UNSCHEDULED)
     if not pod.scanner.running:
         return started_by
     size = known_ledger_bytes(context) or to_bytes(context.spec.storage.size) or 0
@@ -298,21 +382,26 @@ def _shrunk_from(before: LedgerCheck | None, report: ScrubReport) -> TxID | None
     return farthest if farthest is not None and (report.up_to is None or report.up_to < farthest) else None
 
 
-def _capacity(context: ReadOnlyContext, record: NodeRecord) -> str | None:
-    claim = context.claim(record.volume)
+def _capacity(context: ReadOnlyContext, volume: VolumeRecord) -> str | None:
+    claim = context.claim(volume.name)
     return (claim.capacity or None) if claim is not None else None
 
 
 def _updated_check(
-    context: ReadOnlyContext, record: NodeRecord, pod: PodView, report: ScrubReport | None, at: datetime
+    context: ReadOnlyContext,
+    volume: VolumeRecord,
+    generation: int,
+    pod: PodView,
+    report: ScrubReport | None,
+    at: datetime,
 ) -> LedgerCheck:
-    mark, before = context.status.high_water_mark, present_check(context, record)
+    mark, before = context.status.high_water_mark, _check_of(volume, generation)
     committed = mark.tx_id if mark is not None else None
     if report is None:
         ended = pod.scanner.terminated
         overdue = "its pod did not finish in time" if pod.scanner.running else "its pod did not start"
         said = ended.message[-200:] or f"exit code {ended.exit_code}" if ended is not None else overdue
-        known = before or LedgerCheck(at=at, generation=record.generation)
+        known = before or LedgerCheck(at=at, generation=generation)
         disk_fails = ended is not None and ended.exit_code == ExitCode.DISK_ERROR
         failure = ScrubFailure.DISK_ERROR if disk_fails else ScrubFailure.OTHER
         fails_again = disk_fails and known.failure is ScrubFailure.DISK_ERROR
@@ -323,7 +412,7 @@ def _updated_check(
     shrinking = f"it was whole up to {earlier}, and its closed files now end at {report.up_to or 'nothing'}"
     return LedgerCheck(
         at=at,
-        generation=record.generation,
+        generation=generation,
         whole_at=at if report.whole else before.whole_at if before is not None else None,
         committed=committed,
         up_to=report.up_to,
@@ -337,5 +426,5 @@ def _updated_check(
         ledger_bytes=report.ledger_bytes,
         free_bytes=report.free_bytes,
         size_bytes=report.size_bytes,
-        capacity=_capacity(context, record),
+        capacity=_capacity(context, volume),
     )

@@ -22,7 +22,14 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.governance.certificates import describe_expiry, expiring_certificates, operator_renews
 from ccf_operator.domain.governance.operator_member import member_standing
 from ccf_operator.domain.nodes.records import receives_traffic
-from ccf_operator.domain.nodes.scrubbing import damaged_volumes, is_scrubbed, present_check
+from ccf_operator.domain.nodes.scrubbing import (
+    damaged_spare_volumes,
+    damaged_volumes,
+    is_at_rest,
+    is_scrubbed,
+    present_check,
+    spare_checks,
+)
 from ccf_operator.domain.presentation.obstacles import add_obstacles
 from ccf_operator.domain.presentation.reasons import Health, health_of
 from ccf_operator.domain.presentation.summary import plugin_of
@@ -117,9 +124,9 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
     ConditionMeaning(
         ConditionType.LEDGERS_INTACT,
         "no ledger was found damaged when it was [read last](../explanation/ledgers-and-snapshots.md#what-rots); "
-        "Unknown: not all have been read yet, one cannot be, or none ever is (`ReadWriteOncePod`, `scrubInterval: "
-        "0s`). False: the message says what to do",
-        _these("Verified", "Damaged", "NotVerifiedYet", "NotReadable", "NotScrubbed"),
+        "Unknown: not all those of nodes have been read yet, one cannot be, or none ever is (`ReadWriteOncePod`, "
+        "`scrubInterval: 0s`). False: the message says what to do",
+        _these("Verified", "Damaged", "SpareVolumeDamaged", "NotVerifiedYet", "NotReadable", "NotScrubbed"),
     ),
     ConditionMeaning(
         ConditionType.RECOVERY_IN_PROGRESS,
@@ -315,6 +322,11 @@ def _ledgers(context: ReadOnlyContext) -> _Desired:
         return _Desired(
             ConditionType.LEDGERS_INTACT, False, "Damaged", f"{volume}{others}: {what}. {_replace(context, node)}"
         )
+    if spare := damaged_spare_volumes(context):
+        volume, what = min(spare.items())
+        others = f" (and {len(spare) - 1} more)" if len(spare) > 1 else ""
+        said = f"{volume}{others}: {what}. No node runs on it. {_discard(context, volume)}"
+        return _Desired(ConditionType.LEDGERS_INTACT, False, "SpareVolumeDamaged", said)
     if not is_scrubbed(context.spec.storage):
         return _Desired(ConditionType.LEDGERS_INTACT, None, "NotScrubbed", describe_no_scrubbing(context.spec.storage))
     checks = {record.volume: present_check(context, record) for record in context.live_nodes() if record.serving}
@@ -323,7 +335,23 @@ def _ledgers(context: ReadOnlyContext) -> _Desired:
             return _Desired(ConditionType.LEDGERS_INTACT, None, "NotReadable", f"{volume}: {check.problem}")
     if not checks or any(check is None or check.up_to is None for check in checks.values()):
         return _Desired(ConditionType.LEDGERS_INTACT, None, "NotVerifiedYet")
-    return _Desired(ConditionType.LEDGERS_INTACT, True, "Verified")
+    unread = sorted(volume for volume, check in spare_checks(context).items() if check.problem is not None)
+    said = f"no node runs on {', '.join(unread)}, which could not be read" if unread else ""
+    return _Desired(ConditionType.LEDGERS_INTACT, True, "Verified", said)
+
+
+def _discard(context: ReadOnlyContext, volume: str) -> str:
+    """What to do about a spare volume with a damaged ledger: it goes only where the nodes' ledgers do without it."""
+    checks = [present_check(context, record) for record in context.live_nodes()]
+    known, claim = context.status.configuration, context.claim(volume)
+    counts = known is None or any(record.node_id in known.nodes for record in context.nodes_on_volume(volume))
+    are_whole = checks and all(it is not None and it.up_to is not None and it.problem is None for it in checks)
+    if claim is None or counts or not are_whole or not is_at_rest(context):
+        return "Keep it until the network is well, and the ledgers of all nodes are verified"
+    command = f"kubectl -n {context.namespace} delete pvc {volume}"
+    if claim.reclaim_policy != "Delete":  # the claim of a volume that stays would be made again
+        command = f"kubectl delete pv {claim.volume_name} --wait=false && {command}"
+    return f"The nodes have whole ledgers, so remove it: {command}"
 
 
 def _replace(context: ReadOnlyContext, node: NodeRecord) -> str:

@@ -16,6 +16,7 @@ from ccf_operator.domain.membership.joiner_records import update_joined
 from ccf_operator.domain.membership.known_to_primary import following_nodes, may_serve, update_unknown_joiner
 from ccf_operator.domain.nodes.scrubbing import (
     damage_events,
+    damaged_spare_volumes,
     damaged_volumes,
     new_ledger_checks,
     removed_generations,
@@ -122,9 +123,9 @@ def update_serving(context: Context, service: ServiceView) -> None:
 
 def update_ledger_checks(context: Context) -> None:
     """Record what was found of the ledgers on volumes."""
-    before = damaged_volumes(context)
+    before = damaged_volumes(context) | damaged_spare_volumes(context)
     for volume, check in new_ledger_checks(context):
         volume.check = check
     for volume, removed in removed_generations(context):
         volume.removed = context.take(removed)
-    context.apply(*damage_events(before, damaged_volumes(context)))
+    context.apply(*damage_events(before, damaged_volumes(context) | damaged_spare_volumes(context)))

@@ -469,7 +469,7 @@ def test_of_which_earlier_generations_snapshots_are_pruned(retention: str, after
     )
     nodes = [record("a", serving=True, joined_at=START, generation=7)]
     of = network(committed=500, nodes=nodes, prior_networks=[prior])
-    of.volumes[0] = volume("v-a", (7,), possibly_opened=[3], claimed=[ClaimedGeneration(generation=5)])
+    of.volumes = [volume("v-a", (7,), possibly_opened=[3], claimed=[ClaimedGeneration(generation=5)])]
     update_ledger_checks(ctx := context_with(of, ended(report(generations_with_snapshots=(0, 3, 4, 5, 6)))))
     assert ctx.status.high_water_mark is not None
     ctx.status.high_water_mark.tx_id = TxID(2, 900)
@@ -481,7 +481,7 @@ def test_of_which_earlier_generations_snapshots_are_pruned(retention: str, after
 def test_a_ledger_that_has_shrunk_is_held_to_where_it_ended_until_it_is_there_again() -> None:
     nodes = [record("a", serving=True, joined_at=START, generation=1)]
     of = network(check(generation=1, up_to="2.490"), None, nodes=nodes)
-    of.volumes[0].lineage = [1]
+    of.volumes = [volume("v-a", (1,), check=of.volumes[0].check)]
     for up_to, is_damaged in [(480, True), (480, True), (490, False)]:
         [asked] = changes(of, after=2 * HOUR, storage={**HOURLY, "retention": "KeepLineages"})
         assert asked == ScrubVolume("a", whole=True, remove=(0,), at_least=TxID(2, 490))

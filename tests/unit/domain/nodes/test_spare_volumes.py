@@ -1,0 +1,135 @@
+"""Scrubbing of volumes on which no node runs."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from ccf_operator.api.service_status import QuorumStatus
+from ccf_operator.api.status import Condition, NetworkStatus, Phase
+from ccf_operator.api.volume_status import ScrubFailure, StagedRoom
+from ccf_operator.contract.scrub_report import dump_report
+from ccf_operator.domain.context import Context
+from ccf_operator.domain.effects import DeletePod, ScrubSpareVolume, ScrubVolume
+from ccf_operator.domain.membership.ledger_history import least_snapshot_of_candidates
+from ccf_operator.domain.nodes.scrubbing import damaged_spare_volumes, scrub_changes
+from ccf_operator.domain.observation import ContainerView, PodView, Terminated
+from ccf_operator.domain.presentation.conditions import updated_conditions
+from ccf_operator.domain.steps.service import update_ledger_checks
+from ccf_operator.model import labels, names
+from ccf_operator.model.txid import TxID
+from unit.domain.given import at, attempt, configuration, pod, record, volume
+from unit.domain.nodes.test_scrubbing import HOUR, NODES, changes, check, context_with, network, report
+
+POD = names.spare_scrubber("v-s", 0)
+GONE = DeletePod(POD, f"uid-{POD}", grace_seconds=0)
+
+
+def with_spare(spare: dict[str, Any] | None = None, **fields: Any) -> NetworkStatus:
+    """The volumes of the nodes are not due before an hour and a half."""
+    recent = [check(at=at(HOUR / 2), whole_at=at(HOUR / 2)) for _ in NODES]
+    of = network(*recent, configuration=configuration("a", "b"), **fields)
+    of.volumes.append(volume("v-s", **{"check": check(), **(spare or {})}))
+    return of
+
+
+def reader(**fields: Any) -> PodView:
+    known = {"labels": {labels.ROLE: labels.Role.SCRUBBER.value}, "claim": "v-s", "created_at": at(HOUR)}
+    running = {"scanner": ContainerView(running=True), "ccf": ContainerView(), "stage": ContainerView()}
+    return pod(POD, **{**known, **running, **fields})
+
+
+def intact(ctx: Context) -> Condition:
+    return next(it for it in updated_conditions(ctx, None) if it.type == "LedgersIntact")
+
+
+def having_found(of: NetworkStatus, **found: Any) -> Context:
+    said = Terminated(0, message=dump_report(report(**{"up_to": TxID(2, 480), **found})), finished_at=at(HOUR + 5))
+    ctx = context_with(of, reader(phase="Succeeded", scanner=ContainerView(terminated=said)), after=HOUR + 6)
+    update_ledger_checks(ctx)
+    return ctx
+
+
+@pytest.mark.parametrize(
+    ("spare", "is_due"),
+    [
+        pytest.param({}, True, id="read whole an interval ago"),
+        pytest.param({"check": check(whole_at=at(1))}, False, id="since"),
+        pytest.param({"check": None}, True, id="never"),
+        pytest.param({"check": None, "room": StagedRoom(at=at(1), generation=0, ledger_bytes=0)}, False, id="new"),
+        pytest.param({"check": check(at=at(1), without_node=True, problem="…")}, False, id="tried since"),
+        pytest.param({"check": check(damage="…")}, False, id="its node has gone for its damage"),
+        pytest.param({"check": check(damage="…", without_node=True)}, True, id="it may have been mended"),
+        pytest.param({"lineage": ()}, False, id="without a ledger"),
+        pytest.param({"service": "another"}, False, id="of another service"),
+    ],
+)
+def test_when_it_is_read(spare: dict[str, Any], is_due: bool) -> None:
+    assert changes(with_spare(spare), after=HOUR) == ([ScrubSpareVolume("v-s", 0)] if is_due else [])
+
+
+@pytest.mark.parametrize(
+    "storage", [{"scrubInterval": "0s"}, {"scrubInterval": "1h", "accessMode": "ReadWriteOncePod"}]
+)
+def test_where_no_volume_is_scrubbed_it_is_not(storage: dict[str, str]) -> None:
+    assert changes(with_spare(), after=HOUR, storage=storage) == []
+
+
+def test_a_disk_that_has_failed_is_soon_asked_again() -> None:
+    of = with_spare({"check": check(without_node=True, failure=ScrubFailure.DISK_ERROR)})
+    assert changes(of, after=HOUR, storage={"scrubInterval": "24h"}) == [ScrubSpareVolume("v-s", 0)]
+
+
+def test_it_waits_for_another_pod_to_leave_the_volume() -> None:
+    assert changes(with_spare(), pod("sender", claim="v-s", deleting=True), after=HOUR) == []
+
+
+@pytest.mark.parametrize(
+    ("fields", "going"),
+    [
+        pytest.param({"nodes": [*NODES, record("j", volume="v-s", generation=1)]}, "", id="a node is planned there"),
+        pytest.param({"nodes": [*NODES, record("j")]}, "", id="one is joining elsewhere"),
+        pytest.param({"attempt": attempt()}, "", id="an attempt begins"),
+        pytest.param({"quorum": QuorumStatus(unseen_since=at(HOUR))}, "", id="one may begin"),
+        pytest.param({"phase": Phase.DEGRADED, "phase_since": at(0)}, "", id="a node is missing"),
+        pytest.param({}, "v-s", id="its claim is deleted"),
+    ],
+)
+def test_it_is_in_nobodys_way(fields: dict[str, Any], going: str) -> None:
+    assert changes(with_spare(), reader(), after=HOUR) == []
+    assert changes(with_spare(**fields), reader(), after=HOUR, going=going) == [GONE]
+    assert changes(with_spare(**fields), after=HOUR, going=going) == []
+
+
+def test_one_on_a_lost_machine_is_given_up_soon_and_nothing_else_suffers() -> None:
+    pending = reader(phase="Pending", machine=None, scanner=ContainerView())
+    assert changes(with_spare(), pending, after=HOUR + 60) == []
+    update_ledger_checks(ctx := context_with(with_spare(), pending, after=HOUR + 61))
+    assert list(scrub_changes(ctx)) == [GONE]
+    assert changes(ctx.status, after=1.5 * HOUR - 1) == []
+    assert changes(ctx.status, after=3 * HOUR) == [ScrubVolume("a", whole=True)]
+    assert (intact(ctx).status, "v-s" in intact(ctx).message) == ("True", True)
+    assert least_snapshot_of_candidates(ctx.spec, [it.check for it in ctx.status.volumes]) is not None
+
+
+def test_what_is_whole_is_on_record_and_its_pod_goes() -> None:
+    ctx = having_found(with_spare())
+    assert (found := ctx.status.volumes[-1].check) is not None
+    assert (found.whole_at, found.up_to) == (at(HOUR + 5), TxID(2, 480))
+    assert (list(scrub_changes(ctx)), intact(ctx).status) == ([GONE], "True")
+
+
+@pytest.mark.parametrize("found", [{"damage": "rot"}, {"up_to": None}], ids=["rotted", "its files are gone"])
+def test_damage_is_told_with_what_to_do(found: dict[str, Any]) -> None:
+    ctx = having_found(with_spare(), **found)
+    assert [event.reason for event in ctx.status.pending_events] == ["LedgerDamaged"]
+    assert (intact(ctx).status, intact(ctx).reason) == ("False", "SpareVolumeDamaged")
+    assert intact(ctx).message.endswith("delete pvc v-s")
+    assert damaged_spare_volumes(context_with(ctx.status, going="v-s")) == {}
+    ctx.status.volumes[0].check = None
+    assert "kubectl" not in intact(ctx).message, "it may be the best copy"
+
+
+def test_damage_for_which_its_node_was_replaced_is_not_told_again() -> None:
+    assert intact(context_with(with_spare({"check": check(damage="rot")}))).status == "True"

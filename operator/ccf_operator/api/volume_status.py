@@ -33,12 +33,18 @@ class LedgerCheck(StatusModel):
 
     at: Moment = Field(description="When it ended.")
     generation: int = Field(description="The generation whose node wrote the ledger meanwhile.")
+    without_node: bool | None = Field(
+        default=None, description="True: no node ran on the volume, and `generation` is the last of its lineage."
+    )
     whole_at: Moment | None = Field(
         default=None,
         description="When the ledger was last read from its first entry on, and not from where it had been.",
     )
     committed: RecordedTxID | None = Field(default=None, description="TxID that was committed by then.")
     up_to: RecordedTxID | None = Field(default=None, description="TxID up to which the ledger was found whole.")
+    earlier_up_to: RecordedTxID | None = Field(
+        default=None, description="TxID up to which it was found whole before, where that was farther."
+    )
     damage: str | None = Field(default=None, description="What is damaged or missing; absent: nothing.")
     problem: str | None = Field(default=None, description="Why it could not be read, where it could not.")
     failure: ScrubFailure | None = Field(default=None, description="Of which kind that problem is.")
@@ -53,6 +59,10 @@ class LedgerCheck(StatusModel):
     unproven_snapshots: list[int] = Field(
         default_factory=list,
         description="The same of those that its committed files do not prove: damaged, of another branch, or too new.",
+    )
+    generations_with_snapshots: list[int] = Field(
+        default_factory=list,
+        description="Earlier generations, not of this ledger, in which snapshots are left; the oldest 64.",
     )
     clock_skew_seconds: int | None = Field(
         default=None, description="How far the clock of its machine was ahead, or behind; absent below five minutes."

@@ -12,6 +12,7 @@ from typing import Literal
 from ccf_operator.api.decision import DecisionState
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.domain.service_identity import IdentityView
+from ccf_operator.model.txid import TxID
 
 
 @dataclass(frozen=True)
@@ -116,12 +117,22 @@ class ScrubVolume:
     """Create the pod that verifies the ledger on the volume of a node that runs.
 
     `whole`: from its first entry on, and not from where it was last verified; `remove`: generations whose files go if
-    nothing is wrong.
+    nothing is wrong and the ledger reaches the TxID `at_least`; `prune`: those whose old snapshots go then.
     """
 
     node: str
     whole: bool = False
     remove: tuple[int, ...] = ()
+    prune: tuple[int, ...] = ()
+    at_least: TxID | None = None
+
+
+@dataclass(frozen=True)
+class ScrubSpareVolume:
+    """Create the pod that reads whole the ledger which ends in this generation, on a volume without a node."""
+
+    volume: str
+    generation: int
 
 
 @dataclass(frozen=True)
@@ -307,6 +318,7 @@ Effect = (
     | SendHistory
     | BackfillVolume
     | ScrubVolume
+    | ScrubSpareVolume
     | CreateNode
     | DeletePod
     | ReleasePod
@@ -338,7 +350,7 @@ def object_names(effect: Effect) -> tuple[str, ...]:
             return (name,)
         case DeletePod(name) | ReleasePod(name) | DeleteConfigMap(name) | LabelPod(name) | HoldPod(name):
             return (name,)
-        case CreateVolumeSnapshot(volume=name) | BackfillVolume(name):
+        case CreateVolumeSnapshot(volume=name) | BackfillVolume(name) | ScrubSpareVolume(name):
             return (name,)
     return ()
 
@@ -373,6 +385,7 @@ __all__ = [
     "RemoveFinalizer",
     "RemoveRecoveryBudget",
     "ScanVolume",
+    "ScrubSpareVolume",
     "ScrubVolume",
     "SendHistory",
     "SetOwnerReference",

@@ -27,7 +27,17 @@ from ccf_operator.stage.staging import stage
 from ccf_operator.stage.transfer import Receiver, TransferFailed
 from unit.ccf.written_service import WrittenService
 from unit.stage.transfers import Carried, from_nobody
-from unit.stage.volumes import COMMITTED, LEDGERS, fingerprints, lose_a_bit, names, plan, put_ledger, silent, with_snapshots
+from unit.stage.volumes import (
+    COMMITTED,
+    LEDGERS,
+    fingerprints,
+    lose_a_bit,
+    names,
+    plan,
+    put_ledger,
+    silent,
+    with_snapshots,
+)
 
 SERVICE = survey([LEDGERS / "damaged" / "intact" / "ledger"]).service_key
 OWN = {"lineage": [0], "service": SERVICE, "joins": SERVICE}

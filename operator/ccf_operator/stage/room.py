@@ -15,10 +15,10 @@ from ccf_operator.ccf.ledger.files import LedgerFile, Lineage, chain, read_linea
 from ccf_operator.contract.layout import HISTORY
 from ccf_operator.contract.stage_plan import StagePlan
 from ccf_operator.contract.stage_report import Outcome, Report, RoomReport
-from ccf_operator.stage.history import ledger_directories, snapshot_directories
+from ccf_operator.stage.history import ledger_directories
 
 WRITTEN_BY_CCF = 256 << 10
-"""Bytes that a node writes at least until its service is open, snapshots apart."""
+"""Bytes that a node writes at least until its service is open."""
 
 
 class NoRoom(OSError):
@@ -44,25 +44,13 @@ def require_room(directory: Path, size: int) -> None:
 
 
 def refuse_full_volume(volume: Path, plan: StagePlan) -> None:
-    """Raise NoRoom where a candidate would not find room for what it copies, and writes if it wins. Raises OSError."""
+    """Raise NoRoom where a candidate would not even find room for what it copies. Raises OSError."""
     if not plan.recovers or (free := _free_bytes(volume)) is None:
         return
     directories = [path for path in ledger_directories(volume, plan.lineage) if path.is_dir()]
-    needed = _size(read_lineage(directories).tail) + WRITTEN_BY_CCF + expected_snapshot_bytes(volume, plan)
+    needed = _size(read_lineage(directories).tail) + WRITTEN_BY_CCF
     if free < needed:
         raise NoRoom(needed, free)
-
-
-def expected_snapshot_bytes(volume: Path, plan: StagePlan) -> int:
-    """The size of the snapshot that a winner writes at the opening, going by the newest on its volume. Raises OSError.
-
-    CCF only logs that it cannot write one, but leaves what it has written: the disk is full then, and the next
-    entries of the ledger end the node (CCF facts §14.6).
-    """
-    from ccf_operator.ccf.ledger.snapshots import complete_snapshots
-
-    snapshots = complete_snapshots(snapshot_directories(volume, plan.lineage))
-    return snapshots[0].path.stat().st_size if snapshots else 0
 
 
 def measure_room(volume: Path, ledger: Lineage) -> RoomReport:

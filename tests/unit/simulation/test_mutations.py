@@ -1131,13 +1131,6 @@ MUTATIONS = (
         ),
     ),
     Mutation(
-        26,
-        "a candidate needs no room for the snapshot of the opening",
-        "stage.room.expected_snapshot_bytes",
-        lambda *_: 0,
-        UnitTest("stage.test_staging", "test_a_candidate_needs_room_for_the_snapshot_of_the_opening", {"least": 1}),
-    ),
-    Mutation(
         24,
         "a joiner may start before the snapshot of the primary",
         "domain.membership.ledger_history.history_for_joiner",

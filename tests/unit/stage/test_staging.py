@@ -72,20 +72,6 @@ def test_a_candidate_without_room_is_refused_with_how_much_it_lacks(
     assert not (tmp_path / "gen-1").exists()
 
 
-@pytest.mark.parametrize("least", [1, None], ids=["it starts from one", "it reads all"])
-def test_a_candidate_needs_room_for_the_snapshot_of_the_opening(tmp_path: Path, least: int | None) -> None:
-    old = with_snapshots(tmp_path)
-    written = [old / "ledger" / "ledger_168", old / "snapshots" / "snapshot_167_174.committed"]
-    needed = sum(path.stat().st_size for path in written) + WRITTEN_BY_CCF
-    room = SimpleNamespace(total=1 << 30, free=needed - 7)
-    asked = plan(1, history={"leastSnapshot": least})
-    with pytest.MonkeyPatch.context() as disk:
-        disk.setattr(shutil, "disk_usage", lambda _path: room)
-        assert stage(tmp_path, asked, silent).missing_bytes == 7
-        room.free = needed
-        assert stage(tmp_path, asked, silent).outcome is Outcome.STAGED
-
-
 @pytest.mark.parametrize(
     ("history", "spared"),
     [

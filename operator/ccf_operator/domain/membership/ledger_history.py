@@ -25,6 +25,7 @@ from ccf_operator.domain.membership.backfill import backfill_source, receiving_p
 from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES
 from ccf_operator.domain.nodes.volume_use import known_ledger_bytes, last_measurement
 from ccf_operator.domain.observation import PodView, is_history_sender
+from ccf_operator.domain.quorum.unheard_by_primary import UNHEARD_MS
 from ccf_operator.model import names
 from ccf_operator.model.txid import TxID, recovered_tx_id
 
@@ -148,12 +149,17 @@ def copying_joiners(context: ReadOnlyContext, leader: NodeAnswers, trusted: Set[
     """CCF ids of the joiners that copy a long ledger from its first entry, or will once they are `trusted`.
 
     Their `stage` tells, so that one which waits counts also in a pass in which it is silent. One that is trusted and
-    silent holds up nobody.
+    silent, to the operator or to the primary, holds up nobody.
     """
     if not _is_ledger_long(context, leader):
         return frozenset()
     coming = (it for it in context.live_nodes() if it.command is Command.JOIN and it.joined_at is None)
-    counting = (it for it in coming if it.stop is None and (it.node_id not in trusted or context.answers(it)))
+    acks = leader.consensus.acks if leader.consensus is not None else {}
+    unheard = {node for node, ack in acks.items() if ack.last_received_ms >= UNHEARD_MS}
+    staying = (it for it in coming if it.stop is None)
+    counting = (
+        it for it in staying if it.node_id not in trusted or (context.answers(it) and it.node_id not in unheard)
+    )
     return frozenset(it.node_id for it in counting if it.node_id is not None and not _has_snapshot(context, it))
 
 
@@ -220,10 +226,15 @@ def history_source(context: ReadOnlyContext, joiner: NodeRecord, sender: PodView
     """The node from whose volume a joiner's `stage` is sent what it lacks: the one that it joins through.
 
     In an open service the nodes take turns once a joiner has got no snapshot. They do so by the joiner's generation: by
-    the count of failures, joiners that fail side by side could meet the same node every time.
+    the count of failures, joiners that fail side by side could meet the same node every time. None: the
+    `sender` that there is is beside a node that serves no more.
     """
     target, failures = context.status.node(joiner.join_target or ""), context.status.join_failures
-    if context.status.attempt is not None or failures is None or not failures.no_snapshot:
+    if context.status.attempt is not None:
+        return target
+    if sender is not None and target is not None and sender.volume != target.volume:
+        return source_in_turn(context, joiner, sender, joiner.generation)
+    if failures is None or not failures.no_snapshot:
         return target
     return source_in_turn(context, joiner, sender, joiner.generation) or target
 

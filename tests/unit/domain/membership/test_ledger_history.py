@@ -181,8 +181,8 @@ AWAITS = {"j": ReadProgress(0, 0, awaits_history=True)}
 SENDER = names.history_sender("j")
 
 
-def sender(**fields: Any) -> PodView:
-    return pod(SENDER, labels={labels.ROLE: labels.Role.SENDER.value}, **fields)
+def sender(on: str = "v-a", **fields: Any) -> PodView:
+    return pod(SENDER, labels={labels.ROLE: labels.Role.SENDER.value}, claim=on, **fields)
 
 
 def changes(*others: PodView, joiner: Any = JOINER, leader: Any = LEADER, **fields: Any) -> list[Effect]:
@@ -242,6 +242,19 @@ def test_after_a_joiner_that_got_no_snapshot_the_nodes_take_turns_to_send(
         answers={name: answers(name) for name in "abc" if name not in silent},
     )
     assert list(sender_changes(ctx)) == [SendHistory(node="j", source=source, receiver="j")]
+
+
+@pytest.mark.parametrize("failures", [JoinFailures(count=1, last_at=START, no_snapshot=True), None])
+def test_a_sender_beside_a_node_that_has_ended_makes_way_for_another(failures: JoinFailures | None) -> None:
+    nodes = [record("a", serving=True), record("b", ended=end())]
+    ctx = context(
+        status(*nodes, JOINER, join_failures=failures),
+        pods={"j": STAGES, SENDER: sender("v-b")},
+        read=AWAITS,
+        claims={it.volume: claim(it.volume) for it in nodes},
+        answers={"a": answers("a")},
+    )
+    assert list(sender_changes(ctx)) == [DeletePod(SENDER, f"uid-{SENDER}")]
 
 
 def test_an_operator_that_has_heard_nothing_yet_neither_begins_a_transfer_nor_ends_one() -> None:

@@ -1,16 +1,18 @@
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 import pytest
 
 from ccf_operator.api.node_status import Command, NodeRecord
-from ccf_operator.ccf.node_responses import NodeAnswers
+from ccf_operator.ccf.node_responses import Ack, NodeAnswers
 from ccf_operator.contract.stage_report import Outcome, Report, termination_message
 from ccf_operator.domain.context import Context
 from ccf_operator.domain.effects import DeleteRetiredNode
 from ccf_operator.domain.membership.reconfiguration import next_change
 from ccf_operator.domain.membership.scaling import MembershipChanges, current_membership
+from ccf_operator.domain.quorum.unheard_by_primary import UNHEARD_MS
 from ccf_operator.domain.steps.scaling import ensure_nodes
 from unit.domain.given import (
     answers,
@@ -109,6 +111,24 @@ def test_members_are_asked_for_one_joiner_at_a_time_that_copies_a_long_ledger(
     assert now is not None
     alive = [node_id(it.name) for it in asked.waiting if it.name not in silent]
     assert next_change(now, alive, (), 5).trust == tuple(map(node_id, expected)), "the operator's member does the same"
+
+
+@pytest.mark.parametrize(("heard_before_ms", "expected"), [(UNHEARD_MS - 1, []), (UNHEARD_MS, ["e"])])
+def test_a_trusted_joiner_that_the_primary_does_not_hear_holds_up_nobody(
+    heard_before_ms: int, expected: list[str]
+) -> None:
+    rows = {name: "Pending" if name == "e" else "Trusted" for name in "abcde"}
+    said = quorum("a", "b", "c", members="abcd", rows=rows) | {it: pending(it) for it in "de"}
+    consensus = said["a"].consensus
+    assert consensus is not None
+    acks = {**consensus.acks, node_id("d"): Ack(0, heard_before_ms)}
+    said["a"] = replace(said["a"], consensus=replace(consensus, acks=acks))
+    ctx = context(
+        status(*(record(it, joined_at=at(0)) for it in "abc"), *(record(it, join_target="a") for it in "de")),
+        answers=said,
+        spec=spec(nodes=5, snapshots={"txCount": 10}),
+    )
+    assert [it.name for it in ensure_nodes(ctx, view(ctx)).trust] == expected
 
 
 def test_fewer_nodes_are_the_members_to_remove_the_newest_first_and_never_the_primary() -> None:

@@ -85,6 +85,7 @@ def _check_that_it_recovers(history: History, sequence: list[Event]) -> None:
     ),
     nodes=1,
 )
+@example(sequence=event_sequence("stuck", ("nodes", 0, 2), "pass", ("reject", 1, 0), "torn pass"), nodes=1)
 @given(sequence=events(*UNDECIDED), nodes=st.sampled_from([1, 3, 3]))
 def test_where_something_may_be_missing_a_person_is_asked(sequence: list[Event], nodes: int) -> None:
     history = opened(nodes)
@@ -359,6 +360,7 @@ def test_what_a_search_has_found_has_a_command(nodes: int, sequence: list[tuple[
     nodes=1,
 )
 @example(sequence=event_sequence("crashing image", "pass"), nodes=1)
+@example(sequence=event_sequence(("image", 1, 1), "pass", "reject", "reject"), nodes=1)
 @given(
     sequence=events(*PLATFORM, "pass", "passes", "write", "kill", "accept", "shares", "time", "trust", "cut", "late"),
     nodes=st.sampled_from([1, 3, 3]),

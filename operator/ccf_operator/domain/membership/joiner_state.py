@@ -210,6 +210,13 @@ def _has_target_ended(context: ReadOnlyContext, record: NodeRecord) -> bool:
     return target is not None and target.ended is not None
 
 
+def waits_for_ended_target(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Whether a joiner says in this pass that it still waits, and the only node it asks has ended (CCF facts §7.1)."""
+    said = context.answers(record)
+    is_pending = said is not None and said.state is not None and said.state.state == StartupState.PENDING
+    return is_pending and _has_target_ended(context, record)
+
+
 def _is_orphaned(context: ReadOnlyContext, record: NodeRecord, observed: ServiceView) -> bool:
     """Whether a trusted joiner proves in this pass that it still waits, and the node it asks has ended long ago.
 

@@ -12,7 +12,7 @@ from ccf_operator.api.required_action import ActionKind
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import DeletePod
 from ccf_operator.domain.membership.joiner_planning import service_joiners
-from ccf_operator.domain.membership.joiner_state import JoinerState, judge_joiner
+from ccf_operator.domain.membership.joiner_state import JoinerState, judge_joiner, waits_for_ended_target
 from ccf_operator.domain.membership.known_to_primary import describe_unregistered, unregistered_joiners
 from ccf_operator.domain.nodes import unresponsive
 from ccf_operator.domain.nodes.liveness import evidence_of_life, is_reported_running
@@ -114,6 +114,8 @@ def advise_on_suspected_loss(context: ReadOnlyContext, observed: ServiceView, st
     silent = [record for record in silent_nodes(context, observed) if record not in waits]
     if waits and not silent and not observed.answers:
         return _end_starting(context, waits)
+    if silent and not observed.answers and all(waits_for_ended_target(context, record) for record in silent):
+        return _end_pending(context, silent)
     living = [record for record in silent if is_reported_running(context, record)]
     dark = [record for record in silent if record not in living]
     if not living and observed.answers and not dark:
@@ -142,6 +144,18 @@ def _end_starting(context: ReadOnlyContext, found: Sequence[NodeRecord]) -> Next
         f"now: kubectl -n {context.namespace} delete pod {' '.join(names)}",
         ActionKind.END_NODES,
         names,
+    )
+
+
+def _end_pending(context: ReadOnlyContext, found: Sequence[NodeRecord]) -> NextStep:
+    names = [record.name for record in found]
+    delete = f"kubectl -n {context.namespace} delete pod {' '.join(names)}"
+    return for_person(
+        f"{', '.join(names)} can never join, for a joiner asks one node only, and that has ended; beside a node that "
+        f"may have run unseen, each counts as one that might vote. To have the service recovered: {delete}",
+        ActionKind.END_NODES,
+        names,
+        delete,
     )
 
 

@@ -11,6 +11,7 @@ from functools import lru_cache
 from ccf_operator.api.decision import CCFRecoveryDecisionSpec
 from ccf_operator.api.obstacle_status import ObstacleSource
 from ccf_operator.api.reasons import MemberReason
+from ccf_operator.api.rollout_status import Revision
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
@@ -112,6 +113,8 @@ class PodView:
     """Image of each container, init containers too, by the containers' names."""
     spec_digest: str | None = None
     """Digest of what it is made of, as it was noted when it was created (`domain.spec_digests`)."""
+    revision: Revision | None = None
+    """Of a node: what it is replaced for when the spec wants another, as it was noted when it was created."""
     join_target: str | None = None
     """Of a joiner: the node it joins through, as it was noted when it was created."""
     join_port: int | None = None

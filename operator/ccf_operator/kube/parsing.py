@@ -12,6 +12,7 @@ from typing import Any
 from pydantic import ValidationError
 
 from ccf_operator.api.decision import CCFRecoveryDecisionSpec
+from ccf_operator.api.rollout_status import Revision
 from ccf_operator.contract.layout import CCF, CURRENT, SCANNERS, SENDER, STAGE, generation_number
 from ccf_operator.domain.observation import (
     ClaimView,
@@ -122,6 +123,7 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
         disruption=(target.get("reason") or "DisruptionTarget") if target.get("status") == "True" else None,
         others=_others(status),
         spec_digest=spec_digest(raw),
+        revision=_revision(metadata),
         join_target=(metadata.get("annotations") or {}).get(labels.JOIN_TARGET),
         join_port=_join_port(spec),
         images={
@@ -135,6 +137,13 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
         image_digest=_image_digest(status),
         run_as_user=(spec.get("securityContext") or {}).get("runAsUser"),
     )
+
+
+def _revision(metadata: Mapping[str, Any]) -> Revision | None:
+    try:
+        return Revision.model_validate_json((metadata.get("annotations") or {})[labels.REVISION])
+    except (KeyError, ValidationError):
+        return None
 
 
 def _scanner(status: Mapping[str, Any]) -> ContainerView:

@@ -52,6 +52,10 @@ APPLIED_DIGEST = f"{GROUP}/applied-digest"
 SPEC_DIGEST = f"{GROUP}/spec-digest"
 """Annotation of a pod, and of a node's ConfigMap: digest of what it is made of (`domain.spec_digests`)."""
 
+REVISION = f"{GROUP}/revision"
+"""Annotation of a node's pod: its image, command and revision digest as JSON; a status that is rebuilt reads it. The
+pod's own image would not do: an admission webhook may have rewritten it."""
+
 CONFIG_DIGEST = f"{GROUP}/config-digest"
 """Annotation of a node's pod and of its ConfigMap: digest of the files as they were rendered for both."""
 

@@ -15,6 +15,7 @@ from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.contract import layout
 from ccf_operator.contract.layout import CCF, STAGE
+from ccf_operator.domain.rollout.revisions import revision_of
 from ccf_operator.model import labels, names
 from ccf_operator.model.labels import Role
 from ccf_operator.render.node_spec import NodeOrder
@@ -46,7 +47,7 @@ def role(order: NodeOrder) -> Role:
 def pod(order: NodeOrder) -> dict[str, Any]:
     """The pod of one node; it passes PodSecurity `restricted`."""
     spec, record, network = order.spec, order.record, order.network
-    pods = spec.pods
+    pods, made_of = spec.pods, revision_of(record)
     manifest: dict[str, Any] = {
         "apiVersion": "v1",
         "kind": "Pod",
@@ -63,6 +64,7 @@ def pod(order: NodeOrder) -> dict[str, Any]:
                 **pods.annotations,
                 **labels.network_annotations(network),
                 **({labels.SPEC_DIGEST: record.spec_digest} if record.spec_digest is not None else {}),
+                **({labels.REVISION: made_of.model_dump_json(by_alias=True)} if made_of is not None else {}),
                 **({labels.JOIN_TARGET: record.join_target} if record.join_target is not None else {}),
             },
             "finalizers": [labels.POD_FINALIZER],

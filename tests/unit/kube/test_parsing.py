@@ -1,9 +1,11 @@
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 import pytest
 
+from ccf_operator.api.rollout_status import Revision
 from ccf_operator.domain.observation import ContainerView, EventView, NotReady, is_volume_scanner, only_reads
 from ccf_operator.kube.parsing import event_view, machine_view, moment, pod_view
 from ccf_operator.model.labels import ROLE
@@ -62,6 +64,16 @@ def test_what_a_node_writes_is_known_by_its_spec_whatever_becomes_of_its_labels(
     made["metadata"] |= {"uid": "u", "labels": {}}
     view = pod_view(made)
     assert (view.volume, view.generation) == (order.record.volume, order.record.generation)
+
+
+def test_what_a_node_is_made_of_is_known_whatever_a_webhook_makes_of_its_image() -> None:
+    order = order_of(Command.JOIN)
+    record = order.record.model_copy(update={"image": "app:2", "entrypoint": ["/app"], "revision": "4ceff8d5"})
+    made = rendered(replace(order, record=record))
+    made["metadata"]["uid"], made["spec"]["containers"][0]["image"] = "u", "mirror.example/app:2"
+    assert pod_view(made).revision == Revision(image="app:2", command=["/app"], digest="4ceff8d5")
+    made["metadata"]["annotations"]["ccf.dev/revision"] = "edited"
+    assert pod_view(made).revision is None
 
 
 @pytest.mark.parametrize(

@@ -19,6 +19,7 @@ from ccf_operator.domain.observation import (
     PodView,
     Terminated,
 )
+from ccf_operator.domain.rollout.revisions import revision_of
 from ccf_operator.domain.service_identity import IdentityView
 from ccf_operator.model import labels, names
 from unit.simulation.ccf_model import (
@@ -688,6 +689,8 @@ class Kubernetes:
             else (ContainerView() if pod.rejected else _stuck_stage(pod)),
             ccf=_ccf_view(pod),
             unschedulable=None if pod.machine else "no machine",
+            spec_digest=pod.record.spec_digest,
+            revision=revision_of(pod.record),
             join_target=pod.record.join_target,
             join_port=pod.record.join_port,
             reason=pod.rejected or "",

@@ -11,6 +11,7 @@ from ccf_operator.api.node_status import PodState
 from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.status import Phase
 from unit.simulation import scenarios
+from unit.simulation.events import event_sequence, happen
 from unit.simulation.governed import GovernedHistory, opened
 from unit.simulation.history import History
 from unit.simulation.kubernetes_model import CRASHING_IMAGE, IMAGES, STORAGE_CLASSES
@@ -73,6 +74,38 @@ def test_the_operator_dies_after_every_effect_of_a_rollout() -> None:
         if history.dies_after is not None:
             break
     assert number > 10, "so many effects have an end of the operator after them"
+
+
+@pytest.mark.parametrize("passes", [0, 2], ids=["before", "in the middle"])
+def test_a_status_that_was_lost_does_not_keep_nodes_from_being_replaced(passes: int) -> None:
+    history = opened()
+    history.correct_image(NEW)
+    for _ in range(passes):
+        history.reconcile()
+    history.lose_status()
+    history.see_to_the_end()
+    assert (images(history), history.status.recoveries) == ({NEW}, 0)
+
+
+def test_pods_that_do_not_say_what_they_are_made_of_are_known_by_the_spec_they_were_made_from() -> None:
+    history = opened()
+    for pod in history.cluster.pods.values():
+        pod.record = pod.record.model_copy(update={"image": None})
+    history.lose_status()
+    history.settle()
+    history.correct_image(NEW)
+    history.see_to_the_end()
+    assert images(history) == {NEW}
+
+
+def test_failures_to_join_are_forgotten_when_no_node_is_missing_any_more() -> None:
+    history = opened(3)
+    history.cluster.sticks.append(PodState.PULLING)
+    happen(history, event_sequence(("nodes", 0, 3), "pass", ("reject", 3, 0), "pass", "pass"))
+    assert history.status.join_failures is not None
+    happen(history, event_sequence(("nodes", 0, 2)))
+    history.settle()
+    assert history.status.join_failures is None
 
 
 def test_a_node_is_replaced_because_a_person_wants_it() -> None:

@@ -161,7 +161,8 @@ def are_join_failures_obsolete(context: ReadOnlyContext, left: NodesLeft) -> boo
     if failures is None or left.goes_back:
         return False
     if not left.old:
-        return failures.spec_digest not in (None, pod_spec_digest(context.spec))
+        joined = sum(record.joined_at is not None and record.stop is None for record in context.live_nodes())
+        return joined >= context.spec.nodes or failures.spec_digest not in (None, pod_spec_digest(context.spec))
     before = _about_these(context, left.old)
     return before is not None and _goes_on(context, before) and _is_resumed(context, before)
 

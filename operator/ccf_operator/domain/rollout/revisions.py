@@ -23,12 +23,12 @@ from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long, i
 from ccf_operator.domain.spec_digests import pod_spec_digest, revision_settings
 
 
-def known_revision(context: ReadOnlyContext, record: NodeRecord) -> str | None:
-    """Digest of what a node is made of; of one of an earlier operator, the spec's while it is the one it was planned
+def known_revision(context: ReadOnlyContext, record: NodeRecord) -> Revision | None:
+    """What a node is made of; of one of an earlier operator, what the spec wants while it is the one it was planned
     from."""
-    if record.revision is None and record.spec_digest == pod_spec_digest(context.spec):
-        return context.revision
-    return record.revision
+    if None in (record.revision, record.image) and record.spec_digest == pod_spec_digest(context.spec):
+        return wanted_revision(context)
+    return revision_of(record)
 
 
 def wanted_revision(context: ReadOnlyContext) -> Revision:

@@ -47,7 +47,8 @@ def _update_rollout(context: Context, service: ServiceView) -> RolloutPlan:
         status.rollout = suspended_rollout(context)
         return RolloutPlan()
     for record in context.live_nodes():
-        record.revision = known_revision(context, record)
+        if (made_of := known_revision(context, record)) is not None:
+            record.image, record.entrypoint, record.revision = made_of.image, made_of.command, made_of.digest
     for record, unhealthy in judge_health(context, service):
         record.unhealthy = unhealthy
     for volume, why in volumes_to_set_aside(context):

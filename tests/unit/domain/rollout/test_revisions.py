@@ -43,9 +43,8 @@ def test_nodes_of_an_earlier_operator_are_known_by_the_spec_they_were_planned_fr
     same = made_of("a", revision=None, spec_digest=pod_spec_digest(spec()))
     other = made_of("b", revision=None, spec_digest="of another")
     ctx = context(status(same, other))
-    for one in ctx.live_nodes():
-        one.revision = known_revision(ctx, one)
-    assert [one.revision for one in ctx.status.nodes] == [revision_digest(spec()), None]
+    known = [known_revision(ctx, one) for one in ctx.live_nodes()]
+    assert [it.digest for it in known if it is not None] == [revision_digest(spec()), None]
 
 
 @pytest.mark.parametrize(

@@ -16,7 +16,7 @@ Status = Mapping[str, Any]
 
 def recover(setup: Setup) -> tuple[str, Marks]:
     """Wait until the members are asked, and do their part; the winner, and when each step was done."""
-    asked = setup.recorder.wait_for("the members are asked", _members_are_asked, within=PATIENCE)
+    asked = setup.recorder.wait_for("the members are asked", members_are_asked, within=PATIENCE)
     winner = asked["attempt"]["winner"]
     nodes = [winner["node"], *_joined(asked)]
     marks = setup.let_members_open(winner["node"], winner["serviceCertificate"], nodes)
@@ -28,8 +28,10 @@ def recover(setup: Setup) -> tuple[str, Marks]:
     return winner["node"], {**marks, **{milestone: at for milestone, at in reached.items() if at is not None}}
 
 
-def _members_are_asked(events: Sequence[WatchEvent]) -> Status | None:
-    return next((s for _, s in statuses(events[-1:]) if s.get("phase") == Phase.AWAITING_MEMBERS.value), None)
+def members_are_asked(events: Sequence[WatchEvent]) -> Status | None:
+    """The network's newest status, if it waits for the members; events of pods may have come since."""
+    newest = next((status for _, status in statuses(events[::-1])), {})
+    return newest if newest.get("phase") == Phase.AWAITING_MEMBERS.value else None
 
 
 def _attempt(status: Status) -> Mapping[str, Any]:

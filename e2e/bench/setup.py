@@ -20,8 +20,8 @@ from e2e.harness.consortium import patiently
 from e2e.harness.network import Network
 from e2e.harness.waiting import NeverHappened
 
-PATIENCE = 120.0
-"""Seconds that any step may take."""
+PATIENCE = 600.0
+"""Seconds that any step may take: without snapshots, joiners copy a gigabyte in two minutes."""
 EVERY = 0.05
 """Seconds between two questions to a node."""
 

@@ -16,6 +16,7 @@ from ccf_operator.api.node_status import (
     NeverRan,
     NodeRecord,
     PodState,
+    StopReason,
 )
 from ccf_operator.api.service_status import Configuration
 from ccf_operator.ccf.node_responses import NodeAnswers
@@ -54,6 +55,10 @@ from ccf_operator.model import labels, names
 
 _MOUNTS_LATER = frozenset({PodState.UNSCHEDULED, PodState.ATTACHING})
 """States of a pod whose volumes may not be there yet."""
+
+LOSER_GRACE_SECONDS = 2
+"""How long a losing candidate has to end by itself. The members are asked only after its end, nothing that it writes is
+ever read, and CCF 7.0.0-dev7 was seen not to end when it was told to while it replayed a ledger."""
 
 LOG_AWAITED = timedelta(seconds=10)
 """For how long the pod of a refused joiner is kept at most, so that its log can be read."""
@@ -200,7 +205,8 @@ def pod_changes(context: ReadOnlyContext) -> Iterator[Effect]:
                 yield ReleasePod(pod=pod.name, uid=pod.uid)
         elif record.stop is not None:
             if pod is not None and not pod.deleting:
-                yield DeletePod(pod=pod.name, uid=pod.uid)
+                grace = LOSER_GRACE_SECONDS if record.stop is StopReason.LOSER else None
+                yield DeletePod(pod=pod.name, uid=pod.uid, grace_seconds=grace)
         elif context.observation.namespace_terminating:
             continue  # nothing can be made there any more
         elif not would_read_beside_writer(context, record):

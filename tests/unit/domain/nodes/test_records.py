@@ -309,8 +309,14 @@ def test_a_pod_that_was_there_is_never_made_anew() -> None:
     assert not list(pod_changes(ctx))
 
 
+@pytest.mark.parametrize(("stop", "grace_seconds"), [("Loser", 2), ("Fenced", None), ("Retired", None)])
+def test_only_a_losing_candidate_is_not_given_its_time_to_end(stop: str, grace_seconds: int | None) -> None:
+    ctx = after_pass(status(record("a", stop=stop)), pods={"a": pod("a")})
+    assert list(pod_changes(ctx)) == [DeletePod("a", "uid-a", grace_seconds)]
+
+
 def test_a_stopped_node_is_deleted_by_uid_and_released_only_when_its_end_is_on_record() -> None:
-    of = status(record("a", stop="Loser"))
+    of = status(record("a", stop="Fenced"))
     ctx = after_pass(of, pods={"a": pod("a")})
     assert list(pod_changes(ctx)) == [DeletePod("a", "uid-a")]
     ctx = after_pass(of, pods={"a": pod("a", deleting=True)})

@@ -711,7 +711,8 @@ class History:
         for record in self.status.nodes:
             runs = any(p.pod == record.name and p.alive for p in self.ccf.processes.values())
             machine = record.machine.name if record.machine is not None else ""
-            if may_be_running(record) and record.pod_uid and not self._may_be_reported(record.name) and not runs:
+            is_awaited = record.ended is None and self._may_be_reported(record.name)
+            if may_be_running(record) and record.pod_uid and not is_awaited and not runs:
                 self.cluster.give_up(machine, deleted=False, lingers=True)
                 self.reconcile()
                 self.cluster.take_back(machine)

@@ -157,6 +157,19 @@ def test_an_old_or_edited_status_loses_nothing_and_its_command_is_told(sequence:
         assert history.status.next_step, (history.status.phase, history.status.reason, history.status.message)
 
 
+@pytest.mark.parametrize("unseen", [1, 2])
+def test_a_joiner_whose_target_has_ended_is_named_beside_nodes_that_may_have_run_unseen(unseen: int) -> None:
+    history = opened(1)
+    rejected = [("reject", 1, 0)] * unseen
+    happen(history, event_sequence(*["stuck"] * unseen, ("nodes", 0, 1 + unseen), "pass", *rejected, "torn pass"))
+    history.settle()
+    history.pass_time(130)
+    history.settle()
+    assert history.status.required_action.command == f"kubectl -n default delete pod bank-0f1e2-{1 + unseen}"
+    history.see_to_the_end(decides=True)
+    check_whole(history)
+
+
 HOLDING = tuple(kind for kind in PLATFORM if kind != "take finalizer")
 """What leaves the operator a pass to keep a pod that holds a claim."""
 

@@ -151,8 +151,8 @@ def _end_pending(context: ReadOnlyContext, found: Sequence[NodeRecord]) -> NextS
     names = [record.name for record in found]
     delete = f"kubectl -n {context.namespace} delete pod {' '.join(names)}"
     return for_person(
-        f"{', '.join(names)} can never join, for a joiner asks one node only, and that has ended; beside a node that "
-        f"may have run unseen, each counts as one that might vote. To have the service recovered: {delete}",
+        f"{', '.join(names)} can never join, for a joiner asks one node only, and that has ended. Until it ends, it "
+        f"counts as one that might vote, and may keep the loss of quorum from being proven: {delete}",
         ActionKind.END_NODES,
         names,
         delete,

@@ -7,18 +7,17 @@ import pytest
 from ccf_operator.api.attempt_status import Opening, PriorNetwork
 from ccf_operator.api.node_status import Backfill, NodeRecord, StopReason
 from ccf_operator.api.rollout_status import Revision, RolloutPhase, RolloutStatus
-from ccf_operator.api.service_status import HighWaterMark, LedgerVersions, QuorumStatus, Verdict
+from ccf_operator.api.service_status import LedgerVersions, QuorumStatus, Verdict
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.api.volume_status import ClaimedGeneration, LedgerCheck, ScrubFailure
 from ccf_operator.contract import backup_report
 from ccf_operator.contract.scrub_report import MOST_REMOVED, ScrubReport, dump_report
 from ccf_operator.contract.stage_report import ExitCode
-from ccf_operator.domain.context import Context
 from ccf_operator.domain.effects import DeletePod, Effect, ScrubVolume
 from ccf_operator.domain.nodes.scrubbing import damaged_volumes, removed_generations, scrub_changes
 from ccf_operator.domain.observation import ContainerView, PodView, Terminated
 from ccf_operator.domain.steps.service import update_ledger_checks
-from ccf_operator.model import labels, names
+from ccf_operator.model import labels
 from ccf_operator.model.txid import TxID
 from unit.domain.given import (
     START,
@@ -34,45 +33,20 @@ from unit.domain.given import (
     record,
     service,
     spec,
-    status,
     volume,
 )
-
-HOUR = 3600.0
-HOURLY = {"scrubInterval": "1h"}
-NODES = [record(name, serving=True, joined_at=START) for name in "ab"]
-SCRUB = names.scrubber("a")
-
-
-def check(**fields: Any) -> LedgerCheck:
-    return LedgerCheck(
-        **{"at": START, "generation": 0, "whole_at": START, "committed": "2.0", "up_to": "2.0", **fields}
-    )
-
-
-def network(*checks: LedgerCheck | None, committed: int = 50, **fields: Any) -> NetworkStatus:
-    """Two nodes that run; `checks` are those of their volumes."""
-    volumes = [volume(f"v-{one.name}", check=it) for one, it in zip(NODES, checks or (None, None), strict=True)]
-    mark = HighWaterMark(tx_id=f"2.{committed}", service="0", seen_at=START)
-    known = {"phase": Phase.RUNNING, "high_water_mark": mark, "volumes": volumes}
-    return status(*(one.model_copy(deep=True) for one in fields.pop("nodes", NODES)), **{**known, **fields})
-
-
-def scrubber(**fields: Any) -> PodView:
-    running = {"scanner": ContainerView(running=True), "ccf": ContainerView(), "stage": ContainerView()}
-    return pod(SCRUB, **{"labels": {labels.ROLE: labels.Role.SCRUBBER.value}, **running, **fields})
-
-
-def context_with(
-    of: NetworkStatus, *pods: PodView, after: float = 60, storage: dict[str, str] = HOURLY, going: str = ""
-) -> Context:
-    wanted = spec(storage=storage, snapshots={"txCount": 100})
-    claims = {it.name: claim(it.name, deleting=it.name in going) for it in of.volumes}
-    return context(of, now=at(after), pods={one.name: one for one in pods}, spec=wanted, claims=claims)
-
-
-def changes(of: NetworkStatus, *pods: PodView, **fields: Any) -> list[Effect]:
-    return list(scrub_changes(context_with(of, *pods, **fields)))
+from unit.domain.nodes.scrubbed_network import (
+    HOUR,
+    HOURLY,
+    NODES,
+    SCRUB,
+    changes,
+    check,
+    context_with,
+    network,
+    report,
+    scrubber,
+)
 
 
 @pytest.mark.parametrize(
@@ -212,12 +186,6 @@ def ended(report: ScrubReport | None, message: str = "", **fields: Any) -> PodVi
     said = dump_report(report) if report is not None else message
     end = Terminated(0 if report is not None else 1, message=said, finished_at=at(50))
     return scrubber(phase="Succeeded", scanner=ContainerView(terminated=end), **fields)
-
-
-def report(**fields: Any) -> ScrubReport:
-    known = {"whole": True, "up_to": "2.480", "damage": None, "snapshots": 2, "newest_snapshot": 400}
-    known["snapshot_bytes"] = 5
-    return ScrubReport(**{**known, "ledger_bytes": 5, "free_bytes": 7, "size_bytes": 9, **fields})
 
 
 def test_what_it_has_found_is_on_record_before_it_goes() -> None:

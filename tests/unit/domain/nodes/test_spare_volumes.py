@@ -20,7 +20,7 @@ from ccf_operator.domain.steps.service import update_ledger_checks
 from ccf_operator.model import labels, names
 from ccf_operator.model.txid import TxID
 from unit.domain.given import at, attempt, configuration, pod, record, volume
-from unit.domain.nodes.test_scrubbing import HOUR, NODES, changes, check, context_with, network, report
+from unit.domain.nodes.scrubbed_network import HOUR, NODES, changes, check, context_with, network, report
 
 POD = names.spare_scrubber("v-s", 0)
 GONE = DeletePod(POD, f"uid-{POD}", grace_seconds=0)

@@ -31,6 +31,7 @@ def test_a_long_ledger_is_recovered_from_a_snapshot_and_new_volumes_get_all_of_i
     bank = network(spec=SCRUBBED).busy()
     bank.write(3 * EVERY)
     _wait_for_snapshots_on_every_volume(bank)
+    old = bank.volumes()  # a fourth may be made as soon as the first node has ended
     bank.kill(*bank.trusted())
     awaiting = bank.wait_for_phase("AwaitingMembers")
     assert max(one.get("snapshot") or 0 for one in awaiting["attempt"]["candidates"]) >= EVERY
@@ -43,7 +44,7 @@ def test_a_long_ledger_is_recovered_from_a_snapshot_and_new_volumes_get_all_of_i
     bank.let_members_recover()
     _every_node_is_spared_the_beginning(bank)
     bank.check_every_node_gives_receipts()
-    assert [record["history"].get("backfill") for record in bank.records() if record["generation"] == 0] == [True]
+    assert [record["history"].get("backfill") for record in bank.records() if record["volume"] not in old] == [True]
     bank.check_nothing_is_missing()
 
 

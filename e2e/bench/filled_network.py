@@ -10,9 +10,6 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from ccf_operator.ccf.governance.actions import trigger_snapshot
-from ccf_operator.ccf.versions.capabilities import Capability, supports
-from ccf_operator.ccf.versions.version import version_or_none
 from ccf_operator.domain.nodes.volume_use import LEAST_GROWTH
 from e2e.bench.__main__ import remove, say
 from e2e.harness.client import lengthen_ledger
@@ -83,19 +80,14 @@ def open_with_ledger(network: Network, size: int, tx_count: int) -> None:
 
 
 def open_with_default_snapshots(network: Network, size: int) -> None:
-    """The same with the spec's defaults: the operator asks for a snapshot once the ledger is measured, and half of what
-    may follow one is written after that, as on an average day.
+    """The same with the spec's defaults, for a version whose primary the operator can ask for a snapshot.
 
-    Where a version has no endpoint to ask at, the members propose it, as an operator's member would.
+    It asks once the ledger is measured. Half of what may follow a snapshot is written after that, as on an average day.
     """
     growth = max(LEAST_GROWTH, size // 20)
     tail = min(growth, size) // 2
     fill_ledger(network.open(), size - tail)
     least = _written(network) - growth // ENTRY * 5 // 4
-    version = version_or_none((network.status().get("ccf") or {}).get("version"))
-    if version is None or not supports(version, Capability.SNAPSHOT_CREATION):
-        network.consortium.pass_actions(network.interface(network.primary()), [trigger_snapshot()])
-        network.write(5)
 
     def is_made(status: dict[str, Any]) -> bool:
         asked = tx_id((status.get("requestedSnapshot") or {}).get("committed") or "0.0")[1]

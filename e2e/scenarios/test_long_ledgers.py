@@ -44,7 +44,9 @@ def test_a_long_ledger_is_recovered_from_a_snapshot_and_new_volumes_get_all_of_i
     bank.let_members_recover()
     _every_node_is_spared_the_beginning(bank)
     bank.check_every_node_gives_receipts()
-    assert [record["history"].get("backfill") for record in bank.records() if record["volume"] not in old] == [True]
+    [new] = [record for record in bank.records() if record["volume"] not in old]
+    is_first_on_its_volume = new["generation"] == 0
+    assert bool(new["history"].get("backfill")) is is_first_on_its_volume
     bank.check_nothing_is_missing()
 
 

@@ -165,6 +165,7 @@ def test_a_joiner_whose_target_has_ended_is_named_beside_nodes_that_may_have_run
     history.settle()
     history.pass_time(130)
     history.settle()
+    assert history.status.required_action is not None
     assert history.status.required_action.command == f"kubectl -n default delete pod bank-0f1e2-{1 + unseen}"
     history.see_to_the_end(decides=True)
     check_whole(history)

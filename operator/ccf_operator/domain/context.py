@@ -182,6 +182,10 @@ class ReadOnlyContext:
         """Nodes whose end is not proven."""
         return (record for record in self.status.nodes if record.ended is None)
 
+    def joined_nodes(self) -> list[NodeRecord]:
+        """Those of them that have caught up with a primary, and that the operator does not stop."""
+        return [record for record in self.live_nodes() if record.joined_at is not None and record.stop is None]
+
     def service_nodes(self) -> list[NodeRecord]:
         """Nodes of the service on record, which no attempt in progress has made."""
         return [record for record in self.status.nodes if record.attempt is None]

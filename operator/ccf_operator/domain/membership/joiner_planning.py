@@ -51,8 +51,7 @@ def free_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
     """
     failures, wanted = context.status.join_failures, storage_digest(context.spec)
     full = failures.full_volume if failures is not None else None
-    joined = sum(record.joined_at is not None and record.stop is None for record in context.live_nodes())
-    lacks_no_node = context.status.attempt is None and joined >= context.spec.nodes
+    lacks_no_node = context.status.attempt is None and len(context.joined_nodes()) >= context.spec.nodes
     found = [
         volume
         for volume in unused_volumes(context)

@@ -13,7 +13,6 @@ from enum import Enum, auto
 from ccf_operator.api.node_status import NodeRecord, PodState, StopReason
 from ccf_operator.api.status import JoinFailures
 from ccf_operator.ccf.failure_log import refused_attestation
-from ccf_operator.ccf.states import StartupState
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import (
     PLACELESS,
@@ -37,7 +36,7 @@ from ccf_operator.domain.nodes.termination import (
     missing_bytes,
 )
 from ccf_operator.domain.nodes.unreported import unreported_end
-from ccf_operator.domain.quorum.service import ServiceView
+from ccf_operator.domain.quorum.service import ServiceView, is_pending
 
 ORPHANED_AFTER = timedelta(seconds=30)
 """How long the node it asks must have ended, and the configuration with it been in force: many times what an answer
@@ -212,9 +211,7 @@ def _has_target_ended(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 def waits_for_ended_target(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Whether a joiner says in this pass that it still waits, and the only node it asks has ended (CCF facts §7.1)."""
-    said = context.answers(record)
-    is_pending = said is not None and said.state is not None and said.state.state == StartupState.PENDING
-    return is_pending and _has_target_ended(context, record)
+    return is_pending(context, record) and _has_target_ended(context, record)
 
 
 def _is_orphaned(context: ReadOnlyContext, record: NodeRecord, observed: ServiceView) -> bool:
@@ -222,10 +219,10 @@ def _is_orphaned(context: ReadOnlyContext, record: NodeRecord, observed: Service
 
     Its configuration must be the only one in force, for as long; a node that is forgotten has ended.
     """
-    known, said = context.status.configuration, context.answers(record)
+    known = context.status.configuration
     if known is None or known.service != observed.key or known.pending or len(observed.configs) != 1:
         return False
-    if said is None or said.state is None or said.state.state != StartupState.PENDING or record.join_target is None:
+    if not is_pending(context, record) or record.join_target is None:
         return False
     target = context.status.node(record.join_target)
     since = [known.seen_at]

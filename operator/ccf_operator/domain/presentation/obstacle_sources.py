@@ -215,8 +215,7 @@ def _full_candidates(context: ReadOnlyContext) -> Iterator[Obstacle]:
 
 def _full_volumes(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Volumes that a node that is missing could be on, if there were room."""
-    joined = (record for record in context.live_nodes() if record.stop is None and record.joined_at is not None)
-    if len(list(joined)) >= context.spec.nodes:
+    if len(context.joined_nodes()) >= context.spec.nodes:
         return
     failures = context.status.join_failures
     if failures is not None and failures.full_volume is not None:

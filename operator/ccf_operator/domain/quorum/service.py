@@ -255,7 +255,7 @@ def possibly_trusted(
     ids = frozenset(r.node_id or f"name:{r.name}" for r in living)
     named = any(ids & nodes for testimony in observed.testimonies() for nodes in testimony.configurations)
     all_answer = all(_has_testified(context, observed, node) for node in known) and all(
-        _is_outside(context, r) for r in living
+        is_pending(context, r) for r in living
     )
     return frozenset() if all_answer and not named else ids
 
@@ -273,7 +273,8 @@ def _has_testified(context: ReadOnlyContext, observed: ServiceView, node: str) -
     return answers is not None and answers.consensus is not None
 
 
-def _is_outside(context: ReadOnlyContext, record: NodeRecord) -> bool:
+def is_pending(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Whether a joiner says in this pass that it still waits to be let in."""
     answers = context.answers(record)
     return answers is not None and answers.state is not None and answers.state.state == StartupState.PENDING
 

@@ -161,8 +161,8 @@ def are_join_failures_obsolete(context: ReadOnlyContext, left: NodesLeft) -> boo
     if failures is None or left.goes_back:
         return False
     if not left.old:
-        joined = sum(record.joined_at is not None and record.stop is None for record in context.live_nodes())
-        return joined >= context.spec.nodes or failures.spec_digest not in (None, pod_spec_digest(context.spec))
+        lacks_no_node = len(context.joined_nodes()) >= context.spec.nodes
+        return lacks_no_node or failures.spec_digest not in (None, pod_spec_digest(context.spec))
     before = _about_these(context, left.old)
     return before is not None and _goes_on(context, before) and _is_resumed(context, before)
 
@@ -170,7 +170,7 @@ def are_join_failures_obsolete(context: ReadOnlyContext, left: NodesLeft) -> boo
 def updated_rollout(context: ReadOnlyContext, observed: ServiceView, left: NodesLeft) -> Update[RolloutStatus | None]:
     """The rollout on record, as it stands with these nodes left to replace; a new one where that is about others."""
     before, old = context.status.rollout, left.old
-    done = sum(r.joined_at is not None and r.stop is None and r not in old for r in context.live_nodes())
+    done = sum(record not in old for record in context.joined_nodes())
     numbers = {"total": context.spec.nodes, "done": max(0, min(done, context.spec.nodes - len(old)))}
     if before is not None and left.goes_back:  # even if the last of the old nodes has ended meanwhile
         return Update(before.model_copy(update={**numbers, "drained_machines": drained_machines(context)}))

@@ -23,12 +23,12 @@ from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long, i
 from ccf_operator.domain.spec_digests import pod_spec_digest, revision_settings
 
 
-def known_revision(context: ReadOnlyContext, record: NodeRecord) -> Revision | None:
-    """What a node is made of; of one of an earlier operator, what the spec wants while it is the one it was planned
-    from."""
+def inferred_revision(context: ReadOnlyContext, record: NodeRecord) -> Revision | None:
+    """What a node is made of whose record does not say so: what the spec wants, while it is the one the node was
+    planned from. None of any other node."""
     if None in (record.revision, record.image) and record.spec_digest == pod_spec_digest(context.spec):
         return wanted_revision(context)
-    return revision_of(record)
+    return None
 
 
 def wanted_revision(context: ReadOnlyContext) -> Revision:
@@ -48,7 +48,7 @@ def updated_current_revision(context: ReadOnlyContext) -> CurrentRevision | None
     before = context.status.current_revision
     if before is not None and before.digest == context.revision:
         return before
-    if {r.revision for r in context.live_nodes() if r.joined_at is not None and r.stop is None} != {context.revision}:
+    if {record.revision for record in context.joined_nodes()} != {context.revision}:
         return before
     return CurrentRevision(**wanted_revision(context).model_dump(), settings=revision_settings(context.spec))
 

@@ -28,7 +28,7 @@ from ccf_operator.domain.rollout.progress import (
     suspended_rollout,
     updated_rollout,
 )
-from ccf_operator.domain.rollout.revisions import known_revision, updated_current_revision, volumes_to_set_aside
+from ccf_operator.domain.rollout.revisions import inferred_revision, updated_current_revision, volumes_to_set_aside
 from ccf_operator.domain.rollout.unhealthy_nodes import judge_health
 
 
@@ -47,7 +47,7 @@ def _update_rollout(context: Context, service: ServiceView) -> RolloutPlan:
         status.rollout = suspended_rollout(context)
         return RolloutPlan()
     for record in context.live_nodes():
-        if (made_of := known_revision(context, record)) is not None:
+        if (made_of := inferred_revision(context, record)) is not None:
             record.image, record.entrypoint, record.revision = made_of.image, made_of.command, made_of.digest
     for record, unhealthy in judge_health(context, service):
         record.unhealthy = unhealthy

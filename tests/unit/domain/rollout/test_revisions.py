@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.node_status import NodeRecord
-from ccf_operator.domain.rollout.revisions import is_to_be_replaced, known_revision, nodes_to_replace
+from ccf_operator.domain.rollout.revisions import inferred_revision, is_to_be_replaced, nodes_to_replace
 from ccf_operator.domain.spec_digests import pod_spec_digest, revision_digest
 from unit.domain.given import at, claim, context, made_of, quorum, record, spec, status, view, volume
 
@@ -43,8 +43,8 @@ def test_nodes_of_an_earlier_operator_are_known_by_the_spec_they_were_planned_fr
     same = made_of("a", revision=None, spec_digest=pod_spec_digest(spec()))
     other = made_of("b", revision=None, spec_digest="of another")
     ctx = context(status(same, other))
-    known = [known_revision(ctx, one) for one in ctx.live_nodes()]
-    assert [it.digest for it in known if it is not None] == [revision_digest(spec()), None]
+    known = [inferred_revision(ctx, one) for one in ctx.live_nodes()]
+    assert [it.digest if it is not None else None for it in known] == [revision_digest(spec()), None]
 
 
 @pytest.mark.parametrize(

@@ -44,7 +44,7 @@ class Carried:
 
         def run() -> None:
             listens.wait()
-            for _ in range(self.senders):
+            for _ in range(self.senders if port else 0):
                 try:
                     send(self.source, 0, self.known, ("127.0.0.1", port[0]), self.on_file)
                     break
@@ -58,4 +58,5 @@ class Carried:
         try:
             return receiver.receive(request, generation)
         finally:
+            listens.set()  # a receiver that fails before it listens would leave the sender waiting for ever
             sender.join()

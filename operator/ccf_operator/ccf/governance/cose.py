@@ -1,10 +1,8 @@
 """COSE_Sign1 as CCF's governance takes it: tagged, payload attached, ECDSA (CCF facts §6.1; RFC 9052).
 
-Written with cbor2 alone. A key in an HSM needs a message in two steps, its bytes before the signature and the whole
-after it; `cwt` signs in one. With a key class of our own that keeps the bytes in a first pass and returns the signature
-in a second it makes the same messages, in as many lines, of modules that it does not export. It costs two packages more
-in the image and the plugin, which `stage` would import at the start of every node. And it takes a message for sound
-after which other bytes follow (cwt 3.3.0).
+Here is what `cwt` (3.3.0), which signs with a key that is at hand (`signing`), does not do. A key in an HSM needs a
+message in two steps, its bytes before the signature and the whole after it. And what is read from a ledger must end
+where its message ends: `cwt` takes one for sound after which other bytes follow.
 """
 
 from __future__ import annotations
@@ -87,22 +85,21 @@ def to_sign(payload: bytes, key: ec.EllipticCurvePublicKey, key_id: bytes, heade
     in order.
 
     Raises ValueError if the key's curve is none that CCF takes (P-256, P-384, P-521)."""
-    algorithm, _ = _curve(key)
-    protected: dict[int | str, Value] = {ALGORITHM: algorithm, KEY_ID: key_id}
+    return ToSign(cbor2.dumps(protected_header(key, key_id, header)), payload)
+
+
+def protected_header(
+    key: ec.EllipticCurvePublicKey, key_id: bytes, header: Mapping[str, Value]
+) -> dict[int | str, Value]:
+    """Algorithm and key id, then the text-labelled parameters. Raises ValueError as `to_sign` does."""
+    protected: dict[int | str, Value] = {ALGORITHM: _curve(key)[0], KEY_ID: key_id}
     protected.update(header)
-    return ToSign(cbor2.dumps(protected), payload)
+    return protected
 
 
 def assemble(message: ToSign, signature: bytes) -> bytes:
     """The signed message. `signature`: r and s side by side, each as long as the curve's order."""
     return cbor2.dumps(cbor2.CBORTag(_SIGN1, [message.protected, {}, message.payload, signature]))
-
-
-def sign1(payload: bytes, key: ec.EllipticCurvePrivateKey, key_id: bytes, header: Mapping[str, Value]) -> bytes:
-    """The message, signed at once. Raises ValueError as `to_sign` does."""
-    message = to_sign(payload, key.public_key(), key_id, header)
-    der = key.sign(message.sig_structure, ec.ECDSA(digest_of(key.public_key())))
-    return assemble(message, side_by_side(der, key.public_key()))
 
 
 def digest_of(key: ec.EllipticCurvePublicKey) -> hashes.HashAlgorithm:

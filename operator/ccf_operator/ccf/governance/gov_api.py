@@ -41,8 +41,8 @@ from ccf_operator.ccf.governance.actions import (
     trigger_recovery_shares_refresh,
     trigger_snapshot,
 )
-from ccf_operator.ccf.governance.cose import sign1
 from ccf_operator.ccf.governance.messages import NO, YES, Action, Message, Request
+from ccf_operator.ccf.governance.signing import sign1
 from ccf_operator.ccf.states import TransactionStatus, VotingState
 from ccf_operator.ccf.versions import GOVERNANCE_API
 

@@ -1,12 +1,15 @@
 from __future__ import annotations
 
+from itertools import count
+
 import pytest
 from cryptography.hazmat.primitives.asymmetric import ec
 from pycose.keys.curves import P256, P384, P521
 from pycose.keys.ec2 import EC2Key
 from pycose.messages.sign1message import Sign1Message
 
-from ccf_operator.ccf.governance.cose import Value, assemble, digest_of, is_signed_by, side_by_side, sign1, to_sign
+from ccf_operator.ccf.governance.cose import Value, assemble, digest_of, is_signed_by, read_sign1, side_by_side, to_sign
+from ccf_operator.ccf.governance.signing import sign1
 
 HEADER: dict[str, Value] = {"text": "väl", "bytes": b"\x00", "small": 3, "negative": -70000, "big": 1_800_000_000}
 
@@ -33,6 +36,14 @@ def test_a_published_library_verifies_and_reads_it(curve: ec.EllipticCurve, name
     assert not message.verify_signature()
 
 
+@pytest.mark.parametrize("curve", [ec.SECP256R1(), ec.SECP384R1(), ec.SECP521R1()], ids=lambda curve: curve.name)
+def test_a_key_whose_numbers_begin_with_zeros_signs(curve: ec.EllipticCurve) -> None:
+    keys = (ec.derive_private_key(number, curve) for number in count(1))
+    key = next(it for it in keys if it.public_key().public_numbers().x.bit_length() <= curve.key_size - 8)
+    signed = read_sign1(sign1(b"payload", key, b"key id", HEADER))
+    assert is_signed_by(key.public_key(), to_sign(b"payload", key.public_key(), b"key id", HEADER), signed.signature)
+
+
 def test_a_curve_ccf_does_not_take() -> None:
     with pytest.raises(ValueError, match="secp256k1"):
         sign1(b"", ec.generate_private_key(ec.SECP256K1()), b"", {})
@@ -48,6 +59,8 @@ def test_a_signature_made_elsewhere_makes_the_same_kind_of_message(curve: ec.Ell
     assert side_by_side(signature, key.public_key()) == signature
     decoded = Sign1Message.decode(assemble(message, signature))
     assert (decoded.payload, decoded.signature) == (b"payload", signature)
+    at_once = sign1(b"payload", key, b"key id", HEADER)
+    assert assemble(message, at_once[-len(signature) :]) == at_once
 
 
 def test_signatures_of_another_key_another_message_or_another_length_are_not_ones() -> None:

@@ -1,0 +1,25 @@
+"""Signing a member's message with a key that is at hand, by `cwt`, as the tools of CCF 7 do.
+
+Apart from `cose`, which every node's `stage` imports to read its ledger, and would wait for the library.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
+from cwt import COSE, COSEKey
+
+from ccf_operator.ccf.governance.cose import Value, protected_header
+
+
+def sign1(payload: bytes, key: ec.EllipticCurvePrivateKey, key_id: bytes, header: Mapping[str, Value]) -> bytes:
+    """The tagged COSE_Sign1. `header` holds the text-labelled protected parameters, in order.
+
+    Raises ValueError if the key's curve is none that CCF takes (P-256, P-384, P-521).
+    """
+    # `cwt` passes on labels that it does not know only where the first of all is a number.
+    protected = protected_header(key.public_key(), key_id, header)
+    signer = COSEKey.from_pem(key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()))
+    return bytes(COSE.new().encode_and_sign(payload, signer, protected))

@@ -33,6 +33,13 @@ def choice_token(uid: str, attempt: Attempt, assessment: LossAssessment) -> str:
     return f"{attempt_token(uid, attempt)}-{_digest(what, assessment.canonical())}"
 
 
+def earlier_choice_token(uid: str, attempt: Attempt) -> str:
+    """What earlier versions of the operator showed for the same choice: they digested the loss as it was worded."""
+    best = best_candidate(attempt)
+    what = [best.volume, str(best.tx_id)] if best is not None else []
+    return f"{attempt_token(uid, attempt)}-{_digest(*what, *attempt.possible_loss)}"
+
+
 def two_services_token(uid: str, attempt: Attempt, recovered: str) -> str:
     """Stands for the choice between the service being recovered, which has come back, and the recovered one."""
     return f"{attempt_token(uid, attempt)}-{_digest('two services', recovered)}"

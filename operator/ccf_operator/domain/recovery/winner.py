@@ -21,7 +21,7 @@ from ccf_operator.domain.recovery.data_loss import assess_data_loss, assess_ledg
 from ccf_operator.domain.recovery.fencing import is_next_node_awaited
 from ccf_operator.domain.recovery.loss_assessment import LossAssessment
 from ccf_operator.domain.recovery.ranking import best_candidate, surpassed_candidates
-from ccf_operator.domain.recovery.tokens import choice_token
+from ccf_operator.domain.recovery.tokens import choice_token, earlier_choice_token
 from ccf_operator.domain.recovery.transitions import AttemptState
 
 
@@ -94,18 +94,11 @@ def choose(context: ReadOnlyContext, assessment: LossAssessment) -> Choice:
 
 
 def _is_approved(context: ReadOnlyContext, assessment: LossAssessment) -> bool:
-    """Whether a person has approved this very choice.
-
-    The token of an earlier version of the operator is made otherwise: then what stood beside it must be the same.
-    """
-    attempt = context.attempt
-    approval, best = attempt.approval, best_candidate(attempt)
-    if approval is None:
+    """Whether a person has approved this very choice, be it before the operator was upgraded."""
+    uid, attempt = context.uid, context.attempt
+    if attempt.approval is None:
         return False
-    if approval.token == choice_token(context.uid, attempt, assessment):
-        return True
-    given = (approval.volume, approval.tx_id, approval.possible_loss)
-    return best is not None and given == (best.volume, best.tx_id, attempt.possible_loss)
+    return attempt.approval.token in (choice_token(uid, attempt, assessment), earlier_choice_token(uid, attempt))
 
 
 def _opened_unseen(context: ReadOnlyContext) -> PriorNetwork | None:

@@ -2,7 +2,7 @@ from __future__ import annotations
 
 import pytest
 
-from ccf_operator.api.attempt_status import Attempt, AttemptPhase, AttemptResult, CandidateResult, Winner
+from ccf_operator.api.attempt_status import Approval, Attempt, AttemptPhase, AttemptResult, CandidateResult, Winner
 from ccf_operator.api.decision import Action
 from ccf_operator.api.status import Phase
 from ccf_operator.domain.recovery.ranking import best_candidate
@@ -138,6 +138,24 @@ def test_an_approval_that_was_awaited_before_an_upgrade_is_good_after_it() -> No
     world.decide(Action.APPROVE, attempt.token)
     world.settle()
     assert approved_loss(world) == attempt.possible_loss
+
+
+def test_an_approval_of_something_else_is_not_good_for_being_worded_alike() -> None:
+    world = lost()
+    attempt = awaiting(world)
+    best = best_candidate(attempt)
+    assert best is not None
+    attempt.approval = Approval(
+        decision="earlier",
+        uid="uid-earlier",
+        token=f"{attempt_token(UID, attempt)}-00000000",
+        at=world.now,
+        volume=best.volume,
+        tx_id=best.tx_id,
+        possible_loss=attempt.possible_loss,
+    )
+    world.settle()
+    assert awaiting(world).winner is None
 
 
 def test_a_decision_is_not_good_for_the_next_attempt() -> None:

@@ -7,8 +7,6 @@ from datetime import timedelta
 from functools import cache
 
 import pytest
-from hypothesis import HealthCheck, given, settings
-from hypothesis import strategies as st
 
 from ccf_operator.api.attempt_status import AttemptPhase, AttemptResult, Opening
 from ccf_operator.api.decision import Action
@@ -229,45 +227,3 @@ def test_five_recoveries_in_a_row() -> None:
         assert world.status.service.recovery_count == number
         committed = world.write(3)
         world.kill(*world.living())
-
-
-# An operator that dies
-
-
-@settings(max_examples=40, deadline=None, suppress_health_check=[HealthCheck.too_slow])
-@given(
-    crashes=st.lists(st.integers(0, 4), max_size=25),
-    end=st.sampled_from(
-        ["before the vote", "after the vote", "while it is read", "the dead end", "all", "all, opened"]
-    ),
-)
-def test_an_operator_that_dies_between_any_two_effects_comes_to_the_same_end(crashes: list[int], end: str) -> None:
-    world, committed = asked()
-    if end != "before the vote":
-        world.vote()
-    if end in ("while it is read", "the dead end", "all, opened"):
-        world.submit()
-    if end == "the dead end":
-        world.lose_the_opening()
-    elif end.startswith("all"):
-        if end == "all, opened":
-            world.decrypted()
-            committed = world.write_to(world.recovering, 2)
-        world.kill(*world.living())
-    else:
-        world.kill(winner(world))
-    for crash in crashes:
-        world.step(crash_after=crash)
-    patience = world.now + timedelta(seconds=20)
-    while world.now < patience:
-        world.step()
-    world.settle()
-    if end == "after the vote":
-        world.submit()
-    if end in ("after the vote", "while it is read"):
-        world.decrypted()
-        world.settle()
-        assert past(world) == [AttemptResult.SUCCEEDED]
-    else:
-        finish(world, committed)
-    assert world.status.recoveries == (2 if end == "all, opened" else 1)

@@ -13,6 +13,7 @@ import pytest
 from ccf_operator.backup.object_store import PART, Corrupted, StoreFailed, open_store
 from ccf_operator.backup.restoring import NotRestored, restore
 from ccf_operator.contract.backup_order import Location
+from ccf_operator.model.txid import TxID
 from integration.bucket import BUCKET, KEY, SECRET, serving_bucket
 from unit.backup.copies import copy, order, wanted
 from unit.stage.volumes import silent, with_snapshots
@@ -43,7 +44,7 @@ def test_a_ledger_is_copied_to_a_bucket_and_read_back(location: Location, creden
     with_snapshots(tmp_path / "volume")
     store = open_store(location, credentials)
     report = copy(tmp_path / "volume", store, order("first"))
-    assert (report.tx_id, report.verified, report.problem) == ("2.167", True, None)
+    assert (report.tx_id, report.verified, report.problem) == (TxID(2, 167), True, None)
     assert copy(tmp_path / "volume", store, order("second")).sent_bytes == 0
     again = copy(tmp_path / "volume", store, order("first", backup_uid="another"))
     assert "another backup first" in (again.problem or "")

@@ -10,6 +10,7 @@ import pytest
 from ccf_operator.backup.__main__ import main
 from ccf_operator.contract.backup_order import Location, dump_order
 from ccf_operator.contract.backup_report import BackupReport, Failure, parse_report
+from ccf_operator.model.txid import TxID
 from integration.bucket import BUCKET, KEY, SECRET, serving_bucket
 from integration.faulty_store import FaultyStore, cut, faulty, refuse
 from unit.backup.copies import order
@@ -85,7 +86,7 @@ def test_the_next_try_goes_on_where_a_store_failed(
     already = set(store.stored)
     assert len(already) >= 2
     made = copier.run()
-    assert (made.tx_id, made.verified) == ("2.167", True)
+    assert (made.tx_id, made.verified) == (TxID(2, 167), True)
     assert 0 < made.sent_bytes < made.bytes
     assert len(store.stored) == len(set(store.stored))
 

@@ -11,7 +11,7 @@ from enum import StrEnum
 from pydantic import Field
 
 from ccf_operator.api.backup_location import Destination
-from ccf_operator.api.base import ApiModel, Moment, StatusModel
+from ccf_operator.api.base import ApiModel, Moment, RecordedTxID, StatusModel
 from ccf_operator.api.decision import NetworkName
 from ccf_operator.api.references import ObjectName
 from ccf_operator.api.status import Condition
@@ -134,7 +134,7 @@ class CCFBackupStatus(StatusModel):
     conditions: list[Condition] = Field(
         default_factory=list, description="Complete: the copy is there. Verified: it was read back, and is whole."
     )
-    tx_id: str | None = Field(default=None, alias="txID", description="The last transaction in it.")
+    tx_id: RecordedTxID | None = Field(default=None, alias="txID", description="The last transaction in it.")
     recovery_count: int | None = Field(default=None, description="CCF's count of recoveries of the service by then.")
     service_key: str | None = Field(default=None, description="SHA-256 of the service's public key (DER), hex.")
     first_service_key: str | None = Field(default=None, description="The same of the service that began the ledger.")

@@ -69,7 +69,7 @@ def verify_volume(volume: Path, generation: int, say: Say) -> BackupReport:
     if not survey.sound or not survey.opened:
         return BackupReport(verified=False, problem="; ".join(survey.problems) or "it shows no service that was open")
     return BackupReport(
-        tx_id=str(survey.last_signed),
+        tx_id=survey.last_signed,
         recovery_count=survey.recovery_count or 0,
         service_key=survey.service_key,
         first_service_key=survey.first_service_key,
@@ -81,7 +81,7 @@ def verify_volume(volume: Path, generation: int, say: Say) -> BackupReport:
 def describe_backup(manifest: Manifest) -> BackupReport:
     """What a backup holds, by its manifest."""
     return BackupReport(
-        tx_id=str(manifest.tx_id),
+        tx_id=manifest.tx_id,
         manifest_digest=digest_manifest(manifest),
         recovery_count=manifest.recovery_count,
         service_key=key_fingerprint(manifest.services[-1].certificate),

@@ -6,6 +6,8 @@ import json
 from dataclasses import asdict, dataclass
 from enum import StrEnum
 
+from ccf_operator.model.txid import TxID
+
 _LIMIT = 400
 MOST_REMOVED = 20
 """Backups that one report can name: a termination message has 4096 bytes."""
@@ -32,7 +34,7 @@ class BackupReport:
     backup, `sent_bytes` what had to be sent for it. `removed`: backups that the schedule's retention has ended.
     """
 
-    tx_id: str | None = None
+    tx_id: TxID | None = None
     recovery_count: int = 0
     service_key: str | None = None
     first_service_key: str | None = None
@@ -49,7 +51,10 @@ class BackupReport:
 def dump_report(report: BackupReport) -> str:
     """The report as JSON, short enough for a termination message."""
     short = {name: text[:_LIMIT] for name in ("problem", "damage") if (text := getattr(report, name)) is not None}
-    return json.dumps({**asdict(report), **short, "removed": report.removed[:MOST_REMOVED]}, separators=(",", ":"))
+    tx_id = str(report.tx_id) if report.tx_id is not None else None
+    return json.dumps(
+        {**asdict(report), **short, "tx_id": tx_id, "removed": report.removed[:MOST_REMOVED]}, separators=(",", ":")
+    )
 
 
 def parse_report(text: str) -> BackupReport | None:
@@ -57,6 +62,7 @@ def parse_report(text: str) -> BackupReport | None:
     try:
         found = json.loads(text)
         failure = Failure(found["failure"]) if found.get("failure") else None
-        return BackupReport(**{**found, "failure": failure, "removed": tuple(found["removed"])})
+        tx_id = TxID.parse(found["tx_id"]) if found.get("tx_id") else None
+        return BackupReport(**{**found, "tx_id": tx_id, "failure": failure, "removed": tuple(found["removed"])})
     except (ValueError, KeyError, TypeError, RecursionError):
         return None

@@ -18,6 +18,7 @@ from ccf_operator.ccf.ledger.files import read_lineage
 from ccf_operator.contract.backup_order import Retention
 from ccf_operator.contract.backup_report import dump_report
 from ccf_operator.model.identity import key_fingerprint
+from ccf_operator.model.txid import TxID
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.scan import scan_volume
 from ccf_operator.stage.surveying import survey_and_remember
@@ -36,7 +37,7 @@ def volume(tmp_path: Path) -> Path:
 def test_all_that_is_committed_is_copied_and_read_back(volume: Path, tmp_path: Path) -> None:
     before, store = fingerprints(volume), store_in(tmp_path / "store")
     report = copy(volume, store, order("first"))
-    assert (report.tx_id, report.verified, report.problem) == ("2.167", True, None)
+    assert (report.tx_id, report.verified, report.problem) == (TxID(2, 167), True, None)
     assert report.sent_bytes == report.bytes > 0
     made = store.manifest("first")
     assert {one.name for one in made.chunks} == COMMITTED
@@ -245,7 +246,7 @@ def test_rot_that_an_earlier_backup_has_sent_is_not_handed_on(rotten: Path, tmp_
 
 def test_a_chunk_that_nobody_closes_is_not_waited_for_for_ever(volume: Path, tmp_path: Path) -> None:
     awaiting = order("first", awaited_seqno=168, progress_deadline=0.1)
-    assert copy(volume, store_in(tmp_path / "store"), awaiting).tx_id == "2.167"
+    assert copy(volume, store_in(tmp_path / "store"), awaiting).tx_id == TxID(2, 167)
 
 
 def test_a_copy_that_does_not_read_back_is_no_backup(volume: Path, tmp_path: Path) -> None:

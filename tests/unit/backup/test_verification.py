@@ -12,6 +12,7 @@ import pytest
 
 from ccf_operator.backup.manifest import digest_manifest, load
 from ccf_operator.backup.verification import verify_stored, verify_volume
+from ccf_operator.model.txid import TxID
 from contract.sandbox import FIXTURES
 from unit.backup.copies import copy, order, store_in
 from unit.stage.volumes import fingerprints, silent, with_snapshots
@@ -43,7 +44,7 @@ def test_what_has_happened_to_it_is_named(tmp_path: Path, harm: Callable[[Path],
     with_snapshots(tmp_path / "volume")
     copy(tmp_path / "volume", store := store_in(tmp_path / "store"), order("first"))
     whole = verify_stored(store, "first", tmp_path / "scratch", silent)
-    assert (whole.verified, whole.tx_id) == (True, "2.167")
+    assert (whole.verified, whole.tx_id) == (True, TxID(2, 167))
     harm(tmp_path / "store")
     before = fingerprints(tmp_path / "store")
     damaged = verify_stored(store, "first", tmp_path / "scratch", silent)

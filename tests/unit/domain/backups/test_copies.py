@@ -13,6 +13,7 @@ from ccf_operator.domain.backups.conditions import FAILURES, is_finished
 from ccf_operator.domain.backups.lifecycle import backup_events, record_refusal
 from ccf_operator.domain.backups.plan import BackupPlan, StartCopier
 from ccf_operator.domain.observation import ContainerView
+from ccf_operator.model.txid import TxID
 from unit.domain.backups.given import backup_pod, condition, decide, network, serving
 from unit.domain.given import START, at, spec
 
@@ -43,17 +44,17 @@ def test_a_recovery_comes_first_and_costs_the_backup_no_attempt() -> None:
 
 
 def test_what_the_pod_says_is_in_the_status() -> None:
-    said = BackupReport("2.90", 1, "key", bytes=100, sent_bytes=10, verified=True)
+    said = BackupReport(TxID(2, 90), 1, "key", bytes=100, sent_bytes=10, verified=True)
     plan = decide(CCFBackupStatus(attempts=1), backup_pod(dump_report(said)))
     assert condition(plan) == ("True", "Copied")
     assert condition(plan, BackupCondition.VERIFIED) == ("True", "Whole")
-    assert (plan.status.tx_id, plan.status.bytes, plan.status.sent_bytes) == ("2.90", 100, 10)
+    assert (plan.status.tx_id, plan.status.bytes, plan.status.sent_bytes) == (TxID(2, 90), 100, 10)
     assert plan.delete
     assert decide(plan.status) == BackupPlan(plan.status)
 
 
 def test_a_copy_that_does_not_read_is_there_and_damaged() -> None:
-    said = BackupReport("2.90", verified=False, problem="ledger_1-42.committed is gone")
+    said = BackupReport(TxID(2, 90), verified=False, problem="ledger_1-42.committed is gone")
     plan = decide(CCFBackupStatus(attempts=1), backup_pod(dump_report(said), code=1))
     assert condition(plan) == ("True", "Copied")
     assert condition(plan, BackupCondition.VERIFIED) == ("False", "Damaged")
@@ -105,7 +106,7 @@ def test_a_pod_that_is_refused_counts_as_one_that_has_failed() -> None:
 
 
 def test_events_tell_of_what_ended_and_of_each_failure() -> None:
-    said = BackupReport("2.90", 1, "key", bytes=100, sent_bytes=10, verified=True)
+    said = BackupReport(TxID(2, 90), 1, "key", bytes=100, sent_bytes=10, verified=True)
     copying = CCFBackupStatus(attempts=1)
     done = decide(copying, backup_pod(dump_report(said))).status
     assert [one.reason for one in backup_events(copying, done)] == ["Copied", "Whole"]

@@ -10,11 +10,12 @@ from ccf_operator.api.status import Phase
 from ccf_operator.contract.backup_report import BackupReport, Failure, dump_report
 from ccf_operator.domain.backups.lifecycle import backup_events, record_refusal
 from ccf_operator.domain.backups.plan import BackupPlan, StartVerifier
+from ccf_operator.model.txid import TxID
 from unit.domain.backups.given import WANTED, backup_pod, condition, decide, network
 from unit.domain.given import at
 
 WEEK = 7 * 86400
-WHOLE = BackupReport("2.90", 1, "key", manifest_digest="as made", bytes=100, verified=True)
+WHOLE = BackupReport(TxID(2, 90), 1, "key", manifest_digest="as made", bytes=100, verified=True)
 
 
 def made() -> CCFBackupStatus:
@@ -49,7 +50,7 @@ def test_when_a_backup_is_read_again(options: dict[str, str], asked: str | None,
     [
         (WHOLE, ("True", "Whole")),
         (BackupReport(verified=False, problem="ledger_1-42.committed is gone"), ("False", "Damaged")),
-        (replace(WHOLE, tx_id="2.42"), ("False", "Damaged")),
+        (replace(WHOLE, tx_id=TxID(2, 42)), ("False", "Damaged")),
         (replace(WHOLE, service_key="another"), ("False", "Damaged")),
         (replace(WHOLE, manifest_digest="another"), ("False", "Damaged")),
     ],
@@ -58,7 +59,7 @@ def test_when_a_backup_is_read_again(options: dict[str, str], asked: str | None,
 def test_what_is_read_must_be_what_was_copied(report: BackupReport, verdict: tuple[str, str]) -> None:
     plan = read_back(made(), report)
     assert condition(plan, BackupCondition.VERIFIED) == verdict
-    assert (plan.status.tx_id, plan.status.service_key, plan.status.verified_at) == ("2.90", "key", at(WEEK))
+    assert (plan.status.tx_id, plan.status.service_key, plan.status.verified_at) == (TxID(2, 90), "key", at(WEEK))
     assert len(plan.delete) == 1
     assert decide(plan.status, *plan.delete, now=2 * WEEK - 1) == plan, "an operator that ended before the pod went"
 

@@ -10,6 +10,7 @@ from ccf_operator.contract.backup_report import BackupReport, dump_report
 from ccf_operator.domain.backups.lifecycle import record_refusal
 from ccf_operator.domain.backups.plan import BackupPlan, StartVerifier, TakeSnapshot
 from ccf_operator.domain.observation import VolumeSnapshotView
+from ccf_operator.model.txid import TxID
 from unit.domain.backups.given import backup_pod, condition, decide, network
 from unit.domain.given import at, spec
 
@@ -65,8 +66,8 @@ def test_how_far_it_reaches_is_known_once_it_is_read() -> None:
     begun = decide(plan_with(READY).status, spec=TO_SNAPSHOT, volume_snapshot=READY)
     assert condition(begun, BackupCondition.VERIFIED) == ("Unknown", "NotRead")
     assert isinstance(begun.create, StartVerifier)
-    reader = backup_pod(dump_report(BackupReport("2.90", 0, "key", verified=True)), name=begun.create.pod)
+    reader = backup_pod(dump_report(BackupReport(TxID(2, 90), 0, "key", verified=True)), name=begun.create.pod)
     read = decide(begun.status, reader, spec=TO_SNAPSHOT, volume_snapshot=READY)
-    assert (read.status.tx_id, condition(read, BackupCondition.VERIFIED)) == ("2.90", ("True", "Whole"))
+    assert (read.status.tx_id, condition(read, BackupCondition.VERIFIED)) == (TxID(2, 90), ("True", "Whole"))
     deleted = decide(read.status, spec=TO_SNAPSHOT, verify_request="again")
     assert (deleted.create, condition(deleted, BackupCondition.VERIFIED)) == (None, ("False", "Damaged"))

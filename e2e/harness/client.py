@@ -163,7 +163,7 @@ def lengthen_ledger(interface: NodeInterface, entries: int, size: int) -> None:
         async with aiohttp.ClientSession(f"https://{address}", connector=trusted, raise_for_status=True) as http:
             await asyncio.gather(*(one_after_the_other(http) for _ in range(AT_ONCE)))
 
-    with interface.reach.to(interface.kubectl, interface.pod, CLIENT_PORT) as address:
+    with interface.connectivity.to(interface.kubectl, interface.pod, CLIENT_PORT) as address:
         asyncio.run(write(address))
 
 
@@ -198,5 +198,5 @@ def _converse(interface: NodeInterface, talk: Callable[[Journal], Awaitable[T]])
         async with connect(interface, address) as journal:
             return await talk(journal)
 
-    with interface.reach.to(interface.kubectl, interface.pod, CLIENT_PORT) as address:
+    with interface.connectivity.to(interface.kubectl, interface.pod, CLIENT_PORT) as address:
         return asyncio.run(conversation(address))

@@ -47,7 +47,7 @@ class NodeInterface:
     """One node's client interface: where it is, what it is called, and the service certificate it must prove."""
 
     kubectl: Kubectl
-    reach: Connectivity
+    connectivity: Connectivity
     pod: str
     server_name: str
     service_certificate: str
@@ -69,7 +69,7 @@ class NodeInterface:
             ) as client:
                 return await talk(client)
 
-        with self.reach.to(self.kubectl, self.pod, CLIENT_PORT) as address:
+        with self.connectivity.to(self.kubectl, self.pod, CLIENT_PORT) as address:
             return asyncio.run(conversation(address))
 
 

@@ -70,7 +70,7 @@ class Environment:
     def in_namespace(self, namespace: str) -> Setting:
         """The setting for a network in this namespace."""
         s = self.setting
-        return Setting(s.kubectl.within(namespace), s.reach, s.faults, s.image, s.command, s.cluster_domain)
+        return Setting(s.kubectl.within(namespace), s.connectivity, s.faults, s.image, s.command, s.cluster_domain)
 
     @property
     def operator(self) -> Operator:

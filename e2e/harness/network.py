@@ -26,7 +26,7 @@ class Setting:
     """What a network runs on: the cluster, the CCF image, and how to break things."""
 
     kubectl: Kubectl
-    reach: Connectivity
+    connectivity: Connectivity
     faults: Faults
     image: str
     command: Sequence[str] = ()
@@ -252,7 +252,7 @@ class Network:
         chosen = pod or (self.serving() or self.trusted())[0]
         host = f"{chosen}.{self.name}-nodes.{self.kubectl.namespace}.svc.{self.setting.cluster_domain}"
         known = certificate or self.identity()["service_cert.pem"]
-        return NodeInterface(self.kubectl, self.setting.reach, chosen, host, known)
+        return NodeInterface(self.kubectl, self.setting.connectivity, chosen, host, known)
 
     def interfaces(self) -> list[NodeInterface]:
         """The client interfaces of all nodes that may serve, under the published certificate."""

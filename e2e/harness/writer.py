@@ -104,7 +104,7 @@ class Writer:
         if interface.service_certificate != self._service:
             self._service = interface.service_certificate
             self._pending.clear()  # of a service that is no more: nobody has said that they were committed
-        with interface.reach.to(interface.kubectl, interface.pod, CLIENT_PORT) as address:
+        with interface.connectivity.to(interface.kubectl, interface.pod, CLIENT_PORT) as address:
             async with connect(interface, address, TIMEOUT) as journal:
                 while not self._stopped.is_set():
                     number = next(numbers)

@@ -32,7 +32,7 @@ def test_from_nothing_to_open_through_a_loss_that_needs_approval_to_open_again(
     for name in ("alice", "carol"):
         at.member(name, "ack")
     at.elsewhere("bob", "ack")
-    at.member("alice", "open", "--reach", "forward")
+    at.member("alice", "open", "--connectivity", "forward")
     at.elsewhere("bob", "open")
     bank.wait_for("every node serves", lambda s: s["phase"] == "Running" and s["readyNodes"] == "3/3")
     known = tmp_path / "service_cert.pem"
@@ -72,7 +72,7 @@ def test_from_nothing_to_open_through_a_loss_that_needs_approval_to_open_again(
     at.elsewhere("bob", "submit-share", "--enc-key", at.file("bob", "enc_privk"))
     told = bank.wait_for("all are told of bob's share", lambda s: "at" in _shares(s))
     assert _shares(told)["reportedBy"] == ["bob"]
-    at.member("carol", "submit-share", "--enc-key", at.file("carol", "enc_privk"), "--reach", "forward")
+    at.member("carol", "submit-share", "--enc-key", at.file("carol", "enc_privk"), "--connectivity", "forward")
     bank.wait_for_recovered()
     assert "both disks are gone" in at.ccf("recovery", "history", "bank", "1")
     assert at.ccf("cert", "bank", "--previous").strip() == known.read_text().strip()

@@ -10,8 +10,7 @@ from typing import Any
 import pytest
 import pytest_asyncio
 
-from ccf_operator.ccf import response_parsing
-from ccf_operator.ccf.governance import gov_api
+from ccf_operator.ccf.governance import gov_api, parsing
 from ccf_operator.ccf.governance.reader import ask_governance
 from ccf_operator.ccf.governance.state import GovernanceState
 from contract.recordings import FIXTURES
@@ -73,9 +72,9 @@ RECORDED = [
 @pytest.mark.parametrize(
     ("path", "parse"),
     [
-        ("/gov/service/info", response_parsing.parse_service_info),
-        ("/gov/service/members", response_parsing.parse_members),
-        ("/gov/members/proposals", response_parsing.parse_proposals),
+        ("/gov/service/info", parsing.parse_service_info),
+        ("/gov/service/members", parsing.parse_members),
+        ("/gov/members/proposals", parsing.parse_proposals),
     ],
 )
 def test_what_real_nodes_answered_parses(path: str, parse: Any) -> None:

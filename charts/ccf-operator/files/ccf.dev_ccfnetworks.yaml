@@ -2396,7 +2396,7 @@ spec:
                       - reason
                       - since
                     silence:
-                      description: Set while its container runs and the operator hears nothing of it.
+                      description: Set while its container runs and it does not answer the operator.
                       type: object
                       properties:
                         since:

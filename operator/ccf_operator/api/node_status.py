@@ -308,7 +308,7 @@ class NodeRecord(RenamedStatusModel):
     )
     unhealthy: Unhealthy | None = Field(default=None, description="What it is replaced for, if it lasts.")
     silence: Silence | None = Field(
-        default=None, description="Set while its container runs and the operator hears nothing of it."
+        default=None, description="Set while its container runs and it does not answer the operator."
     )
     unregistered_since: Moment | None = Field(
         default=None,

@@ -24,10 +24,10 @@ class Activity:
         self._say, self._clock = say, clock
         self._doing, self._at = "starting", clock()
 
-    def say(self, event: str, **facts: object) -> None:
+    def say(self, event: str, **fields: object) -> None:
         """Say an event as `say` does: it is what is done from now on."""
-        self._doing, self._at = f"{event} {facts.get('file') or ''}".strip(), self._clock()
-        self._say(event, **facts)
+        self._doing, self._at = f"{event} {fields.get('file') or ''}".strip(), self._clock()
+        self._say(event, **fields)
 
     def advance(self) -> None:
         """The same has come further."""

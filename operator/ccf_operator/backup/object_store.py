@@ -301,10 +301,10 @@ def _in_short(error: BaseError) -> str:
     the library.
     """
     said, _, debugged = str(error).partition("\n\nDebug source")
-    told = _ATTEMPTS.sub(r"\1: ", " ".join(said.partition("</Message>")[0].split()))
-    cause = _CAUSE.search(debugged) if told.endswith("error sending request") else None
+    message = _ATTEMPTS.sub(r"\1: ", " ".join(said.partition("</Message>")[0].split()))
+    cause = _CAUSE.search(debugged) if message.endswith("error sending request") else None
     why = " ".join(filter(None, cause.groups())) if cause is not None else ""
-    return (f"{told}: {why}" if why else told)[:300]
+    return (f"{message}: {why}" if why else message)[:300]
 
 
 def open_store(
@@ -331,7 +331,7 @@ def open_store(
     if (mounted / _KEY).exists():
         _credentials(mounted)  # one that is missing is told of by its name
         options["credential_provider"] = lambda: _credentials(mounted)
-    elif not _has_identity():
+    elif not any(os.environ.get(name) for name in _IDENTITIES):
         raise ValueError(f"there is no {_KEY}, nor has the cloud given this pod an identity")
     is_plain = (location.endpoint or "").startswith("http://")
     options["unsigned_payload"] = not is_plain  # TLS protects it, and a signature would hash all once more
@@ -370,10 +370,6 @@ _IDENTITIES = (
     "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
 )
 """Variables that clouds set in pods whose ServiceAccount they know; the library follows them."""
-
-
-def _has_identity() -> bool:
-    return any(os.environ.get(name) for name in _IDENTITIES)
 
 
 def _credentials(directory: Path) -> Any:

@@ -103,15 +103,15 @@ class NodeConnection:
         if self._is_taken_over and self.is_open:
             with suppress(*CONNECTION_FAILURES):  # a new connection tells better what has become of the node
                 async with asyncio.timeout(TAKEN_OVER_SECONDS):
-                    answer = await self._exchange(method, path)
+                    answer = await self._round_trip(method, path)
                 self._is_taken_over = False
                 self._identity.connect()
                 self._identity.admit(self._certificate)
                 return answer
         await self.open()
-        return await self._exchange(method, path)
+        return await self._round_trip(method, path)
 
-    async def _exchange(self, method: str, path: str) -> Response:
+    async def _round_trip(self, method: str, path: str) -> Response:
         assert self._streams is not None
         reader, writer = self._streams
         # Paths hold ids that nodes have told.

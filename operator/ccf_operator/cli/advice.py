@@ -141,8 +141,8 @@ def about_silent_machines(network: Network, flags: Sequence[str]) -> tuple[tuple
     last_seen_running = (r for r in status.nodes if r.name in silent and r.state is PodState.RUNNING)
     dark = [r for r in last_seen_running if not (r.silence and r.silence.machine_ready)]
     machines = [r.machine.name for r in dark if r.machine is not None]
-    return tuple((_taint(machine, flags), f"only if {machine} is off for good") for machine in machines)
-
-
-def _taint(machine: str, flags: Sequence[str]) -> str:
-    return shlex.join(["kubectl", "taint", "node", machine, f"{OUT_OF_SERVICE_TAINT}=nodeshutdown:NoExecute", *flags])
+    taint = f"{OUT_OF_SERVICE_TAINT}=nodeshutdown:NoExecute"
+    return tuple(
+        (shlex.join(["kubectl", "taint", "node", it, taint, *flags]), f"only if {it} is off for good")
+        for it in machines
+    )

@@ -67,7 +67,7 @@ class Routes:
         if direct and pod.ip is not None and await _listens(pod.ip, port):
             return _address(pod, port), stack
         if self._way is Route.DIRECT:
-            raise NoRoute(f"{pod.name} cannot be reached at {pod.ip or 'any address'}; try --reach forward")
+            raise NoRoute(f"{pod.name} cannot be reached at {pod.ip or 'any address'}; try --connectivity forward")
         try:
             return await stack.enter_async_context(self._kubectl.forward(pod.name, port)), stack
         except KubectlFailed as error:

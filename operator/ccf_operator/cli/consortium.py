@@ -9,7 +9,7 @@ from datetime import date
 from cryptography.x509.oid import NameOID
 
 from ccf_operator.ccf.governance.messages import member_id
-from ccf_operator.ccf.response_parsing import parse_members
+from ccf_operator.ccf.governance.parsing import parse_members
 from ccf_operator.cli.kubectl import Kubectl, KubectlFailed
 from ccf_operator.cli.network import Network
 from ccf_operator.cli.session import Session, ballots_of
@@ -49,7 +49,7 @@ async def members(kubectl: Kubectl, session: Session) -> list[ConsortiumMember]:
                 one.recovery_role or "–",
                 _begins(one.certificate),
             )
-            for one in await session.told("/gov/service/members", parse_members)
+            for one in await session.read("/gov/service/members", parse_members)
         ),
         key=lambda person: person.name,
     )

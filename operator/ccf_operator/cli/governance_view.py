@@ -12,7 +12,7 @@ from rich.text import Text
 
 from ccf_operator.api.governance_status import GovernanceStatus, SharesStatus
 from ccf_operator.ccf.governance.action_descriptions import describe_actions
-from ccf_operator.ccf.response_parsing import parse_service_info
+from ccf_operator.ccf.governance.parsing import parse_service_info
 from ccf_operator.ccf.states import MemberStatus, VotingState
 from ccf_operator.cli import consortium, proposal_messages
 from ccf_operator.cli.consortium import ConsortiumMember
@@ -66,7 +66,7 @@ async def read_governance(kubectl: Kubectl, session: Session, *states: str) -> G
     """The members and the proposals that are in one of these states (none: all). Raises Failure."""
     people, (_, threshold), proposals = await asyncio.gather(
         consortium.members(kubectl, session),
-        session.told("/gov/service/info", parse_service_info),
+        session.read("/gov/service/info", parse_service_info),
         proposal_messages.proposals(session),
     )
     wanted = [one for one in proposals if not states or one.state in states]

@@ -78,9 +78,14 @@ Node = Annotated[
         autocompletion=completion_words.nodes,
     ),
 ]
-Reach = Annotated[
+Connectivity = Annotated[
     Route,
-    typer.Option("--reach", help="Pods' addresses, kubectl port-forward, or what works.", rich_help_panel=_SERVICE),
+    typer.Option(
+        "--connectivity",
+        "--reach",
+        help="Pods' addresses, kubectl port-forward, or what works.",
+        rich_help_panel=_SERVICE,
+    ),
 ]
 Known = Annotated[
     Path | None,
@@ -138,7 +143,7 @@ class ServiceOptions:
     """Which node a member deals with, how it is reached, and what the member knows of its service."""
 
     node: Node = None
-    reach: Reach = Route.AUTO
+    connectivity: Connectivity = Route.AUTO
     known_service: Known = None
     known_txid: KnownTxID = None
 

@@ -12,8 +12,8 @@ from ccf_operator.ccf.governance.action_descriptions import describe_actions
 from ccf_operator.ccf.governance.actions import ActionName
 from ccf_operator.ccf.governance.equivalence import are_equivalent
 from ccf_operator.ccf.governance.messages import Action, MessageType, Request
+from ccf_operator.ccf.governance.parsing import parse_actions, parse_members, parse_proposals
 from ccf_operator.ccf.governance.state import MemberState, ProposalRow
-from ccf_operator.ccf.response_parsing import parse_actions, parse_members, parse_proposals
 from ccf_operator.ccf.states import MemberStatus, NodeStatus, ServiceState, VotingState
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.proposal_check import opening_problem, proposal_problem
@@ -36,7 +36,7 @@ class Proposed:
 
 async def proposals(session: Session) -> list[Proposed]:
     """All proposals the service remembers."""
-    listed = await session.told("/gov/members/proposals", parse_proposals)
+    listed = await session.read("/gov/members/proposals", parse_proposals)
     return list(await asyncio.gather(*(_proposed(session, one) for one in listed)))
 
 
@@ -53,13 +53,13 @@ async def proposal(session: Session, proposal_id: str) -> Proposed:
 
 
 async def _proposed(session: Session, one: ProposalRow) -> Proposed:
-    actions = await session.told(f"/gov/members/proposals/{one.proposal_id}/actions", parse_actions)
+    actions = await session.read(f"/gov/members/proposals/{one.proposal_id}/actions", parse_actions)
     return Proposed(one.proposal_id, one.proposer_id, one.state, one.ballots, actions)
 
 
 async def insist_on_member(session: Session, member: str, *states: str) -> MemberState:
     """The member as the service knows it. Raises Failure if it does not, or in another state than these."""
-    members = await session.told("/gov/service/members", parse_members)
+    members = await session.read("/gov/service/members", parse_members)
     found = next((one for one in members if one.member_id == member), None)
     if found is None:
         raise Failure(
@@ -109,7 +109,7 @@ async def propose_or_vote(session: Session, actions: Sequence[Action], member: s
         if one.state == VotingState.OPEN and are_equivalent(one.actions, actions):
             if await session.find(f"/gov/members/proposals/{one.proposal_id}/ballots/{member}") is not None:
                 return f"you have voted for it: proposal {one.proposal_id[:8]}… waits for other members"
-            return _vote_for(session, one, member)
+            return vote(session, one, member, messages.YES, "a vote for")
     return propose_actions(session, actions)
 
 
@@ -185,10 +185,6 @@ def propose_actions(session: Session, actions: Sequence[Action]) -> SigningReque
         messages.proposal(actions, session.now()),
         Then.VOTE_YES,
     )
-
-
-def _vote_for(session: Session, one: Proposed, member: str) -> SigningRequest:
-    return vote(session, one, member, messages.YES, "a vote for")
 
 
 def vote(session: Session, one: Proposed, member: str, source: str, words: str) -> SigningRequest:

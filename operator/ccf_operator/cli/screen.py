@@ -46,7 +46,7 @@ def screen(
 ) -> RenderableType:
     """Everything about a network. `node_answers`: by the nodes' names, empty where they were not asked; `flags`: how
     kubectl finds it, for the commands that are shown; `governance`: of a service that waits for its members."""
-    sections = [_head(network, now), _next(network, flags)]
+    sections = [_head(network, now), _next_step_section(network, flags)]
     if governance is not None:
         sections.append(members_section(governance))
     elif network.status.governance is not None:
@@ -78,7 +78,7 @@ def _head(network: Network, now: datetime) -> RenderableType:
     return Group(line, Text(shorten(said))) if said else line
 
 
-def _next(network: Network, flags: Sequence[str]) -> RenderableType:
+def _next_step_section(network: Network, flags: Sequence[str]) -> RenderableType:
     advice = advise(network, flags)
     who = Text.assemble((advice.who, "ask"), ": ") if advice.who not in (NOBODY, SEE_SENTENCE) else Text("")
     return titled("Next", who.append(shorten(advice.what)), Commands(advice.commands))
@@ -190,8 +190,8 @@ def _volumes(network: Network) -> RenderableType:
     for volume in status.volumes:
         users = [r for r in status.nodes if r.volume == volume.name and r.ended is None]
         user = f"{users[-1].name} (gen-{users[-1].generation})" if users else "–"
-        facts = (_verified(volume.check), _snapshot(volume.check), _free(volume.check)) if checks else ()
-        rows.add(volume.name, lineage(volume.lineage), user, volume.machine or "–", *facts)
+        details = (_verified(volume.check), _snapshot(volume.check), _free(volume.check)) if checks else ()
+        rows.add(volume.name, lineage(volume.lineage), user, volume.machine or "–", *details)
     noted = [(v.name, v.set_aside or v.note) for v in status.volumes]
     notes = [marked(f"{name}:", shorten(note), "warn") for name, note in noted if note]
     if (unused := status.unused_claims) is not None:
@@ -225,7 +225,7 @@ def _service(network: Network, now: datetime) -> RenderableType:
     if service.public_key is None:
         return titled("Service", Text("not created yet", style="dim"))
     versions = sorted({r.ccf_version for r in network.status.nodes if r.ended is None and r.ccf_version is not None})
-    facts = [
+    details = [
         *([" and ".join(versions)] if versions else []),
         *([service.status] if service.status and network.status.attempt is None else []),
         f"recoveries {service.recovery_count}",
@@ -234,7 +234,7 @@ def _service(network: Network, now: datetime) -> RenderableType:
         *([f"committed {mark.tx_id}"] if mark is not None and mark.service == service.public_key else []),
     ]
     key = Text.assemble(("key ", "dim"), service.public_key)
-    parts: list[RenderableType] = [Text(" · ".join(facts)), key]
+    parts: list[RenderableType] = [Text(" · ".join(details)), key]
     attempt = network.status.attempt
     if attempt is not None and attempt.winner is not None:
         winner = attempt.winner

@@ -64,8 +64,8 @@ class Session:
         except (NotEndorsed, NotTheNode, BadCertificate) as error:
             raise _not_endorsed(self.node, error) from error
 
-    async def told(self, path: str, understand: Callable[[object], T]) -> T:
-        """The same, understood (`ccf.response_parsing`). Raises Failure."""
+    async def read(self, path: str, understand: Callable[[object], T]) -> T:
+        """The same, understood (`ccf.governance.parsing`). Raises Failure."""
         try:
             return understand(await self.get(path))
         except Unreadable as error:
@@ -195,7 +195,7 @@ def _unreachable(why: str) -> Failure:
     return Failure(
         Exit.UNREACHABLE,
         f"no node could be asked: {why}",
-        "try --reach forward (through the API server), or again in a moment; kubectl ccf status shows the nodes",
+        "try --connectivity forward (through the API server), or again in a moment; kubectl ccf status shows the nodes",
     )
 
 

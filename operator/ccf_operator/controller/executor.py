@@ -159,7 +159,7 @@ class Executor:
                     tasks.create_task(attempt(effect))
         # One after the other, for nobody waits for them, but kubelets and the scheduler now wait for the API server.
         for effect in rest:
-            if not (isinstance(effect, PublishEvent) and self._cannot_tell(failures)):
+            if not (isinstance(effect, PublishEvent) and self._cannot_publish(failures)):
                 await attempt(effect)
         if self.objects.taken - taken:
             await self.objects.find_all_taken(observation, status)
@@ -201,7 +201,7 @@ class Executor:
         due = self._refusals.next_due()
         return SOON if due is None else max(due, SHORTEST_PAUSE)
 
-    def _cannot_tell(self, failures: list[Failure]) -> bool:
+    def _cannot_publish(self, failures: list[Failure]) -> bool:
         """Whether an event could not be published for now: the others wait for the next pass, too, and cost no time."""
         return any(isinstance(one.effect, PublishEvent) and one.effect not in self._published for one in failures)
 
@@ -221,11 +221,11 @@ class Executor:
             ClaimWouldGo,
             ValueError,
         ) as error:
-            told = isinstance(effect, PublishEvent)  # an event about an event that could not be published helps nobody
+            is_event = isinstance(effect, PublishEvent)  # an event about an unpublished event helps nobody
             log.log(
-                logging.INFO if told else logging.WARNING, "effect failed", error=str(error), detail=_detail(effect)
+                logging.INFO if is_event else logging.WARNING, "effect failed", error=str(error), detail=_detail(effect)
             )
-            passing = told or isinstance(
+            passing = is_event or isinstance(
                 error, (Unavailable, Conflict, RemoveRefused, SnapshotRefused, NotSigned, ClaimWouldGo)
             )
             if not isinstance(error, NameTaken | ClaimWouldGo):

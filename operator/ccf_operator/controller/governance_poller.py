@@ -52,7 +52,7 @@ class GovernancePoller:
             return None
         self._whom = whom
         if self._asked is None:
-            self._asked = asyncio.create_task(self._one(whom.host, whom.node_id))
+            self._asked = asyncio.create_task(self._poll_once(whom.host, whom.node_id))
         await asyncio.wait([self._asked], timeout=patience)
         if not self._asked.done():
             self._asked.add_done_callback(self._came_late)
@@ -60,7 +60,7 @@ class GovernancePoller:
         said, self._asked = self._asked.result(), None
         return said
 
-    async def _one(self, host: str, node_id: str) -> GovernanceState:
+    async def _poll_once(self, host: str, node_id: str) -> GovernanceState:
         said = await self._ask(host, names.OPERATOR_PORT, expected_node_id=node_id, timeout=ASK_SECONDS)
         self._answered_at = asyncio.get_running_loop().time()
         return said

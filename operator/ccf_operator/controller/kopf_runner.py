@@ -48,7 +48,7 @@ class KopfRunner:
 
     async def run(self, live: Live) -> None:
         """Until told to stop."""
-        asking = asyncio.create_task(self.definitions.run(), name="definitions")
+        discovery = asyncio.create_task(self.definitions.run(), name="definitions")
         try:
             self.handle_signals()
             await self._asked()
@@ -57,7 +57,7 @@ class KopfRunner:
                     return
                 self.handle_signals()
         finally:
-            await cancel_and_wait(asking)
+            await cancel_and_wait(discovery)
 
     async def _asked(self) -> None:
         """Until the API server has said which kinds it serves, or it is over."""
@@ -73,7 +73,7 @@ class KopfRunner:
                 _log.info("other kinds are served: all is watched anew", served=sorted(self.definitions.served))
                 ended.set()
 
-        stopping = asyncio.create_task(self._hand_on(ended), name="stop")
+        stopping = asyncio.create_task(self._forward_stop(ended), name="stop")
         standing = asyncio.get_running_loop().call_later(STANDS_AFTER, self._stands)
         self.definitions.listeners.add(changed)
         self._begun = True
@@ -93,7 +93,7 @@ class KopfRunner:
         self._pause = min(2 * self._pause, LONGEST_PAUSE)
         return True
 
-    async def _hand_on(self, ended: asyncio.Event) -> None:
+    async def _forward_stop(self, ended: asyncio.Event) -> None:
         await self.stop.wait()
         ended.set()
 

@@ -116,7 +116,7 @@ class NetworkLoop:
     """Whether the last pass, if there was one, has found nothing to do, and the nodes have said nothing new since."""
     _pass_log: Any = field(default_factory=lambda: _log)
     """For what is said of the last pass once its span has ended."""
-    _told: set[str] = field(default_factory=set)
+    _published: set[str] = field(default_factory=set)
     _kept: StatusPersistence = field(default_factory=StatusPersistence)
     _last: tuple[dict[str, Any], tuple[Effect, ...]] | None = None
     _wake_after: float = PAUSE
@@ -178,7 +178,7 @@ class NetworkLoop:
                 backoff = min(2 * backoff, LONGEST_BACKOFF)
                 continue
             backoff, failed = FIRST_BACKOFF, 0
-            self._told.clear()
+            self._published.clear()
             if step is PassResult.GONE:
                 self._pass_log.info("the network is gone")
                 self.metrics.network_gone(self.uid)
@@ -415,8 +415,8 @@ class NetworkLoop:
     async def _report_once(self, reason: str, note: str) -> None:
         """A warning about the network, once until a pass succeeds again, whatever words come with it later."""
         metadata = {"name": self.name, "namespace": self.namespace, "uid": self.uid}
-        if reason not in self._told and await self._publish({"metadata": metadata}, reason, note):
-            self._told.add(reason)
+        if reason not in self._published and await self._publish({"metadata": metadata}, reason, note):
+            self._published.add(reason)
 
     async def _publish(self, raw: Raw, reason: str, note: str) -> bool:
         """A warning, once for each text while the API server remembers it; whether the API server has it."""

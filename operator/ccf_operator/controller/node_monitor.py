@@ -59,17 +59,17 @@ class NodeMonitor:
 
         `missed` says whether something else may have changed unseen: then it is over, too.
         """
-        asking = asyncio.create_task(self._watch(network, missed), name="steady network")
-        asking.add_done_callback(self._ended)
+        polling = asyncio.create_task(self._watch(network, missed), name="steady network")
+        polling.add_done_callback(self._ended)
         try:
             yield
         finally:
-            await cancel_and_wait(asking)
+            await cancel_and_wait(polling)
 
-    def _ended(self, asking: asyncio.Task[bool]) -> None:
-        if asking.cancelled():
+    def _ended(self, polling: asyncio.Task[bool]) -> None:
+        if polling.cancelled():
             return
-        if self.notify_routine is not None and asking.exception() is None and asking.result():
+        if self.notify_routine is not None and polling.exception() is None and polling.result():
             self.notify_routine()
         else:
             self.notify()

@@ -93,7 +93,8 @@ class NodePoller:
             # They have answered an earlier operator. One that has just started is busy, and would find them silent.
             self._talkers, self._has_asked = {node for node in wanted if node.node_id is not None}, True
         for node in wanted - self._polls.keys():
-            self._begin(node)
+            poll = self._polls[node] = _Poll()
+            poll.task = asyncio.create_task(self._one(node, poll))
         waited_for = {node for node in wanted if node in self._talkers and not node.ending} - self._silent
         hoped_for = wanted - waited_for - self._silent
         await asyncio.gather(
@@ -102,10 +103,6 @@ class NodePoller:
         )
         said = {node: self._said(node) for node in wanted}
         return {name: said[node] for name, node in nodes.items()}
-
-    def _begin(self, node: Target) -> None:
-        poll = self._polls[node] = _Poll()
-        poll.task = asyncio.create_task(self._one(node, poll))
 
     async def _one(self, node: Target, poll: _Poll) -> NodeAnswers:
         answers = await self._ask(

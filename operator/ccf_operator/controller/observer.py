@@ -107,9 +107,9 @@ class Observer:
         self._reads: Gateway | CachedReads = gateway
         self._member = member
         self._cluster_domain, self._stage_image = cluster_domain, stage_image
-        self._asking = NodePoller(ask, notify)
-        self._asking_stages = StagePoller()
-        self._asking_members = GovernancePoller(ask_governance, notify)
+        self._node_poller = NodePoller(ask, notify)
+        self._stage_poller = StagePoller()
+        self._governance_poller = GovernancePoller(ask_governance, notify)
         self._resolving = NameResolver(notify)
         self._reading_events = EventReader(gateway.list_events_about, notify)
         self._reading_probes = ProbeReader(gateway.read_log, notify)
@@ -195,7 +195,7 @@ class Observer:
             machines=None,
             answers=answers,
             committed=committed,
-            read=self._asking_stages.said(_staging(network, pods)),
+            read=self._stage_poller.said(_staging(network, pods)),
             persistent_volumes=volumes,
             volume_snapshots=volume_snapshots,
             cluster_domain=self._cluster_domain,
@@ -249,8 +249,8 @@ class Observer:
         node = governance_target(observation)
         pod = observation.pods.get(node.name) if node is not None else None
         if node is None or pod is None or pod.ip is None:
-            return await self._asking_members.answers(None)
-        return await self._asking_members.answers(Target(pod.ip, node.node_id))
+            return await self._governance_poller.answers(None)
+        return await self._governance_poller.answers(Target(pod.ip, node.node_id))
 
     async def _share_reports(self, observation: Observation) -> tuple[ShareReport, ...]:
         attempt = observation.status.attempt
@@ -281,12 +281,12 @@ class Observer:
         listed = await self._reads.list_config_maps(network.namespace, network.name)
         own = [raw for raw in listed if owner_uid(raw) == network.uid]
         nodes = [raw for raw in own if labels.NODE in (raw["metadata"].get("labels") or {})]
-        told = names.identity_config_map(network.name)
-        listed_as = next((version_of(raw) for raw in own if raw["metadata"]["name"] == told), None)
+        name = names.identity_config_map(network.name)
+        listed_as = next((version_of(raw) for raw in own if raw["metadata"]["name"] == name), None)
         if listed_as is None:
             return nodes, None
         if self._identity is None or self._identity[0] != listed_as:
-            found = await self._reads.get_config_map(network.namespace, told)
+            found = await self._reads.get_config_map(network.namespace, name)
             self._identity = (version_of(found), identity_view(found)) if found is not None else None
         return nodes, self._identity[1] if self._identity is not None else None
 
@@ -394,7 +394,7 @@ class Observer:
                 asked[record.name] = Target(host, record.node_id, pod.deleting)
         if self._reads is not self._gateway and any(not it.ended and it.name not in asked for it in status.nodes):
             return {}  # a pass on fresh reads follows, and would not wait for a node that this one had left out
-        return await self._asking.answers(asked)
+        return await self._node_poller.answers(asked)
 
 
 async def _with_unlabelled(

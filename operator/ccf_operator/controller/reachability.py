@@ -37,7 +37,7 @@ class Reachability:
     _counts: dict[str, _Count] = field(default_factory=dict)
     _at_rest: set[str] = field(default_factory=set)
     _unreached_since: datetime | None = None
-    _told: bool = False
+    _logged: bool = False
 
     def update(self, network: str, *, pods: int, reached: int) -> OperatorView:
         """Count how many ready pods of a network (by its UID) were asked in a pass, and how many of all answered.
@@ -76,8 +76,8 @@ class Reachability:
 
     def _log_change(self, view: OperatorView, now: datetime) -> None:
         isolated = is_isolated(view, now)
-        if isolated and not self._told:
+        if isolated and not self._logged:
             _log.warning("none of the nodes is reached", pods=view.pods, networks=view.networks, machine=view.machine)
-        elif self._told and not isolated:
+        elif self._logged and not isolated:
             _log.info("nodes are reached again")
-        self._told = isolated
+        self._logged = isolated

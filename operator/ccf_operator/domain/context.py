@@ -160,8 +160,8 @@ class ReadOnlyContext:
 
     def newest_with_version(self) -> dict[str, NodeRecord]:
         """By image, the newest node that has told its version: a tag may have been moved since the others were made."""
-        told = (record for record in self.status.nodes if version_or_none(record.ccf_version) is not None)
-        return {image: record for record in told if (image := self.image_of(record)) is not None}
+        with_version = (record for record in self.status.nodes if version_or_none(record.ccf_version) is not None)
+        return {image: record for record in with_version if (image := self.image_of(record)) is not None}
 
     def version_of(self, spec: CCFNetworkSpec) -> CCFVersion | None:
         """The version by which a spec's image is judged, and for which its nodes are made; None if nobody knows it.

@@ -175,6 +175,8 @@ class EventView:
     message: str
     first_at: datetime
     last_at: datetime
+    awaits_authorizer: bool = False
+    """Whether a kubelet has failed only because it knew of the pod before the API server's node authorizer did."""
 
 
 @dataclass(frozen=True)

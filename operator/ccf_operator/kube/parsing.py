@@ -46,6 +46,10 @@ _EPOCH = datetime.fromtimestamp(0, UTC)
 _EXPANSION_FAILED = frozenset({"ControllerResizeError", "NodeResizeError"})
 """Conditions of a claim that say why its volume does not grow (Kubernetes 1.31 and later)."""
 
+_NOT_YET_AUTHORIZED = "no relationship found between node"
+"""What a kubelet is told that has heard of a pod before the API server's node authorizer has. Seen in Kubernetes 1.34:
+it tries again after 12 s, and succeeds."""
+
 
 def moment(text: str | None) -> datetime | None:
     """A Kubernetes time (RFC 3339, UTC), or None where there is none or it does not parse."""
@@ -276,11 +280,13 @@ def event_view(raw: Mapping[str, Any]) -> EventView | None:
     last = moment((raw.get("series") or {}).get("lastObservedTime")) or moment(raw.get("deprecatedLastTimestamp"))
     if first is None:
         return None
+    message = str(raw.get("note") or "").removeprefix("(combined from similar events): ")
     return EventView(
         reason=str(raw.get("reason") or ""),
-        message=str(raw.get("note") or "").removeprefix("(combined from similar events): "),
+        message=message,
         first_at=first,
         last_at=max(first, last or first),
+        awaits_authorizer=_NOT_YET_AUTHORIZED in message,
     )
 
 

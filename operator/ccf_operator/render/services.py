@@ -15,7 +15,7 @@ def services(network: NetworkRef) -> tuple[dict[str, Any], dict[str, Any]]:
 
 
 def client_service(network: NetworkRef) -> dict[str, Any]:
-    """The Service that clients use: only nodes that are labelled as fit for traffic are behind it."""
+    """The Service that clients use: only nodes that are labelled as serving are behind it."""
     return _service(
         network,
         names.client_service(network.name),

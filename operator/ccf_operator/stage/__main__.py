@@ -62,7 +62,7 @@ def main(arguments: Sequence[str]) -> int:
     except (BadPlan, OSError, UnicodeDecodeError) as error:
         report = Report(Outcome.BAD_PLAN, error=f"{options.plan}: {error}")
     else:
-        with _told(reading := Reading(), options.progress if plan.recovers or plan.history else None):
+        with _progress_server(reading := Reading(), options.progress if plan.recovers or plan.history else None):
             report = stage(options.volume, plan, _say, reading, _receiver(plan, options.progress, reading))
     _say("ended", **report.to_json())
     try:
@@ -82,7 +82,7 @@ def _scan(arguments: Sequence[str]) -> int:
     from ccf_operator.stage.scan import scan_volume
 
     try:
-        with _told(reading := Reading(), options.progress):
+        with _progress_server(reading := Reading(), options.progress):
             found = scan_volume(options.volume, _say, reading)
     except OSError as error:
         return _fail(error, options.termination_log)
@@ -175,7 +175,7 @@ def _backfill(arguments: Sequence[str]) -> int:
 
     try:
         plan = parse_plan(options.plan.read_text())
-        with _told(reading := Reading(), options.progress):
+        with _progress_server(reading := Reading(), options.progress):
             backfill(options.volume, options.writable, plan, _say, reading, _receiver(plan, options.progress, reading))
     except (BadPlan, NotFilled, OSError) as error:
         if isinstance(error, OSError) and (report := report_failure(error, None)).outcome is Outcome.NO_ROOM:
@@ -198,7 +198,7 @@ def _survey(arguments: Sequence[str]) -> int:
     parser.add_argument("ledgers", type=Path, nargs="+", help="ledger directories of one lineage, oldest first")
     options = parser.parse_args(arguments)
     try:
-        found = survey_with_progress(read_lineage(options.ledgers), lambda *_event, **_facts: None, Reading())
+        found = survey_with_progress(read_lineage(options.ledgers), lambda *_event, **_fields: None, Reading())
     except OSError as error:
         print(error, file=sys.stderr)
         return ExitCode.FAILED
@@ -206,7 +206,7 @@ def _survey(arguments: Sequence[str]) -> int:
     return ExitCode.STAGED if found.sound else ExitCode.FAILED
 
 
-def _told(reading: Reading, address: str | None) -> AbstractContextManager[None]:
+def _progress_server(reading: Reading, address: str | None) -> AbstractContextManager[None]:
     """Tell a reading at an address, while the context lasts; nowhere if there is none."""
     if address is None:
         return nullcontext()

@@ -41,12 +41,14 @@ class SnapshotFetcher:
 
     def newest_proven(self, survey: Survey, after: int) -> SnapshotFile | None:
         """The newest with a seqno greater than `after` that the surveyed ledger proves, and has closed files up to."""
-        told = (one for one in survey.verified.snapshots if one.seqno in survey.snapshots)
-        newer = [one for one in told if after < one.seqno <= survey.committed_end]
+        evidenced = (one for one in survey.verified.snapshots if one.seqno in survey.snapshots)
+        newer = [one for one in evidenced if after < one.seqno <= survey.committed_end]
         wanted = sorted(newer, key=lambda one: one.seqno, reverse=True)[:CHOICES]
 
         def ask(node: NodeFiles) -> list[Offer]:
-            offers = (node.offer(f"{_SNAPSHOTS}/snapshot_{it.seqno}_{it.told_at}.committed", it.seqno) for it in wanted)
+            offers = (
+                node.offer(f"{_SNAPSHOTS}/snapshot_{it.seqno}_{it.evidence_seqno}.committed", it.seqno) for it in wanted
+            )
             return [offer for offer in offers if offer is not None]
 
         # Anybody may have it: a candidate that has lost is of another service.

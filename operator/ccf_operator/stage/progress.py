@@ -46,12 +46,12 @@ def _listen(address: str) -> socket.socket | None:
 def _serve(listening: socket.socket, reading: Reading) -> None:
     while True:
         try:
-            asking, _ = listening.accept()
+            client, _ = listening.accept()
         except OSError:
             return
-        with asking, contextlib.suppress(OSError):
-            asking.settimeout(_ASKED_WITHIN)
-            asking.recv(4096)
+        with client, contextlib.suppress(OSError):
+            client.settimeout(_ASKED_WITHIN)
+            client.recv(4096)
             body = json.dumps(reading.to_json()).encode()
             head = f"HTTP/1.0 200 OK\r\nContent-Type: application/json\r\nContent-Length: {len(body)}\r\n\r\n"
-            asking.sendall(head.encode() + body)
+            client.sendall(head.encode() + body)

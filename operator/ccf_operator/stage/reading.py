@@ -46,5 +46,5 @@ class Reading:
 
     def to_json(self) -> dict[str, object]:
         """As it is told."""
-        told: dict[str, object] = {"done": self.done, "total": max(self.total, self.done), "file": self.file}
-        return {**told, "awaitsHistory": True} if self.awaits_history else told
+        progress: dict[str, object] = {"done": self.done, "total": max(self.total, self.done), "file": self.file}
+        return {**progress, "awaitsHistory": True} if self.awaits_history else progress

@@ -23,7 +23,7 @@ _NAMED, _LISTED = 4, 100
 """How many names and generations are told: a termination message is short."""
 
 
-def _in_silence(*_event: object, **_facts: object) -> None:
+def _in_silence(*_event: object, **_fields: object) -> None:
     pass
 
 

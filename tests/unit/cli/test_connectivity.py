@@ -90,5 +90,5 @@ async def test_what_kubectl_said_is_told(tmp_path: Path, monkeypatch: pytest.Mon
 
 async def test_directly_or_not_at_all(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     async with routes(kubectl(tmp_path, monkeypatch, "#!/bin/sh\nexit 1\n"), Route.DIRECT) as found:
-        with pytest.raises(NoRoute, match="--reach forward"):
+        with pytest.raises(NoRoute, match="--connectivity forward"):
             await found.to(pod("127.0.0.1"), 1)

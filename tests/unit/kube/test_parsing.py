@@ -130,6 +130,13 @@ def test_an_event_without_any_time_says_nothing_and_the_words_are_told_without_w
     assert view.message == "no disk"
 
 
+def test_the_event_of_a_kubelet_that_was_faster_than_its_authorizer_is_known_by_its_words() -> None:
+    said = "failed to fetch PVC from API server: no relationship found between node 'm1' and this object"
+    view = event_view({"metadata": {}, **KUBELET, "note": said})
+    assert view is not None
+    assert view.awaits_authorizer
+
+
 def test_of_a_machine_it_is_seen_whether_it_is_cordoned_and_whether_it_goes() -> None:
     view = machine_view({"metadata": {"name": "m1", "uid": "u"}})
     assert not view.cordoned

@@ -256,7 +256,8 @@ class GovernanceClient:
         reply = await self.send(state_digest_update(member, created_at=self._created_at()))
         message = acknowledgement(member, reply["stateDigest"], created_at=self._created_at())
         acknowledged = await self.post(message)
-        await self._committed(acknowledged, commit_timeout)
+        if acknowledged.transaction_id is not None:
+            await self.wait_for_commit(acknowledged.transaction_id, timeout=commit_timeout)
 
     async def propose(self, member: Member, actions: Sequence[Action]) -> Proposal:
         return _proposal(await self.post(proposal(member, actions, created_at=self._created_at())))
@@ -323,10 +324,6 @@ class GovernanceClient:
         except GovernanceError as error:
             return f"not known ({error})"
         return str(answer.body["status"])
-
-    async def _committed(self, answer: Answer, within: float) -> None:
-        if answer.transaction_id is not None:
-            await self.wait_for_commit(answer.transaction_id, timeout=within)
 
     def _created_at(self) -> int:
         return int(self._now())

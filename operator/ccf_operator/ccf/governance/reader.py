@@ -12,6 +12,7 @@ from typing import Protocol
 
 from ccf_operator.ccf import response_parsing
 from ccf_operator.ccf.connection_pool import NO_REUSE, ConnectionPool
+from ccf_operator.ccf.governance import parsing
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.ccf.governance.state import GovernanceState, MemberState, ProposalRow, ProposalState
 from ccf_operator.ccf.http import CONNECTION_FAILURES, NodeConnection, Response, refusal, why
@@ -34,17 +35,17 @@ class Records(Protocol):
 
 async def read_members(records: Records) -> tuple[MemberState, ...]:
     """The service's members. Raises Unreadable, and what `records` raises."""
-    return response_parsing.parse_members(await records.get("/gov/service/members"))
+    return parsing.parse_members(await records.get("/gov/service/members"))
 
 
 async def read_service_info(records: Records) -> tuple[str, int | None]:
     """Status of the service, and how many recovery shares it needs. Raises Unreadable, and what `records` raises."""
-    return response_parsing.parse_service_info(await records.get("/gov/service/info"))
+    return parsing.parse_service_info(await records.get("/gov/service/info"))
 
 
 async def read_proposals(records: Records) -> tuple[ProposalRow, ...]:
     """Every proposal that the service remembers. Raises Unreadable, and what `records` raises."""
-    return response_parsing.parse_proposals(await records.get("/gov/members/proposals"))
+    return parsing.parse_proposals(await records.get("/gov/members/proposals"))
 
 
 async def read_proposal(records: Records, row: ProposalRow, members: Iterable[str]) -> ProposalState:
@@ -63,7 +64,7 @@ async def read_proposal(records: Records, row: ProposalRow, members: Iterable[st
 
 async def read_actions(records: Records, proposal_id: str) -> tuple[Action, ...]:
     """What a proposal would do. Raises Unreadable, and what `records` raises."""
-    return response_parsing.parse_actions(await records.get(f"/gov/members/proposals/{proposal_id}/actions"))
+    return parsing.parse_actions(await records.get(f"/gov/members/proposals/{proposal_id}/actions"))
 
 
 async def ask_governance(

@@ -187,7 +187,7 @@ def dump(ledger: VerifiedLedger) -> bytes:
             "version": VERSION,
             "readAt": ledger.read_at,
             "files": ledger.files,
-            "snapshots": [[one.told_at, one.seqno, one.digest] for one in ledger.snapshots],
+            "snapshots": [[one.evidence_seqno, one.seqno, one.digest] for one in ledger.snapshots],
             "checkpoints": [_checkpoint_to_json(one) for one in ledger.checkpoints],
         },
         separators=(",", ":"),

@@ -217,7 +217,9 @@ def _parse(file: BinaryIO, header: bytes, body: int, needles: list[tuple[str, by
         digest.update(piece)
         private_size -= len(piece)
     reader = _Reader(public)
-    claims, evidence = _TYPES[_known_type(reader.take(1)[0])]
+    if (kind := reader.take(1)[0]) not in _TYPES:
+        raise ValueError(f"entry type {kind}")
+    claims, evidence = _TYPES[kind]
     if reader.number(_I64) != seqno:
         raise ValueError(f"its public part is not of seqno {seqno}")
     claims_digest = reader.take(_DIGEST) if claims else b""
@@ -228,12 +230,6 @@ def _parse(file: BinaryIO, header: bytes, body: int, needles: list[tuple[str, by
     reader.number(_I64)  # the version up to which it may conflict
     present = [name for name, needle in needles if needle in public]
     return Entry(view & _VIEW_BITS, seqno, leaf, _tables(reader, present) if present else {})
-
-
-def _known_type(kind: int) -> int:
-    if kind not in _TYPES:
-        raise ValueError(f"entry type {kind}")
-    return kind
 
 
 def _tables(reader: _Reader, wanted: Sequence[str]) -> Tables:

@@ -44,9 +44,9 @@ class ServiceRow:
 
 @dataclass(frozen=True)
 class SnapshotEvidence:
-    """The entry at `told_at` tells the digest (SHA-256, hex) of the state after the signature at `seqno`."""
+    """The entry at `evidence_seqno` tells the digest (SHA-256, hex) of the state after the signature at `seqno`."""
 
-    told_at: int
+    evidence_seqno: int
     seqno: int
     digest: str
 
@@ -104,8 +104,8 @@ class PublicState:
                 self.service = self._service(seqno, row)
             evidence = tables.get(SNAPSHOT_EVIDENCE_TABLE, {}).get(_SINGLE_KEY)
             if evidence is not None:
-                told = json.loads(evidence)
-                self.snapshots.append(SnapshotEvidence(seqno, int(told["version"]), str(told["hash"])))
+                fields = json.loads(evidence)
+                self.snapshots.append(SnapshotEvidence(seqno, int(fields["version"]), str(fields["hash"])))
             endorsement = tables.get(ENDORSEMENTS_TABLE, {}).get(_SINGLE_KEY)
             if endorsement is not None:
                 self.endorser = self._endorser(endorsement)

@@ -114,7 +114,7 @@ def survey_lineage(
         service_certificate=None if service is None else service.certificate,
         opened=service is not None and service.opened_at is not None and service.opened_at < walk.signed_seqno,
         opened_at=None if service is None else service.opened_at,
-        snapshots={one.seqno: one.digest for one in walk.state.snapshots if one.told_at <= walk.signed_seqno},
+        snapshots={one.seqno: one.digest for one in walk.state.snapshots if one.evidence_seqno <= walk.signed_seqno},
         verified=walk.verified,
         first_service_key=None if service is None else service.first_key,
     )

@@ -203,7 +203,7 @@ def location(
 
 async def _follow(kubectl: Kubectl, name: str, output: Format) -> CCFBackupStatus:
     """Say how far a backup is until nothing more is due for it; its status then. Raises Failure if it is deleted."""
-    told = ""
+    printed = ""
     while (found := await kubectl.get(_RESOURCE, name)) is not None:
         status = CCFBackupStatus.model_validate(found.get("status") or {})
         request = (found["metadata"].get("annotations") or {}).get(labels.VERIFY_REQUEST)
@@ -211,8 +211,8 @@ async def _follow(kubectl: Kubectl, name: str, output: Format) -> CCFBackupStatu
             CCFBackupSpec.model_validate(found["spec"]), status, request
         ):
             return status
-        if (progress := _describe_progress(status)) != told:
-            for_people(output).print(told := progress)
+        if (progress := _describe_progress(status)) != printed:
+            for_people(output).print(printed := progress)
         await asyncio.sleep(_POLL_SECONDS)
     raise _no_backup(name)
 

@@ -18,6 +18,7 @@ from ccf_operator.cli.identity import load_certificate
 from ccf_operator.cli.kubectl import Kubectl
 from ccf_operator.cli.offline_signing import UnsignedMessage, beside, load, read_signature
 from ccf_operator.cli.options import (
+    Connectivity,
     DecryptedShare,
     EncryptionKey,
     Format,
@@ -26,7 +27,6 @@ from ccf_operator.cli.options import (
     NetworkName,
     Output,
     PreparingOptions,
-    Reach,
     ServiceOptions,
     on_cluster,
 )
@@ -179,7 +179,7 @@ async def finish(
     file: PreparedFile,
     signature: Signature,
     output: Output = Format.TEXT,
-    reach: Reach = Route.AUTO,
+    connectivity: Connectivity = Route.AUTO,
     known_service: Known = None,
     known_txid: KnownTxID = None,
 ) -> None:
@@ -198,7 +198,7 @@ async def finish(
         )
     message, member = unsigned.sign(read_signature(signature)), unsigned.certificate.member_id
     out = for_people(output)
-    service = ServiceOptions(unsigned.node, reach, known_service, known_txid)
+    service = ServiceOptions(unsigned.node, connectivity, known_service, known_txid)
     async with members.session_of(kubectl, name, service) as at:
         confirmation.show_in_short(out, at)
         at.insist()

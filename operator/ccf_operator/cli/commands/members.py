@@ -229,7 +229,7 @@ def session_of(kubectl: Kubectl, name: str, service: ServiceOptions) -> Abstract
     file, tx_id = service.known_service, service.known_txid
     pem = read(file, "the known service's certificate") if file is not None else None
     known = KnownService(pem, _tx_id(tx_id) if tx_id is not None else None)
-    return open_session(kubectl, name, node=service.node, way=service.reach, known=known)
+    return open_session(kubectl, name, node=service.node, way=service.connectivity, known=known)
 
 
 def _tx_id(text: str) -> TxID:

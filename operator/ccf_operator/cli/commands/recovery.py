@@ -152,10 +152,10 @@ async def history(kubectl: Kubectl, name: NetworkName, number: Number = None, ou
     elif number is None:
         console().print(history_section(name, past))
     else:
-        say(console(), _told(past[0]))
+        say(console(), _describe_attempt(past[0]))
 
 
-def _told(past: AttemptSummary) -> Any:
+def _describe_attempt(past: AttemptSummary) -> Any:
     lines: list[Any] = [Text(f"{past.result.value}: {shorten(past.message)}"), timeline_line(past.timeline)]
     lines += [marked("-", f"{volume}: {result}") for volume, result in sorted(past.candidates.items())]
     if past.start is not None:

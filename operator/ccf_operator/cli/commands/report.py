@@ -24,7 +24,7 @@ from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.kubectl import Kubectl, KubectlFailed, cluster_failure
 from ccf_operator.cli.network import Network, load
 from ccf_operator.cli.node_queries import ask_nodes
-from ccf_operator.cli.options import Format, NetworkName, Output, Reach, on_cluster
+from ccf_operator.cli.options import Connectivity, Format, NetworkName, Output, on_cluster
 from ccf_operator.cli.output import write
 from ccf_operator.cli.redaction import redact
 from ccf_operator.cli.screen import screen
@@ -85,7 +85,11 @@ async def _print_logs(kubectl: Kubectl, pod: str, tail: int, follow: bool) -> No
 
 @on_cluster
 async def report(
-    kubectl: Kubectl, name: NetworkName, out: Out = None, reach: Reach = Route.AUTO, output: Output = Format.TEXT
+    kubectl: Kubectl,
+    name: NetworkName,
+    out: Out = None,
+    connectivity: Connectivity = Route.AUTO,
+    output: Output = Format.TEXT,
 ) -> None:
     """Collect what a bug report needs in one archive.
 
@@ -105,7 +109,7 @@ async def report(
         _operators(kubectl, network),
     )
     files |= dict(collected)
-    async with routes(within, reach) as open_ways:
+    async with routes(within, connectivity) as open_ways:
         node_answers = await ask_nodes(open_ways, network)
     files["nodes.json"] = json.dumps(
         {name: asdict(answers) for name, answers in node_answers.items()}, indent=1, default=str

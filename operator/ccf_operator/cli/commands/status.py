@@ -21,7 +21,7 @@ from ccf_operator.cli.governance_view import Governance, read_ballots
 from ccf_operator.cli.kubectl import Kubectl
 from ccf_operator.cli.network import Network, load
 from ccf_operator.cli.node_queries import ask_nodes
-from ccf_operator.cli.options import Format, NetworkName, Output, Reach, on_cluster
+from ccf_operator.cli.options import Connectivity, Format, NetworkName, Output, on_cluster
 from ccf_operator.cli.output import Fitted, write
 from ccf_operator.cli.screen import screen
 from ccf_operator.cli.service import expected_service
@@ -51,14 +51,14 @@ async def status(
     watch: Watch = False,
     output: Output = Format.TEXT,
     offline: Offline = False,
-    reach: Reach = Route.AUTO,
+    connectivity: Connectivity = Route.AUTO,
 ) -> None:
     """Show a network on one screen.
 
     Where it is, what happens next and who must act, quorum, nodes, volumes, recoveries. Where lines are too short
     for whole names, those of nodes and volumes lose the network's name (…-0f1e2-3)."""
     network = await load(kubectl, name)
-    async with routes(kubectl.within(network.namespace), reach) as open_ways:
+    async with routes(kubectl.within(network.namespace), connectivity) as open_ways:
 
         async def observe(network: Network) -> Observation:
             return Observation(network) if offline else await _ask(kubectl, open_ways, network)

@@ -13,7 +13,7 @@ from ccf_operator.domain.backups.verification import decide_verification, record
 from ccf_operator.domain.backups.volume_snapshots import decide_volume_snapshot
 from ccf_operator.domain.pending_events import Event
 
-_TOLD = (
+_PUBLISHED = (
     BackupReason.COPIED,
     BackupReason.WHOLE,
     BackupReason.DAMAGED,
@@ -52,7 +52,7 @@ def backup_events(before: CCFBackupStatus, after: CCFBackupStatus) -> list[Event
     events = [
         Event(now.reason, now.message, warning=now.status == "False")
         for now in after.conditions
-        if now.reason in _TOLD
+        if now.reason in _PUBLISHED
         and (now != before.condition(BackupCondition(now.type)) or after.failures > before.failures)
     ]
     if after.verification.failures > before.verification.failures:

@@ -11,7 +11,7 @@ from datetime import timedelta
 
 from ccf_operator.domain.observation import ClaimView, Observation, PersistentVolumeView, PodView, scanner_name
 
-TOLD = timedelta(seconds=5)
+PROPAGATION = timedelta(seconds=5)
 """How long ago the reclaim policy must have become Retain: the controller that deletes volumes goes by what it has
 heard of them, and may hear later than others."""
 
@@ -36,7 +36,7 @@ def will_outlive_claim(observation: Observation, claim: ClaimView) -> bool:
     record = observation.status.volume(claim.name)
     if record is None or record.uid != claim.uid:
         return True
-    return record.retained_since is not None and observation.now - record.retained_since >= TOLD
+    return record.retained_since is not None and observation.now - record.retained_since >= PROPAGATION
 
 
 def hinders_recreation(observation: Observation, pod: PodView) -> bool:

@@ -71,7 +71,7 @@ def apply_decisions(context: Context) -> None:
             words = f"{decision.name} ({decision.spec.action}): {record.message}"
             context.apply(Event(f"Decision{record.state.value}", words, warning=record.state is DecisionState.REFUSED))
             context.status.decisions.insert(0, record)
-        if not _is_told(decision, record):
+        if not _is_answered(decision, record):
             context.apply(AnswerDecision(record.name, record.uid, record.state, record.message, record.at))
     context.status.decisions = _needed_records(context)
 
@@ -117,7 +117,7 @@ def _carry_out(context: Context, ruling: Ruling) -> None:
             assert_never(ruling)
 
 
-def _is_told(decision: DecisionView, record: DecisionRecord) -> bool:
+def _is_answered(decision: DecisionView, record: DecisionRecord) -> bool:
     return (decision.state, decision.message) == (record.state.value, record.message)
 
 
@@ -163,5 +163,5 @@ def _needed_records(context: ReadOnlyContext) -> list[DecisionRecord]:
         for number, record in enumerate(context.status.decisions)
         if number < KEPT
         or record.name == started
-        or ((decision := there.get(record.uid)) is not None and not _is_told(decision, record))
+        or ((decision := there.get(record.uid)) is not None and not _is_answered(decision, record))
     ]

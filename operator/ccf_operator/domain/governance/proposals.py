@@ -165,7 +165,8 @@ def _awaited(context: ReadOnlyContext, said: GovernanceState, due: _Due, member:
 
 def _own(said: GovernanceState, member: MemberState) -> list[ProposalState]:
     """What the member has proposed, as far as the operator would."""
-    return [p for p in said.proposals if p.proposer_id == member.member_id and _is_ours(p.actions)]
+    proposed = (it for it in said.proposals if it.proposer_id == member.member_id and it.actions)
+    return [it for it in proposed if all(action.get("name") in OURS for action in it.actions)]
 
 
 def _next_message(due: _Due, said: GovernanceState, member: MemberState, now: datetime) -> SignAsMember | None:
@@ -186,10 +187,6 @@ def _next_message(due: _Due, said: GovernanceState, member: MemberState, now: da
         return None
     token = digest([due.service, member.member_id, "propose", *sorted(map(canonical, due.actions)), *due.after])
     return Propose(due.through, member.member_id, token, due.actions)
-
-
-def _is_ours(actions: Sequence[Action]) -> bool:
-    return bool(actions) and all(action.get("name") in OURS for action in actions)
 
 
 def _does_just(proposal: ProposalState, due: _Due, now: datetime) -> bool:

@@ -22,10 +22,10 @@ def update_shares(
     status has from before; `names` of members by id.
     """
     known = known or SharesStatus()
-    told = sorted(reports, key=lambda report: (report.at, report.submitted))
-    if not told or (known.at is not None and told[-1].at < known.at):
+    ordered = sorted(reports, key=lambda report: (report.at, report.submitted))
+    if not ordered or (known.at is not None and ordered[-1].at < known.at):
         return known.model_copy(update={"threshold": threshold or known.threshold})
-    last, members = told[-1], _whose_are_in(told)
+    last, members = ordered[-1], _whose_are_in(ordered)
     remembered = set(known.reported_by) if known.submitted <= last.submitted else set()
     now = {called(member, names) for member in members}
     everyone = now | remembered
@@ -37,9 +37,9 @@ def update_shares(
     )
 
 
-def _whose_are_in(told: Iterable[ShareReport]) -> set[str]:
+def _whose_are_in(reports: Iterable[ShareReport]) -> set[str]:
     members: set[str] = set()
-    for report in told:
+    for report in reports:
         if len(members | {report.member}) > report.submitted:
             members = set()  # they have been forgotten since
         members.add(report.member)

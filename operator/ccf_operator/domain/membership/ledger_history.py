@@ -129,9 +129,9 @@ def may_fetch_snapshot(status: NetworkStatus, joiner: NodeRecord) -> bool:
     """
     if joiner.backfill is None:
         return True
-    mark, told = status.high_water_mark, joiner.least_ledger_bytes or 0
+    mark, least_bytes = status.high_water_mark, joiner.least_ledger_bytes or 0
     checks = (volume.check for volume in status.volumes if volume.check is not None)
-    covered = (it.up_to.seqno for it in checks if it.up_to is not None and 0 < (it.ledger_bytes or 0) <= told)
+    covered = (it.up_to.seqno for it in checks if it.up_to is not None and 0 < (it.ledger_bytes or 0) <= least_bytes)
     return mark is not None and any(10 * seqno >= 9 * mark.tx_id.seqno for seqno in covered)
 
 

@@ -53,8 +53,8 @@ def updated_images(context: ReadOnlyContext) -> list[ImageRecord]:
         used.add(status.fallback.image)
     images = [one for one in status.images if one.image in used]
     for image, record in context.newest_with_version().items():
-        if (told := _told_by_node(context, image, record)) is not None:
-            images = _with_record(images, told)
+        if (reported := _reported_by_node(context, image, record)) is not None:
+            images = _with_record(images, reported)
     return images
 
 
@@ -117,7 +117,7 @@ def _known_tag(context: ReadOnlyContext) -> ImageRecord | None:
     return known if known is not None and known.version is not None else None
 
 
-def _told_versions(context: ReadOnlyContext, image: str) -> set[str]:
+def _reported_versions(context: ReadOnlyContext, image: str) -> set[str]:
     nodes = (record for record in context.status.nodes if context.image_of(record) == image)
     return {str(version) for record in nodes if (version := version_or_none(record.ccf_version)) is not None}
 
@@ -133,7 +133,7 @@ def _doubted(context: ReadOnlyContext, known: ImageRecord) -> ImageRecord:
     """The record of a tag, marked to be asked again if there is a reason to."""
     explained = {known.digest, *known.other_digests, *_shown_digests(context, known.image, known.version)} - {None}
     shown = _shown_digests(context, known.image, None)
-    is_untried = known.previous_version is not None and known.version not in _told_versions(context, known.image)
+    is_untried = known.previous_version is not None and known.version not in _reported_versions(context, known.image)
     is_due = is_untried and context.now - known.at >= MOVED_TAG_INTERVAL
     if not (is_due or (explained and shown - explained)):
         return known
@@ -176,12 +176,16 @@ def has_run(context: ReadOnlyContext) -> bool:
     )
 
 
-def _told_by_node(context: ReadOnlyContext, image: str, record: NodeRecord) -> ImageRecord | None:
+def _reported_by_node(context: ReadOnlyContext, image: str, record: NodeRecord) -> ImageRecord | None:
     """What a node tells of its image that is not on record yet."""
     version, pod = version_or_none(record.ccf_version), context.pod(record)
     known = next((one for one in context.status.images if one.image == image), None)
     is_news = known is None or known.version is None or record.planned_at >= known.at
-    if known is not None and known.previous_version is not None and _told_versions(context, image) == {known.version}:
+    if (
+        known is not None
+        and known.previous_version is not None
+        and _reported_versions(context, image) == {known.version}
+    ):
         return known.model_copy(update={"previous_version": None})
     if not is_news or version is None or (known is not None and known.version == str(version)):
         return None

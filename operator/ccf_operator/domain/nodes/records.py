@@ -166,23 +166,23 @@ def unreached_ids(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, str]]:
     unknown = [record for record in context.status.nodes if record.node_id is None]
     if not unknown:
         return
-    told = ids_in_rows(context)
+    ids = ids_in_rows(context)
     known = {record.node_id for record in context.status.nodes}
     for record in unknown:
-        if record.name in told and told[record.name] not in known:
-            known.add(told[record.name])
-            yield record, told[record.name]
+        if record.name in ids and ids[record.name] not in known:
+            known.add(ids[record.name])
+            yield record, ids[record.name]
 
 
 def ids_in_rows(context: ReadOnlyContext) -> dict[str, str]:
     """The ids of the service's trusted nodes, by the names at which they are published."""
-    told = dict[str, str]()
+    by_host = dict[str, str]()
     for answers in _of_service(context):
         for row in answers.nodes:
             host = next((address.partition(".")[0] for address in row.published.values()), "")
             if row.status == NodeStatus.TRUSTED:
-                told.setdefault(host, row.node_id)
-    return told
+                by_host.setdefault(host, row.node_id)
+    return by_host
 
 
 def _of_service(context: ReadOnlyContext) -> list[NodeAnswers]:
@@ -336,7 +336,7 @@ def _lasting_labels(context: ReadOnlyContext, record: NodeRecord, pod: PodView) 
 
 
 def receives_traffic(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Whether clients reach a node through the Service: it is fit, and its pod bears the label and is Ready."""
+    """Whether clients reach a node through the Service: it is serving, and its pod bears the label and is Ready."""
     pod = context.pod(record)
     return record.serving and pod is not None and is_selected_by_service(pod) and pod.ready
 

@@ -387,11 +387,6 @@ def _shrunk_from(before: LedgerCheck | None, report: ScrubReport) -> TxID | None
     return farthest if farthest is not None and (report.up_to is None or report.up_to < farthest) else None
 
 
-def _capacity(context: ReadOnlyContext, volume: VolumeRecord) -> str | None:
-    claim = context.claim(volume.name)
-    return (claim.capacity or None) if claim is not None else None
-
-
 def _updated_check(
     context: ReadOnlyContext,
     volume: VolumeRecord,
@@ -413,7 +408,7 @@ def _updated_check(
         damage = known.damage or (f"its disk fails: {said}" if fails_again else None)
         return known.model_copy(update={"at": at, "problem": said, "failure": failure, "damage": damage})
     unread_damage = before.damage if before is not None and not report.whole else None
-    earlier = _shrunk_from(before, report)
+    earlier, claim = _shrunk_from(before, report), context.claim(volume.name)
     shrinking = f"it was whole up to {earlier}, and its closed files now end at {report.up_to or 'nothing'}"
     return LedgerCheck(
         at=at,
@@ -432,5 +427,5 @@ def _updated_check(
         ledger_bytes=report.ledger_bytes,
         free_bytes=report.free_bytes,
         size_bytes=report.size_bytes,
-        capacity=_capacity(context, volume),
+        capacity=(claim.capacity or None) if claim is not None else None,
     )

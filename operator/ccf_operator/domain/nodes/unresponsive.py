@@ -31,7 +31,9 @@ def updated_silence(context: ReadOnlyContext, record: NodeRecord) -> Silence | N
     """
     pod = context.pod(record)
     answers = context.observation.answers.get(record.name)
-    if pod is None or pod.ip is None or answers is None or not (_runs(record, pod) and _says_nothing(answers)):
+    if pod is None or pod.ip is None or pod.deleting or not pod.ccf.running or record.ended is not None:
+        return None
+    if answers is None or not _says_nothing(answers):
         return None
     before = record.silence
     since = context.now if record.node_id is not None else pod.ccf.started_at or context.now
@@ -48,10 +50,6 @@ def updated_silence(context: ReadOnlyContext, record: NodeRecord) -> Silence | N
         address=address,
         machine_ready=_is_machine_ready(context, pod),
     )
-
-
-def _runs(record: NodeRecord, pod: PodView) -> bool:
-    return record.ended is None and pod.ccf.running and not pod.deleting
 
 
 def _says_nothing(answers: NodeAnswers) -> bool:

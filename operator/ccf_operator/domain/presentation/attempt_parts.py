@@ -42,11 +42,8 @@ def parts(timeline: Timeline) -> Iterator[Part]:
     awaited = _STEPS[_STEPS.index(done[-1]) + 1 :][:1]
     before: datetime | None = None
     for step in AttemptStep:
-        if before is not None and (step in reached or step in awaited or _losers_end(step, done)):
+        losers_end = step is AttemptStep.LOSERS_GONE and done[-1] is AttemptStep.CHOSEN
+        if before is not None and (step in reached or step in awaited or losers_end):
             yield Part(step, before, reached.get(step))
         if step in done:
             before = reached[step]
-
-
-def _losers_end(step: AttemptStep, done: list[AttemptStep]) -> bool:
-    return step is AttemptStep.LOSERS_GONE and done[-1] is AttemptStep.CHOSEN

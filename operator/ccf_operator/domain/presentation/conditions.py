@@ -218,9 +218,9 @@ def _for_whoever_waits(context: ReadOnlyContext) -> list[_Desired]:
     running = status.phase is Phase.RUNNING
     missing = running and serving < wanted
     reason = Reason.NODES_MISSING.value if missing else status.reason or status.phase.value
-    told = add_obstacles(f"{serving} of {wanted} nodes serve clients", status.obstacles)
-    told = "; ".join(filter(None, (told, describe_backfills(context))))
-    served = told if running else status.message
+    message = add_obstacles(f"{serving} of {wanted} nodes serve clients", status.obstacles)
+    message = "; ".join(filter(None, (message, describe_backfills(context))))
+    served = message if running else status.message
     health = _health(context, missing=missing)
     done = f"{served}; {status.next_step}" if status.next_step else served
     return [

@@ -33,8 +33,8 @@ _WORDS = {
 
 def summarize_ccf(context: ReadOnlyContext) -> CCFStatus | None:
     """The CCF that the network runs; None if nobody knows its version."""
-    told = (found for record in context.live_nodes() if (found := version_or_none(record.ccf_version)) is not None)
-    version = min(told, default=None) or context.version_of(context.node_spec)
+    reported = (found for record in context.live_nodes() if (found := version_or_none(record.ccf_version)) is not None)
+    version = min(reported, default=None) or context.version_of(context.node_spec)
     return CCFStatus(version=str(version)) if version is not None else None
 
 

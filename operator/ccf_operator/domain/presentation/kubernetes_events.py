@@ -23,10 +23,6 @@ there is to tell of an object one Event is written in 5 minutes at least."""
 PATIENCE = timedelta(seconds=30)
 """How long a provisioner may take, or the API server to authorize a kubelet, before it is worth a word."""
 
-_NOT_YET_AUTHORIZED = "no relationship found between node"
-"""What a kubelet is told that has heard of a pod before the API server's node authorizer has. Seen in Kubernetes 1.34:
-it tries again after 12 s, and succeeds."""
-
 _STUCK = frozenset({PodState.ATTACHING, PodState.STAGED})
 """States of a pod in which only Events say what keeps it."""
 
@@ -95,17 +91,17 @@ def pod_problems(pod: PodView, events: Iterable[EventView], now: datetime) -> It
     """What keeps a pod from coming further."""
     if is_stuck(pod):
         staged = pod.stage.terminated.finished_at if pod.stage.terminated is not None else None
-        events = (one for one in events if _NOT_YET_AUTHORIZED not in one.message or now - one.first_at >= PATIENCE)
-        yield from _told(_OF_PODS, [one for one in events if staged is None or one.last_at >= staged], now)
+        events = (one for one in events if not one.awaits_authorizer or now - one.first_at >= PATIENCE)
+        yield from _standing_problems(_OF_PODS, [one for one in events if staged is None or one.last_at >= staged], now)
 
 
 def claim_problems(claim: ClaimView, events: Iterable[EventView], now: datetime) -> Iterator[EventProblem]:
     """What keeps a claim from getting its volume."""
     if is_unbound(claim):
-        yield from _told(_OF_CLAIMS, list(events), now)
+        yield from _standing_problems(_OF_CLAIMS, list(events), now)
 
 
-def _told(kinds: Mapping[str, _Kind], events: list[EventView], now: datetime) -> Iterator[EventProblem]:
+def _standing_problems(kinds: Mapping[str, _Kind], events: list[EventView], now: datetime) -> Iterator[EventProblem]:
     last = {one.reason: one for one in sorted(events, key=lambda one: one.last_at)}
     for reason, kind in kinds.items():
         found = last.get(reason)

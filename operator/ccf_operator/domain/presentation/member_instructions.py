@@ -36,7 +36,8 @@ def proposals_so_far(governance: GovernanceStatus | None) -> str:
     said = [f"{members.active} of {members.total} members are active, not yet {_listed(members.not_active)}"]
     said = said if members.not_active else []
     if one is not None:
-        said.append(f"proposal {one.id[:_SHORT]} of {one.proposer} to open it is open: {_ballots(one)}")
+        ballots = f"voted {_listed(one.ballots) or 'nobody'}, not yet {_listed(one.missing) or 'nobody'}"
+        said.append(f"proposal {one.id[:_SHORT]} of {one.proposer} to open it is open: {ballots}")
     else:
         said.append("nobody has proposed that yet")
     return "".join(f"; {sentence}" for sentence in said)
@@ -86,10 +87,6 @@ def yet_to_submit(governance: GovernanceStatus | None) -> list[str]:
     if governance is None or governance.shares is None:
         return []
     return [name for name in governance.members.recovery if name not in governance.shares.reported_by]
-
-
-def _ballots(one: ProposalStatus) -> str:
-    return f"voted {_listed(one.ballots) or 'nobody'}, not yet {_listed(one.missing) or 'nobody'}"
 
 
 def _listed(members: Sequence[str]) -> str:

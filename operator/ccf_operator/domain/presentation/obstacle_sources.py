@@ -46,9 +46,9 @@ def find_obstacles(context: ReadOnlyContext) -> list[Obstacle]:
 
 def refusal_events(context: ReadOnlyContext) -> Iterator[Event]:
     """What the API server says to the operator, once."""
-    told = {(one.source, one.object, one.reason) for one in context.observation.status.obstacles}
+    published = {(one.source, one.object, one.reason) for one in context.observation.status.obstacles}
     for one in _refusals(context):
-        if (one.source, one.object, one.reason) not in told:
+        if (one.source, one.object, one.reason) not in published:
             yield Event("Refused", f"{one.object}: {one.reason}: {one.message}", warning=True)
 
 
@@ -134,7 +134,7 @@ def _containers_of_others(context: ReadOnlyContext) -> Iterator[Obstacle]:
 
 
 def _not_ready(context: ReadOnlyContext) -> Iterator[Obstacle]:
-    """Nodes that are fit to serve, and to which no Service leads for something else in their pods."""
+    """Nodes that are serving, and to which no Service leads for something else in their pods."""
     for record in context.live_nodes():
         pod, answers = context.pod(record), context.answers(record)
         said = pod.not_ready if pod is not None and not pod.deleting and pod.ccf.running else None
@@ -148,14 +148,18 @@ def _not_ready(context: ReadOnlyContext) -> Iterator[Obstacle]:
 def _events(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """What is told by Events alone: of volumes that do not come, of sandboxes, of claims that stay without a volume."""
     for pod in _wanted_pods(context):
-        for told in kubernetes_events.pod_problems(pod, context.observation.events.get(pod.uid, ()), context.now):
-            yield _obstacle(context, told.source, f"Pod {pod.name}", told.reason, told.message)
+        for problem in kubernetes_events.pod_problems(pod, context.observation.events.get(pod.uid, ()), context.now):
+            yield _obstacle(context, problem.source, f"Pod {pod.name}", problem.reason, problem.message)
     for volume in context.status.volumes:
         claim = context.claim(volume.name)
         if claim is None:
             continue
-        for told in kubernetes_events.claim_problems(claim, context.observation.events.get(claim.uid, ()), context.now):
-            yield _obstacle(context, told.source, f"PersistentVolumeClaim {claim.name}", told.reason, told.message)
+        for problem in kubernetes_events.claim_problems(
+            claim, context.observation.events.get(claim.uid, ()), context.now
+        ):
+            yield _obstacle(
+                context, problem.source, f"PersistentVolumeClaim {claim.name}", problem.reason, problem.message
+            )
 
 
 def _given_up_nodes(context: ReadOnlyContext) -> Iterator[Obstacle]:

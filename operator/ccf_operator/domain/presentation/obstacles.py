@@ -32,15 +32,11 @@ _NO_SPACE = frozenset({ObstacleReason.VOLUME_FULL, ObstacleReason.VOLUME_TOO_FUL
 def updated_obstacles(known: Iterable[Obstacle], found: Iterable[Obstacle]) -> list[Obstacle]:
     """What is in the way in this pass, for the status; what is `known` from the pass before keeps its time."""
     before = {_identity(one): one for one in known}
-    told: dict[tuple[str, str, str], Obstacle] = {}
+    distinct: dict[tuple[str, str, str], Obstacle] = {}
     for one in found:
-        told.setdefault(_identity(one), _kept(one, before.get(_identity(one))))
-    return sorted(told.values(), key=_rank)[:KEPT]
-
-
-def _kept(one: Obstacle, earlier: Obstacle | None) -> Obstacle:
-    since = min(one.since, earlier.since) if earlier is not None else one.since
-    return one.model_copy(update={"message": shorten(one.message), "since": since})
+        since = min(one.since, before.get(_identity(one), one).since)
+        distinct.setdefault(_identity(one), one.model_copy(update={"message": shorten(one.message), "since": since}))
+    return sorted(distinct.values(), key=_rank)[:KEPT]
 
 
 def _identity(one: Obstacle) -> tuple[str, str, str]:

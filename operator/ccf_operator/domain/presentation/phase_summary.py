@@ -234,7 +234,7 @@ def _advise_on_unheard(context: ReadOnlyContext, observed: ServiceView) -> NextS
 
 
 def _begin_again(context: ReadOnlyContext, *, short_of_memory: bool = False) -> NextStep:
-    """The volumes stay: members may have opened the service, and clients used it, while the operator did not look."""
+    """The volumes stay: members may have opened the service, and clients used it, while no operator observed it."""
     delete = f"kubectl -n {context.namespace} delete ccf {context.name}"
     corrected = " with more in spec.pods.resources.limits.memory" if short_of_memory else ""
     return for_person(
@@ -302,8 +302,8 @@ def _open(context: ReadOnlyContext, observed: ServiceView, governance: Membershi
     wrong = "; ".join(
         filter(None, (describe_problems(context, context.service_nodes()), unreported.describe_excluded(context, out)))
     )
-    told = "the service is open", message, wrong, describe_backfills(context), status.service.approved_loss
-    serves = "; ".join(filter(None, told))
+    parts = "the service is open", message, wrong, describe_backfills(context), status.service.approved_loss
+    serves = "; ".join(filter(None, parts))
     serves += describe_rollout(context)
     step = (
         ask_members(context, governance)

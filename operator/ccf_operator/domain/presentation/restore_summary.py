@@ -34,7 +34,7 @@ def summarize_stale_status(context: ReadOnlyContext) -> PhaseSummary:
         "if you have a newer copy of the status, put it back, and the network goes on from it: "
         f"kubectl -n {context.namespace} replace --subresource=status -f FILE"
     )
-    otherwise = _about_orphaned_volumes(context, found) if found is not None else _about_running(context)
+    otherwise = _about_orphaned_volumes(context, found) if found is not None else _about_running_pods(context)
     step = for_person(f"{put_back} . {otherwise.words if otherwise is not None else ''}", ActionKind.RESTORE_STATUS)
     if otherwise is not None and otherwise.required is not None and otherwise.required.kind is ActionKind.DECIDE:
         step = replace(step, required=otherwise.required)
@@ -46,7 +46,7 @@ def summarize_stale_status(context: ReadOnlyContext) -> PhaseSummary:
     )
 
 
-def _about_running(context: ReadOnlyContext) -> NextStep:
+def _about_running_pods(context: ReadOnlyContext) -> NextStep:
     if running := pods_possibly_running(context):
         return _end_what_runs(context, running)
     return NextStep("Else correct what was found, if it is wrong; the operator checks again by itself")
@@ -85,9 +85,9 @@ def describe_volumes(found: OrphanedVolumes) -> str:
 
 def _end_what_runs(context: ReadOnlyContext, running: list[str]) -> NextStep:
     unreported = [name for name in running if _is_never_reported(context, name)]
-    told = [name for name in running if name not in unreported]
-    delete = f"kubectl -n {context.namespace} delete pod {' '.join(told)}" if told else None
-    ends = [f"end what may still run of it: {delete}"] if told else []
+    reported = [name for name in running if name not in unreported]
+    delete = f"kubectl -n {context.namespace} delete pod {' '.join(reported)}" if reported else None
+    ends = [f"end what may still run of it: {delete}"] if reported else []
     end = " ; ".join([*ends, *(_let_go_by_hand(context, name) for name in unreported)])
     if runs_without_status(context) or context.status.outdated is not None:
         end = (

@@ -165,12 +165,12 @@ def advise_on_degraded_service(context: ReadOnlyContext, observed: ServiceView) 
     Those, too, that were told to stop, and of whose end no report comes: the members can remove them once it is known.
     """
     known = set(context.status.configuration.nodes) if context.status.configuration is not None else set()
-    told = [
+    reported = [
         record for record in context.service_nodes() if record.stop is not None and record.name not in observed.answers
     ]
     silent = [
         record
-        for record in [*silent_nodes(context, observed), *unreported_nodes(context, told)]
+        for record in [*silent_nodes(context, observed), *unreported_nodes(context, reported)]
         if record.node_id in known
     ]
     living = [record for record in silent if is_reported_running(context, record)]

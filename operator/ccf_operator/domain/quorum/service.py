@@ -143,8 +143,8 @@ def updated_service(context: ReadOnlyContext, observed: ServiceView) -> ServiceS
 def _trusted_versions(context: ReadOnlyContext, observed: ServiceView) -> set[CCFVersion]:
     """The versions of the nodes of every active configuration, as far as these have ever told them."""
     trusted = frozenset[str]().union(*(config.nodes for config in observed.configs))
-    told = (version_or_none(record.ccf_version) for record in context.status.nodes if record.node_id in trusted)
-    return {version for version in told if version is not None}
+    versions = (version_or_none(record.ccf_version) for record in context.status.nodes if record.node_id in trusted)
+    return {version for version in versions if version is not None}
 
 
 def updated_configuration(
@@ -242,6 +242,11 @@ def _with_ledger(context: ReadOnlyContext, volume: VolumeRecord, trusted: Set[st
     return volume
 
 
+def id_or_name(record: NodeRecord) -> str:
+    """What stands for a node in a set of node ids: its name until its id is known. No name is an id, which is hex."""
+    return record.node_id or record.name
+
+
 def possibly_trusted(
     context: ReadOnlyContext, observed: ServiceView, known: Set[str], joiners: Iterable[NodeRecord]
 ) -> NodeIds:
@@ -252,7 +257,7 @@ def possibly_trusted(
     where all of them that live answer, in this very pass, and none names a joiner, no joiner is part of any.
     """
     living = [r for r in joiners if may_be_running(r) and r.node_id not in known and _may_have_run(context, r)]
-    ids = frozenset(r.node_id or f"name:{r.name}" for r in living)
+    ids = frozenset(id_or_name(r) for r in living)
     named = any(ids & nodes for testimony in observed.testimonies() for nodes in testimony.configurations)
     all_answer = all(_has_testified(context, observed, node) for node in known) and all(
         is_pending(context, r) for r in living
@@ -266,7 +271,7 @@ def _may_have_run(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 
 def _has_testified(context: ReadOnlyContext, observed: ServiceView, node: str) -> bool:
-    record = context.by_node_id(node) or context.status.node(node.removeprefix("name:"))
+    record = context.by_node_id(node) or context.status.node(node)
     if record is None or record.ended is not None:
         return record is not None
     answers = observed.answers.get(record.name)
@@ -281,6 +286,4 @@ def is_pending(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 def terminated_nodes(context: ReadOnlyContext) -> NodeIds:
     """Ids of the nodes that have provably ended."""
-    return frozenset(
-        record.node_id or f"name:{record.name}" for record in context.status.nodes if not may_be_running(record)
-    )
+    return frozenset(id_or_name(record) for record in context.status.nodes if not may_be_running(record))

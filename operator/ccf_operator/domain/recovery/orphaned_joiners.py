@@ -18,7 +18,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.pod_progress import may_have_started
 from ccf_operator.domain.nodes.termination import has_run
 from ccf_operator.domain.quorum.loss import cannot_form_again
-from ccf_operator.domain.quorum.service import terminated_nodes
+from ccf_operator.domain.quorum.service import id_or_name, terminated_nodes
 
 _BEFORE_OPENING = frozenset({ServiceState.RECOVERING, ServiceState.WAITING_FOR_RECOVERY_SHARES})
 
@@ -58,7 +58,7 @@ def is_opening_excluded(joined: int, ended: int) -> bool:
 def committed_nodes(context: ReadOnlyContext, network: Collection[NodeRecord]) -> frozenset[str]:
     """The newest configuration of a recovering network that is known to be committed, be it to one of its nodes."""
     known, winner = context.attempt.network, context.status.node(context.winner.node)
-    alone = winner.node_id if winner is not None and winner.node_id is not None else f"name:{context.winner.node}"
+    alone = id_or_name(winner) if winner is not None else context.winner.node
     newest = (known.seqno, frozenset(known.nodes)) if known is not None else (0, frozenset({alone}))
     for answers in map(context.answers, network):
         if answers is None or answers.consensus is None or answers.network is None or not answers.consensus.configs:

@@ -23,6 +23,7 @@ from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.loss import QuorumLoss, cannot_form_again, judge_loss, possible_configurations
 from ccf_operator.domain.quorum.service import (
     ServiceView,
+    id_or_name,
     possibly_trusted,
     terminated_nodes,
     view_service,
@@ -162,10 +163,10 @@ def judge_recovering_loss(context: ReadOnlyContext, observed: ServiceView) -> Qu
     if all(one.ended is not None for one in _network(context)):
         return QuorumLoss(True, "all its nodes have ended")  # of some perhaps before anybody knew their ids
     known = context.attempt.network
-    alone = {record.node_id or f"name:{winner.node}"} if record is not None else set()
+    alone = {id_or_name(record)} if record is not None else set()
     committed = set(known.nodes) if known is not None else alone
-    told = committed.union(*known.pending) if known is not None else committed
-    maybe = possibly_trusted(context, observed, told, joiners(context))
+    reported = committed.union(*known.pending) if known is not None else committed
+    maybe = possibly_trusted(context, observed, reported, joiners(context))
     possible = possible_configurations(committed, [set(p) for p in known.pending] if known else [], maybe)
     return judge_loss(possible, terminated_nodes(context), observed.testimonies())
 

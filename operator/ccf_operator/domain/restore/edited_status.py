@@ -56,12 +56,12 @@ def corrected_lineage(context: ReadOnlyContext, volume: VolumeRecord) -> list[in
     claim knows to have been given away. What a recovered node has written is no whole ledger without its ancestors.
     """
     lineage, claim = sorted({*volume.lineage}), context.claim(volume.name)
-    told = annotation_on(claim) if claim is not None else None
-    if told is None or told.service_key != volume.service or not lineage:
+    annotation = annotation_on(claim) if claim is not None else None
+    if annotation is None or annotation.service_key != volume.service or not lineage:
         return lineage
-    never_given = lineage[-1] >= max(volume.next_generation, told.next_generation or 0)
-    lacks_ancestors = told.lineage[-1] == lineage[-1] and _lacks_ancestors(context, volume.name, lineage)
-    return list(told.lineage) if never_given or lacks_ancestors else lineage
+    never_given = lineage[-1] >= max(volume.next_generation, annotation.next_generation or 0)
+    lacks_ancestors = annotation.lineage[-1] == lineage[-1] and _lacks_ancestors(context, volume.name, lineage)
+    return list(annotation.lineage) if never_given or lacks_ancestors else lineage
 
 
 def _lacks_ancestors(context: ReadOnlyContext, volume: str, lineage: list[int]) -> bool:
@@ -102,10 +102,10 @@ def corrected_node_ids(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, U
     if not unknown:
         return
     on_claims = _ids_on_claims(context)
-    told = {**on_claims, **ids_in_rows(context)}
+    ids = {**on_claims, **ids_in_rows(context)}
     taken = {record.node_id for record in context.status.nodes}
     for record in unknown:
-        node_id = (told if record.node_id is not None else on_claims).get(record.name)
+        node_id = (ids if record.node_id is not None else on_claims).get(record.name)
         if node_id is not None and node_id in matters and node_id not in taken:
             before = f"not {record.node_id[:8]}" if record.node_id is not None else "which was not on record"
             event = Event("NodeIdCorrected", f"{record.name} is node {node_id[:8]}, {before}", warning=True)
@@ -117,11 +117,11 @@ def _ids_on_claims(context: ReadOnlyContext) -> dict[str, str]:
     found = dict[str, str]()
     for record in context.status.nodes:
         claim = context.claim(record.volume)
-        told = annotation_on(claim) if claim is not None else None
-        if told is None or told.node_id is None or told.network_uid != context.uid:
+        annotation = annotation_on(claim) if claim is not None else None
+        if annotation is None or annotation.node_id is None or annotation.network_uid != context.uid:
             continue
-        if told.lineage[-1] == record.generation:
-            found[record.name] = told.node_id
+        if annotation.lineage[-1] == record.generation:
+            found[record.name] = annotation.node_id
     return found
 
 

@@ -42,8 +42,10 @@ def counters_above_all_seen(context: ReadOnlyContext) -> Counters:
     ]
     greatest = max((number for number in (*volumes, *nodes) if number is not None), default=-1)
     shown = greatest + GAP if greatest >= min(counters.next_node, counters.next_volume) else 0
-    told = [annotation for claim in observation.claims.values() if (annotation := annotation_on(claim)) is not None]
-    own = [annotation for annotation in told if annotation.network_uid == observation.uid]
+    annotated = [
+        annotation for claim in observation.claims.values() if (annotation := annotation_on(claim)) is not None
+    ]
+    own = [annotation for annotation in annotated if annotation.network_uid == observation.uid]
     return counters.model_copy(
         update={
             "next_node": max(counters.next_node, shown, *(annotation.next_node or 0 for annotation in own)),
@@ -61,8 +63,8 @@ def generation_above_records(context: ReadOnlyContext, volume: VolumeRecord) -> 
 def generation_above_all_seen(context: ReadOnlyContext, volume: VolumeRecord) -> int:
     """The next generation of a volume, above what `stage` has found there and what its claim tells of."""
     annotation = annotation_on(claim) if (claim := context.claim(volume.name)) is not None else None
-    told = [*annotation.lineage, (annotation.next_generation or 0) - 1] if annotation is not None else []
-    return _above(volume.next_generation, [*(claimed.generation for claimed in volume.claimed), *told])
+    generations = [*annotation.lineage, (annotation.next_generation or 0) - 1] if annotation is not None else []
+    return _above(volume.next_generation, [*(claimed.generation for claimed in volume.claimed), *generations])
 
 
 def _above(known: int, used: Iterable[int | None]) -> int:

@@ -81,10 +81,10 @@ def service_without_volumes(context: ReadOnlyContext) -> str | None:
 
     None once a person has given it up.
     """
-    service, told = context.status.service, context.observation.identity
-    if told is None or service.opened_at is not None or orphaned_claims(context):
+    service, identity = context.status.service, context.observation.identity
+    if identity is None or service.opened_at is not None or orphaned_claims(context):
         return None
-    return told.fingerprint if told.fingerprint not in (service.public_key, *context.status.ignored) else None
+    return identity.fingerprint if identity.fingerprint not in (service.public_key, *context.status.ignored) else None
 
 
 def scans_of_orphaned_volumes(context: ReadOnlyContext) -> Iterator[Effect]:
@@ -186,8 +186,8 @@ def annotated_high_water_mark(
     context: ReadOnlyContext, service: str, annotated: Iterable[VolumeAnnotation]
 ) -> HighWaterMark | None:
     """The high-water mark of the service with this key, where claims tell of one."""
-    told = [known.high_water_mark for known in annotated if known.service_key == service]
-    marks = [mark for mark in told if mark is not None and not isinstance(mark, MalformedTxID)]
+    on_claims = [known.high_water_mark for known in annotated if known.service_key == service]
+    marks = [mark for mark in on_claims if mark is not None and not isinstance(mark, MalformedTxID)]
     return HighWaterMark(tx_id=max(marks), service=service, seen_at=context.now) if marks else None
 
 
@@ -197,9 +197,9 @@ def ignore_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ig
     known = {volume.name for volume in context.status.volumes}
     claims = [claim for claim in orphaned_claims(context) if claim.name not in known]
     ignored = [claim.uid for claim in claims]
-    told = context.observation.identity
-    if told is not None and told.fingerprint is not None and context.status.service.opened_at is None:
-        ignored.append(told.fingerprint)  # another service takes the place of the one that clients know
+    identity = context.observation.identity
+    if identity is not None and identity.fingerprint is not None and context.status.service.opened_at is None:
+        ignored.append(identity.fingerprint)  # another service takes the place of the one that clients know
     ruling = IgnoreVolumes(ignored, counters_above_all_seen(context))
     left = f"{', '.join(claim.name for claim in claims) or 'no volumes'} are left alone"
     if context.status.outdated is not None:

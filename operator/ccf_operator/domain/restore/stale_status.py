@@ -256,18 +256,18 @@ def _ahead(
         yield "another configuration is told of than the one on record, which was committed at the same seqno"
 
 
-def _is_later(told: Configuration | None, known: Configuration | None, service: str | None) -> bool:
+def _is_later(reported: Configuration | None, known: Configuration | None, service: str | None) -> bool:
     """Whether a configuration was committed later in the service with this key than the one on record."""
-    if told is None or told.service != service:
+    if reported is None or reported.service != service:
         return False
-    return known is None or (known.service == service and told.seqno > known.seqno)
+    return known is None or (known.service == service and reported.seqno > known.seqno)
 
 
-def _contradicts(told: Configuration | None, known: Configuration | None) -> bool:
+def _contradicts(reported: Configuration | None, known: Configuration | None) -> bool:
     """Whether two configurations are told of that cannot both have been committed: there is one at each seqno."""
-    if told is None or known is None or (told.service, told.seqno) != (known.service, known.seqno):
+    if reported is None or known is None or (reported.service, reported.seqno) != (known.service, known.seqno):
         return False
-    return {*told.nodes} != {*known.nodes}
+    return {*reported.nodes} != {*known.nodes}
 
 
 def _of_the_identity(context: ReadOnlyContext, observed: ServiceView) -> Iterator[Evidence]:
@@ -299,8 +299,8 @@ def _of_missing_records(context: ReadOnlyContext, observed: ServiceView) -> Iter
     if status.service.opened_at is None:
         return
     known = status.configuration
-    told = known is not None and bool(known.nodes) and known.service == status.service.public_key
-    if not told and observed.primary is None:
+    is_recorded = known is not None and bool(known.nodes) and known.service == status.service.public_key
+    if not is_recorded and observed.primary is None:
         yield Evidence("status.configuration", "the service was open, and no configuration of it is on record")
     if status.service.certificate is None and observed.primary is None:
         yield Evidence("status.service.certificate", "the service was open, and its certificate is not on record")

@@ -21,13 +21,12 @@ def annotation_changes(context: ReadOnlyContext) -> Iterator[AnnotateClaim]:
     """What the claims are to say now; that the high-water mark has grown, as it always does, is no reason to."""
     for volume in context.status.volumes:
         known = _known(context, volume)
-        wanted = annotation_of(context, volume) if context.status.attempt is None else _no_more_final(known)
+        if context.status.attempt is None:
+            wanted = annotation_of(context, volume)
+        else:
+            wanted = known.model_copy(update={"final": False}) if known is not None else None
         if wanted is not None and (known is None or _without_mark(wanted) != _without_mark(known)):
             yield from _write(context, volume, wanted)
-
-
-def _no_more_final(known: VolumeAnnotation | None) -> VolumeAnnotation | None:
-    return known.model_copy(update={"final": False}) if known is not None else None
 
 
 def final_annotations(context: ReadOnlyContext) -> Iterator[AnnotateClaim]:
@@ -38,10 +37,10 @@ def final_annotations(context: ReadOnlyContext) -> Iterator[AnnotateClaim]:
     status = context.status
     settled = status.attempt is None and not status.prior_networks and status.outdated is None
     for volume in context.status.volumes:
-        told, known = annotation_of(context, volume), _known(context, volume)
-        if told is None:
+        current, known = annotation_of(context, volume), _known(context, volume)
+        if current is None:
             continue
-        wanted = told.model_copy(update={"final": settled})
+        wanted = current.model_copy(update={"final": settled})
         if known is None or write_annotation(wanted) != write_annotation(known):
             yield from _write(context, volume, wanted)
 

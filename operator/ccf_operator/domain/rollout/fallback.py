@@ -149,11 +149,11 @@ def _joined(context: ReadOnlyContext) -> list[Revision]:
     attempt = context.status.attempt
     recovered = {one.node for one in attempt.candidates if one.result in _RECOVERS} if attempt is not None else set()
     joined = [record for record in context.status.nodes if record.joined_at is not None or record.name in recovered]
-    joined.sort(key=lambda record: (not _has_given_up(record), record.planned_at), reverse=True)
+    joined.sort(key=lambda record: (not _has_crashed(record), record.planned_at), reverse=True)
     return [Revision(image=record.image, command=record.entrypoint) for record in joined if record.image is not None]
 
 
-def _has_given_up(record: NodeRecord) -> bool:
+def _has_crashed(record: NodeRecord) -> bool:
     return record.ended is not None and describe_ccf_failure(record.ended) is not None
 
 

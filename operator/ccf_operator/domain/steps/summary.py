@@ -84,7 +84,7 @@ def updated_summary(context: ReadOnlyContext, summary: PhaseSummary) -> Update[S
     step = summary.step or advise_on_obstacles(status.obstacles, context.namespace)
     if attempt is not None and status.outdated is None:
         attempt = attempt_with_obstacles(attempt, status.obstacles)
-    told = Summary(
+    shown = Summary(
         phase=summary.phase,
         phase_since=since,
         reason=summary.reason.value,
@@ -93,7 +93,7 @@ def updated_summary(context: ReadOnlyContext, summary: PhaseSummary) -> Update[S
         required_action=step.required if step is not None else None,
         attempt=attempt,
     )
-    return Update(told, events)
+    return Update(shown, events)
 
 
 def update_conditions(context: ReadOnlyContext, deletion: Deletion | None) -> Update[Conditions]:

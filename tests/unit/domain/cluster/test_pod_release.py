@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from ccf_operator.domain.cluster.pod_release import TOLD, claim_held_by, hinders_recreation
+from ccf_operator.domain.cluster.pod_release import PROPAGATION, claim_held_by, hinders_recreation
 from ccf_operator.domain.effects import ReleasePod
 from ccf_operator.domain.nodes.records import pod_changes
 from ccf_operator.domain.observation import PersistentVolumeView, PodView
@@ -48,8 +48,8 @@ def test_a_pod_is_kept_whose_claim_goes_unless_its_volume_stays(
 
 def test_a_volume_stays_for_sure_when_that_was_seen_a_while_ago() -> None:
     assert kept({"pv-v-a": RETAIN}, since=None)
-    assert kept({"pv-v-a": RETAIN}, since=10.1 - TOLD.total_seconds())
-    assert not kept({"pv-v-a": RETAIN}, since=10 - TOLD.total_seconds())
+    assert kept({"pv-v-a": RETAIN}, since=10.1 - PROPAGATION.total_seconds())
+    assert not kept({"pv-v-a": RETAIN}, since=10 - PROPAGATION.total_seconds())
 
 
 @pytest.mark.parametrize(

@@ -128,6 +128,5 @@ def test_a_provisioner_may_take_its_time() -> None:
 @pytest.mark.parametrize(("after", "reasons"), [(15, []), (30, ["FailedMount"])])
 def test_a_kubelet_that_was_faster_than_its_authorizer_is_given_time(after: int, reasons: list[str]) -> None:
     attaching = given.pod("a", stage=ContainerView(), ccf=ContainerView(), ip=None, phase="Pending")
-    said = "failed to fetch PVC from API server: no relationship found between node 'm1' and this object"
-    events = [EventView("FailedMount", said, given.START, given.START)]
+    events = [EventView("FailedMount", "not authorized", given.START, given.START, awaits_authorizer=True)]
     assert [one.reason for one in pod_problems(attaching, events, given.at(after))] == reasons

@@ -232,7 +232,7 @@ SURVIVORS = {name: answers(name, configs=[config("a", "b", "c")]) for name in "b
 
 def test_living_joiners_may_have_been_trusted_since() -> None:
     # e has ended, f has no pod yet, h has no machine.
-    assert possibly({}) == {node_id("d"), "name:g"}
+    assert possibly({}) == {node_id("d"), "g"}
 
 
 def test_unless_all_that_live_answer_and_none_names_one() -> None:

@@ -1381,6 +1381,20 @@ MUTATIONS = (
             {"trusted": "abc", "tx_count": 10, "from_snapshot": "", "silent": "", "expected": "d"},
         ),
     ),
+    Mutation(
+        20,
+        "a volume without a node is never read",
+        "domain.nodes.scrubbing.spare_volumes",
+        lambda _context: [],
+        UnitTest("domain.nodes.test_spare_volumes", "test_when_it_is_read", {"spare": {}, "is_due": True}),
+    ),
+    Mutation(
+        27,
+        "snapshots are as far apart where entries are large",
+        "domain.nodes.volume_use.snapshot_spacing",
+        lambda context, _check: context.spec.snapshots.tx_count,
+        UnitTest("domain.governance.test_snapshots", "test_without_a_member_the_primary_is_asked_once_for_growth"),
+    ),
 )
 
 

@@ -316,7 +316,7 @@ class History:
                 self.cluster.create_node(node, status, self.now, image, is_late=status is not self.status)
             case fx.DeletePod(name, uid, _):
                 self.must.rule_2_nothing_needed_is_ended(self, name, uid, status)
-                self.must.record_end_by_operator(self, name, uid)
+                self.must.record_end_by_operator(self, name, uid, status)
                 self.cluster.delete_pod(name, uid)
             case fx.ReleasePod(name, uid):
                 self.must.rule_2_nothing_is_released_that_runs(self, name, uid, status)

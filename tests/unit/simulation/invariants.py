@@ -143,9 +143,10 @@ class Invariants:
                 raise Violation(f"{change.what}: those who stay are no quorum with all that was committed")
         self._caught_up |= {p.node_id for p in history.ccf.group(leader) if len(p.log) >= leader.commit}
 
-    def record_end_by_operator(self, history: History, name: str, uid: str) -> None:
-        """The operator has a pod deleted; of an attempt other rules say whose end it may bring about."""
-        if history.status.attempt is not None:
+    def record_end_by_operator(self, history: History, name: str, uid: str, status: NetworkStatus) -> None:
+        """The operator has a pod deleted, as it decided with this status, however late that takes effect; of an attempt
+        other rules say whose end it may bring about."""
+        if status.attempt is not None:
             return
         pod = history.cluster.pods.get(name)
         if pod is not None and pod.uid == uid and pod.process is not None and pod.process.alive:

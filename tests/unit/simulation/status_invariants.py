@@ -58,6 +58,8 @@ def assert_refusals_are_told(observation: Observation, status: NetworkStatus) ->
             continue  # no pod is ever placed on a claim that goes, refused or not
         if candidate.result is CandidateResult.EXCLUDED:
             continue  # a person has left it out
+        if any(it.volume == candidate.volume and it.attempt is None and it.ended is None for it in status.nodes):
+            continue  # its old node has come back, and no pod may start beside that, refused or not
         given_up = (
             candidate.result is CandidateResult.UNREACHABLE and candidate.retry_at is None and attempt.possible_loss
         )

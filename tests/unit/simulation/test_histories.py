@@ -52,6 +52,17 @@ def test_a_candidate_that_was_wrongly_said_to_be_gone_is_heard_while_members_are
 
 
 @SEARCH
+@example(
+    sequence=event_sequence(
+        ("believed gone", 7, 2),
+        *["pass"] * 20,
+        ("power", 1, 0),
+        ("refuse", 1, 1),
+        *("crashing image", "pass", "power"),
+        ("time", 0, 2),
+    ),
+    driver_works=False,
+)
 @given(sequence=events(*HARMLESS), driver_works=st.booleans())
 def test_volume_snapshots_before_a_recovery_lose_no_service(sequence: list[Event], driver_works: bool) -> None:
     history = opened(3, trusted=True)

@@ -16,7 +16,7 @@ from hypothesis import strategies as st
 
 from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.decision import Action
-from unit.simulation.events import HARMLESS, PEOPLE, Event, events, happen
+from unit.simulation.events import HARMLESS, PEOPLE, Event, event_sequence, events, happen
 from unit.simulation.history import History
 from unit.simulation.scenarios import asked, chosen, kill, opened, reconcile_until
 from unit.simulation.search import SEARCH
@@ -121,6 +121,9 @@ def phase(history: History) -> AttemptPhase | None:
 
 @SEARCH
 @example(point=lost_unseen, gone=0, back=[(0, 0), (1, 2)], apart=False, tail=[], of_two=Action.APPROVE)
+@example(
+    point=begun, gone=2, back=[(0, 2)], apart=False, tail=event_sequence("cut", "late", "pass"), of_two=Action.APPROVE
+)
 @given(
     point=st.sampled_from(POINTS),
     gone=st.integers(0, 3),

@@ -165,14 +165,9 @@ def advise_on_degraded_service(context: ReadOnlyContext, observed: ServiceView) 
     Those, too, that were told to stop, and of whose end no report comes: the members can remove them once it is known.
     """
     known = set(context.status.configuration.nodes) if context.status.configuration is not None else set()
-    reported = [
-        record for record in context.service_nodes() if record.stop is not None and record.name not in observed.answers
-    ]
-    silent = [
-        record
-        for record in [*silent_nodes(context, observed), *unreported_nodes(context, reported)]
-        if record.node_id in known
-    ]
+    stopped = (r for r in context.service_nodes() if r.stop is not None and r.name not in observed.answers)
+    unreported = [r for r in stopped if r.ended is None and not is_reported_running(context, r)]
+    silent = [record for record in [*silent_nodes(context, observed), *unreported] if record.node_id in known]
     living = [record for record in silent if is_reported_running(context, record)]
     dark = [record for record in silent if record not in living]
     unheard = nodes_unheard_by_primary(context, observed, context.service_nodes())

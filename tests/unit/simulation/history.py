@@ -498,6 +498,8 @@ class History:
             self.decide(self.of_two)
         elif attempt is not None and attempt.phase is AttemptPhase.AWAITING_APPROVAL:
             self.decide(Action.APPROVE)
+        elif attempt is not None and self.status.next_step.startswith("if it stays so, end this attempt"):
+            self.decide(Action.ABORT)
         elif attempt is None and self.status.paused is not None and self.status.outdated is None:
             self.decide(Action.RESUME)
         elif (found := self.status.orphaned_volumes) is not None and any(volume.service for volume in found.volumes):

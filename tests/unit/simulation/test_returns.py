@@ -125,6 +125,7 @@ def phase(history: History) -> AttemptPhase | None:
     point=begun, gone=2, back=[(0, 2)], apart=False, tail=event_sequence("cut", "late", "pass"), of_two=Action.APPROVE
 )
 @example(point=begun, gone=2, back=[(1, 0), (0, 2)], apart=False, tail=event_sequence("time"), of_two=Action.APPROVE)
+@example(point=fenced, gone=2, back=[(1, 0), (0, 2)], apart=True, tail=event_sequence("time"), of_two=Action.APPROVE)
 @given(
     point=st.sampled_from(POINTS),
     gone=st.integers(0, 3),

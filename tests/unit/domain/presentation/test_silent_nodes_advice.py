@@ -190,6 +190,16 @@ def test_a_member_that_was_told_to_stop_and_of_whose_end_no_report_comes_has_a_n
     assert "crictl ps" in summary.next_step
 
 
+@pytest.mark.parametrize("left", [{}, {"c": pod("c", machine="m2", deleting=True)}], ids=["pod gone", "machine down"])
+def test_so_has_one_whose_pod_or_machine_went_meanwhile(left: dict[str, PodView]) -> None:
+    of = silent_service(quorum=QuorumStatus(verdict=Verdict.DEGRADED, message="a leads, without c"))
+    of.nodes[2] = record("c", stop="Fenced", started_at=at(0))
+    others = {name: it for name, it in pods().items() if name != "c"}
+    machines = {**READY, "m2": machine("m2", ready=False)}
+    summary = told(of, answers=quorum("a", "b", members=NAMES), pods={**others, **left}, machines=machines)
+    assert "kubectl taint" in summary.next_step
+
+
 # The only network
 
 

@@ -103,6 +103,13 @@ def test_a_recovered_service_is_opened_by_what_the_operator_proposes() -> None:
     alone=True,
 )
 @example(sequence=event_sequence(*["pass"] * 10, ("reject", 1, 6), ("new image", 0, 1)), nodes=2, alone=False)
+@example(
+    sequence=event_sequence(
+        *["pass"] * 6, ("believed gone", 3, 2), "pass", "came back", "pass", "pass", ("reject", 0, 1)
+    ),
+    nodes=3,
+    alone=True,
+)
 @given(sequence=events(*HARMLESS), nodes=st.sampled_from([1, 2, 3, 3, 3, 4, 5]), alone=st.booleans())
 def test_whatever_happens_it_becomes_whole(sequence: list[Event], nodes: int, alone: bool) -> None:
     history = opened(nodes, alone=alone)

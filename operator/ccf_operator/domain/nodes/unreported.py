@@ -16,6 +16,10 @@ from ccf_operator.domain.nodes.termination import has_run
 from ccf_operator.domain.observation import PodView
 
 _MESSAGE_LIMIT = 200
+_DECLARE_ENDED = (
+    "kubectl taint node NAME node.kubernetes.io/out-of-service=nodeshutdown:NoSchedule, and take the taint off again "
+    "later"
+)
 
 
 def unreported_state(record: NodeRecord, pod: PodView | None) -> str | None:
@@ -75,13 +79,25 @@ def describe_unreported(context: ReadOnlyContext, record: NodeRecord) -> str | N
 def advise_on_unreported(context: ReadOnlyContext, found: Sequence[NodeRecord]) -> str:
     """What a person can do about such nodes, of which there is at least one."""
     names = [record.name for record in found]
-    machines = sorted({record.machine.name for record in found if record.machine is not None})
+    delete = f"kubectl -n {context.namespace} delete pod {' '.join(names)}"
     return (
-        f"{', '.join(names)} may still run: look on {', '.join(machines) or 'their machines'} (crictl ps --name ccf). "
-        f"A kubelet that works ends and reports them: kubectl -n {context.namespace} delete pod {' '.join(names)} . "
-        "Only where nothing of them runs, and no report comes: kubectl taint node NAME "
-        "node.kubernetes.io/out-of-service=nodeshutdown:NoSchedule, and take the taint off again later"
+        f"{_where_to_look(found)}. A kubelet that works ends and reports them: {delete} . "
+        f"Only where nothing of them runs, and no report comes: {_DECLARE_ENDED}"
     )
+
+
+def advise_on_gone_pods(found: Sequence[NodeRecord]) -> str:
+    """The same where their pods went before their ends were seen, from machines that are well."""
+    return (
+        f"{_where_to_look(found)}. Their pods are gone, so no report comes. "
+        f"Only where nothing of them runs: {_DECLARE_ENDED}"
+    )
+
+
+def _where_to_look(found: Sequence[NodeRecord]) -> str:
+    names = ", ".join(record.name for record in found)
+    machines = ", ".join(sorted({record.machine.name for record in found if record.machine is not None}))
+    return f"{names} may still run: look on {machines or 'their machines'} (crictl ps --name ccf)"
 
 
 def excluded_from_service(context: ReadOnlyContext, records: Iterable[NodeRecord]) -> list[NodeRecord]:

@@ -18,7 +18,7 @@ from ccf_operator.domain.nodes import unresponsive
 from ccf_operator.domain.nodes.liveness import evidence_of_life, is_reported_running
 from ccf_operator.domain.nodes.pod_progress import describe_state
 from ccf_operator.domain.nodes.termination import may_be_running
-from ccf_operator.domain.nodes.unreported import advise_on_unreported, unreported_nodes
+from ccf_operator.domain.nodes.unreported import advise_on_gone_pods, advise_on_unreported, unreported_nodes
 from ccf_operator.domain.presentation.network_advice import (
     check_node_names,
     check_node_network,
@@ -160,14 +160,9 @@ def _end_pending(context: ReadOnlyContext, found: Sequence[NodeRecord]) -> NextS
 
 
 def advise_on_degraded_service(context: ReadOnlyContext, observed: ServiceView) -> NextStep | None:
-    """What to do about silent nodes of a service that has its quorum; None if there are none.
-
-    Those, too, that were told to stop, and of whose end no report comes: the members can remove them once it is known.
-    """
+    """What to do about silent nodes of a service that has its quorum; None if there are none."""
     known = set(context.status.configuration.nodes) if context.status.configuration is not None else set()
-    stopped = (r for r in context.service_nodes() if r.stop is not None and r.name not in observed.answers)
-    unreported = [r for r in stopped if r.ended is None and not is_reported_running(context, r)]
-    silent = [record for record in [*silent_nodes(context, observed), *unreported] if record.node_id in known]
+    silent = [record for record in silent_nodes(context, observed) if record.node_id in known]
     living = [record for record in silent if is_reported_running(context, record)]
     dark = [record for record in silent if record not in living]
     unheard = nodes_unheard_by_primary(context, observed, context.service_nodes())
@@ -190,8 +185,13 @@ def _replace_astray(context: ReadOnlyContext, record: NodeRecord) -> str:
 
 
 def silent_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[NodeRecord]:
-    """Nodes of the service whose end is not known and that have not answered."""
-    return [r for r in context.service_nodes() if r.ended is None and r.stop is None and r.name not in observed.answers]
+    """Nodes of the service whose end is not known and that have not answered.
+
+    One that was told to stop is among them where it counts in the quorum and no kubelet is about to report its end.
+    """
+    known = context.status.configuration.nodes if context.status.configuration is not None else ()
+    silent = (r for r in context.service_nodes() if r.ended is None and r.name not in observed.answers)
+    return [r for r in silent if r.stop is None or (r.node_id in known and not is_reported_running(context, r))]
 
 
 def check_network_before_ending(context: ReadOnlyContext, living: list[NodeRecord]) -> str:
@@ -216,6 +216,9 @@ def advise_on_machines(context: ReadOnlyContext, records: Iterable[NodeRecord]) 
         return ". ".join(
             [advise_on_unreported(context, unclear), *([advise_on_machines(context, others)] if others else [])]
         )
+    if gone := [record for record in those if _went_from_ready_machine(context, record)]:
+        others = [record for record in those if record not in gone]
+        return ". ".join([advise_on_gone_pods(gone), *([advise_on_machines(context, others)] if others else [])])
     living = [record for record in those if is_reported_running(context, record)]
     find_out = "find out whether the silent nodes' machines still run; for one that is down for good"
     if not living:
@@ -226,6 +229,11 @@ def advise_on_machines(context: ReadOnlyContext, records: Iterable[NodeRecord]) 
     if len(living) == len(those):
         return f"{spared}. Only of one that has been switched off since: {_GIVE_UP}"
     return f"{find_out}: {_GIVE_UP}. But {spared}"
+
+
+def _went_from_ready_machine(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    machine = (context.observation.machines or {}).get(record.machine.name) if record.machine is not None else None
+    return context.pod(record) is None and machine is not None and machine.ready
 
 
 def _machine(context: ReadOnlyContext, record: NodeRecord) -> str:

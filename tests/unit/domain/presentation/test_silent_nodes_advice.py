@@ -9,7 +9,7 @@ import pytest
 
 from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.decision import Action, CCFRecoveryDecisionSpec
-from ccf_operator.api.node_status import Command, NodeRecord, Silence, SilenceCause
+from ccf_operator.api.node_status import Command, Machine, NodeRecord, Silence, SilenceCause
 from ccf_operator.api.service_status import QuorumStatus, Verdict
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import ConnectionFailure, NodeAnswers
@@ -150,6 +150,8 @@ def test_advice_by_what_is_known(running: bool, machine_ready: bool, ready: bool
         assert summary.next_step.index("Nothing is to be") < first_that_ends(summary.next_step)
         assert ("3 of 3 endpoints of Service bank are ready" in summary.next_step) is ready
         assert "kubectl taint" not in summary.next_step
+    elif machine_ready:
+        assert summary.next_step.startswith("a, b, c may still run: look on m1")
     else:
         assert summary.next_step.startswith("find out whether the silent nodes' machines still run")
 
@@ -198,6 +200,14 @@ def test_so_has_one_whose_pod_or_machine_went_meanwhile(left: dict[str, PodView]
     machines = {**READY, "m2": machine("m2", ready=False)}
     summary = told(of, answers=quorum("a", "b", members=NAMES), pods={**others, **left}, machines=machines)
     assert "kubectl taint" in summary.next_step
+
+
+def test_where_the_pod_went_from_a_machine_that_is_well_nobody_waits_for_that_to_go_down() -> None:
+    of = silent_service()
+    of.nodes[2] = record("c", stop="Fenced", started_at=at(0), machine=Machine(name="m1"))
+    summary = told(of, pods={name: it for name, it in pods().items() if name != "c"}, machines={**READY})
+    assert "c may still run: look on m1 (crictl ps --name ccf). Their pods are gone" in summary.next_step
+    assert "down for good" not in summary.next_step
 
 
 # The only network

@@ -21,6 +21,9 @@ from simulator.kv import Tx
 MEMORY_LIMIT = 100 * 1024 * 1024
 STACK_LIMIT = 1024 * 1024
 
+_BINARY = "latin-1"
+"""Bytes pass to and from scripts as strings of one character each: QuickJS is slow to convert them to anything else."""
+
 HostCall = Callable[..., Any]
 
 
@@ -68,17 +71,18 @@ _PRELUDE = r"""
 (() => {
   const host = globalThis.__host;
   delete globalThis.__host;
-  const HEX = Array.from({ length: 256 }, (_, i) => i.toString(16).padStart(2, "0"));
-  const toHex = (buffer) => {
-    const bytes = new Uint8Array(buffer), parts = new Array(bytes.length);
-    for (let i = 0; i < bytes.length; i++) parts[i] = HEX[bytes[i]];
-    return parts.join("");
+  const toBinary = (buffer) => {
+    const bytes = new Uint8Array(buffer);
+    let text = "";
+    for (let i = 0; i < bytes.length; i += 4096) text += String.fromCharCode.apply(null, bytes.subarray(i, i + 4096));
+    return text;
   };
-  const fromHex = (text) => {
-    const bytes = new Uint8Array(text.length / 2);
-    for (let i = 0; i < bytes.length; i++) bytes[i] = parseInt(text.substr(2 * i, 2), 16);
+  const fromBinary = (text) => {
+    const length = text.length, bytes = new Uint8Array(length);
+    for (let i = 0; i < length; i++) bytes[i] = text.charCodeAt(i);
     return bytes.buffer;
   };
+  const decode = (binary) => decodeURIComponent(escape(binary));
   const call = (name, ...args) => {
     const answer = JSON.parse(host(name, JSON.stringify(args)));
     if (answer.type !== undefined) throw new (answer.type === "TypeError" ? TypeError : InternalError)(answer.error);
@@ -86,28 +90,20 @@ _PRELUDE = r"""
   };
   const buffer = (value, what) => {
     if (!(value instanceof ArrayBuffer)) throw new TypeError(what);
-    return toHex(value);
+    return toBinary(value);
   };
   const strToBuf = (text) => {
     if (typeof text !== "string") throw new TypeError("Argument must be a string");
-    const escaped = unescape(encodeURIComponent(text)), bytes = new Uint8Array(escaped.length);
-    for (let i = 0; i < bytes.length; i++) bytes[i] = escaped.charCodeAt(i);
-    return bytes.buffer;
+    return fromBinary(unescape(encodeURIComponent(text)));
   };
-  const bufToStr = (value) => {
-    if (!(value instanceof ArrayBuffer)) throw new TypeError("Argument must be an ArrayBuffer");
-    const bytes = new Uint8Array(value);
-    let text = "";
-    for (let i = 0; i < bytes.length; i += 4096) text += String.fromCharCode.apply(null, bytes.subarray(i, i + 4096));
-    return decodeURIComponent(escape(text));
-  };
+  const bufToStr = (value) => decode(buffer(value, "Argument must be an ArrayBuffer"));
   const ONE = "Argument must be an ArrayBuffer", BOTH = "Arguments must be ArrayBuffers";
   const handle = (table) => {
     const map = {
       has: (key) => call("kv.get", table, "has", buffer(key, ONE)) !== null,
       get: (key) => {
         const value = call("kv.get", table, "get", buffer(key, ONE));
-        return value === null ? undefined : fromHex(value);
+        return value === null ? undefined : fromBinary(value);
       },
       getVersionOfPreviousWrite: (key) =>
         call("kv.version", table, "getVersionOfPreviousWrite", buffer(key, ONE)) ?? undefined,
@@ -119,7 +115,7 @@ _PRELUDE = r"""
       clear: () => call("kv.clear", table, "clear") ?? undefined,
       forEach: (visit) => {
         if (typeof visit !== "function") throw new TypeError("Argument must be a function");
-        for (const [key, value] of call("kv.items", table, "forEach")) visit(fromHex(value), fromHex(key), map);
+        for (const [key, value] of call("kv.items", table, "forEach")) visit(fromBinary(value), fromBinary(key), map);
       },
     };
     Object.defineProperty(map, "size", { get: () => call("kv.items", table, "size").length });
@@ -143,7 +139,7 @@ _PRELUDE = r"""
     },
     enableMetricsLogging: () => false,
     crypto: {
-      digest: (algorithm, data) => fromHex(call("digest", algorithm, buffer(data, ONE))),
+      digest: (algorithm, data) => fromBinary(call("digest", algorithm, buffer(data, ONE))),
       isValidX509CertBundle: (pem) => call("isValidX509CertBundle", pem),
     },
   };
@@ -173,17 +169,17 @@ _PRELUDE = r"""
   };
   globalThis.__enable = (name) => features[name]();
   globalThis.__request = (text) => {
-    const request = JSON.parse(text), body = fromHex(request.body);
+    const request = JSON.parse(text), body = request.body;
     request.body = {
-      text: () => bufToStr(body),
-      json: () => JSON.parse(bufToStr(body)),
-      arrayBuffer: () => body.slice(0),
+      text: () => decode(body),
+      json: () => JSON.parse(decode(body)),
+      arrayBuffer: () => fromBinary(body),
     };
     return request;
   };
   const plain = (value) => {
     if (value === undefined) return { type: "undefined" };
-    if (value instanceof ArrayBuffer) return { type: "bytes", value: toHex(value) };
+    if (value instanceof ArrayBuffer) return { type: "bytes", value: toBinary(value) };
     return { type: "json", value };
   };
   const failure = (error) => JSON.stringify({ error: String(error), trace: error?.stack ?? "" });
@@ -256,7 +252,7 @@ class Script:
     def answer(self, function: str, request: Mapping[str, Any]) -> Mapping[str, Any]:
         """Call an endpoint with a CCF request object (`body` as bytes); what it returned: statusCode, headers, and
         body (JSON-compatible, `Bytes`, or None). Raises ScriptError."""
-        prepared = {**request, "body": request["body"].hex()}
+        prepared = {**request, "body": request["body"].decode(_BINARY)}
         described = self._call(function, f"[__request({_literal(prepared)})]", _DESCRIBE_ANSWER)
         return {**described, "body": _plain(described["body"])}
 
@@ -296,21 +292,21 @@ class Script:
 
     def _get(self, table: str, method: str, key: str) -> str | None:
         self._check(table, method, "r")
-        value = self._tx.get(table, bytes.fromhex(key))
-        return None if value is None else value.hex()
+        value = self._tx.get(table, key.encode(_BINARY))
+        return None if value is None else value.decode(_BINARY)
 
     def _version(self, table: str, method: str, key: str) -> int | None:
         self._check(table, method, "r")
-        return self._tx.version_of(table, bytes.fromhex(key))
+        return self._tx.version_of(table, key.encode(_BINARY))
 
     def _set(self, table: str, method: str, key: str, value: str) -> None:
         self._check(table, method, "w")
-        self._tx.put(table, bytes.fromhex(key), bytes.fromhex(value))
+        self._tx.put(table, key.encode(_BINARY), value.encode(_BINARY))
 
     def _delete(self, table: str, method: str, key: str) -> None:
         self._check(table, method, "w")
-        if self._tx.get(table, bytes.fromhex(key)) is not None:
-            self._tx.remove(table, bytes.fromhex(key))
+        if self._tx.get(table, key.encode(_BINARY)) is not None:
+            self._tx.remove(table, key.encode(_BINARY))
 
     def _clear(self, table: str, method: str) -> None:
         self._check(table, method, "w")
@@ -319,7 +315,7 @@ class Script:
 
     def _items(self, table: str, method: str) -> list[tuple[str, str]]:
         self._check(table, method, "r")
-        return [(key.hex(), value.hex()) for key, value in sorted(self._tx.items(table))]
+        return [(key.decode(_BINARY), value.decode(_BINARY)) for key, value in sorted(self._tx.items(table))]
 
 
 def _literal(value: Any) -> str:
@@ -331,14 +327,14 @@ def _plain(described: Mapping[str, Any]) -> Any:
     if described["type"] == "undefined":
         return None
     if described["type"] == "bytes":
-        return Bytes(bytes.fromhex(described["value"]))
+        return Bytes(described["value"].encode(_BINARY))
     return described.get("value")
 
 
 def _digest(algorithm: str, data: str) -> str:
     if algorithm not in ("SHA-256", "SHA-384", "SHA-512"):
         raise ValueError(f"unsupported digest algorithm {algorithm}")
-    return hashlib.new(algorithm.replace("-", ""), bytes.fromhex(data)).hexdigest()
+    return hashlib.new(algorithm.replace("-", ""), data.encode(_BINARY)).hexdigest()
 
 
 def _is_certificate_bundle(pem: str) -> bool:

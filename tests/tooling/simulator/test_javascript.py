@@ -63,6 +63,18 @@ def test_wrong_use_throws_in_the_script(expression: str, reason: str) -> None:
     assert _run(f"export function run () {{ try {{ {expression} }} catch (e) {{ return true }} }}") is True
 
 
+def test_every_byte_reaches_a_script_and_comes_back() -> None:
+    tx, long = Store(LedgerSecrets()).begin(), bytes(range(256)) * 40
+    tx.put(TABLE, b"from", long)
+    source = f"""
+      export function run () {{
+        const t = ccf.kv["{TABLE}"], bytes = new Uint8Array(t.get(ccf.strToBuf("from")));
+        t.set(ccf.strToBuf("to"), bytes.reverse().buffer);
+      }}"""
+    _run(source, tx)
+    assert tx.get(TABLE, b"to") == long[::-1]
+
+
 def test_what_does_not_evaluate_or_export() -> None:
     for source in ("export function run( {", "throw new Error('at once')", "export function other () {}"):
         with pytest.raises(ScriptError):

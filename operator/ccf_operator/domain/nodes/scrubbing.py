@@ -24,6 +24,7 @@ from ccf_operator.domain.image_versions import least_snapshot_of_joiners
 from ccf_operator.domain.nodes.clock_skew import clock_skew
 from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES, start_deadline_of
 from ccf_operator.domain.nodes.volume_use import (
+    capacity_of,
     has_grown_since,
     known_ledger_bytes,
     snapshot_spacing,
@@ -408,7 +409,7 @@ def _updated_check(
         damage = known.damage or (f"its disk fails: {said}" if fails_again else None)
         return known.model_copy(update={"at": at, "problem": said, "failure": failure, "damage": damage})
     unread_damage = before.damage if before is not None and not report.whole else None
-    earlier, claim = _shrunk_from(before, report), context.claim(volume.name)
+    earlier = _shrunk_from(before, report)
     shrinking = f"it was whole up to {earlier}, and its closed files now end at {report.up_to or 'nothing'}"
     return LedgerCheck(
         at=at,
@@ -427,5 +428,5 @@ def _updated_check(
         ledger_bytes=report.ledger_bytes,
         free_bytes=report.free_bytes,
         size_bytes=report.size_bytes,
-        capacity=(claim.capacity or None) if claim is not None else None,
+        capacity=capacity_of(context, volume),
     )

@@ -54,17 +54,20 @@ def volume_use(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeUse | No
     return VolumeUse(volume.name, check.free_bytes, check.size_bytes)
 
 
+def capacity_of(context: ReadOnlyContext, volume: VolumeRecord) -> str | None:
+    """The size that a volume's claim has, as a Kubernetes quantity; None where Kubernetes does not say."""
+    claim = context.claim(volume.name)
+    return (claim.capacity or None) if claim is not None else None
+
+
 def has_grown_since(context: ReadOnlyContext, volume: VolumeRecord, check: LedgerCheck | StagedRoom) -> bool:
     """Whether the claim of a volume has got another size since it was measured."""
-    claim = context.claim(volume.name)
-    return (
-        claim is not None and check.capacity is not None and bool(claim.capacity) and claim.capacity != check.capacity
-    )
+    return check.capacity is not None and capacity_of(context, volume) not in (None, check.capacity)
 
 
 def updated_room(context: ReadOnlyContext, volume: VolumeRecord) -> StagedRoom | None:
     """The room that the last node on a volume has found whose `stage` has ended well."""
-    known, claim = volume.room, context.claim(volume.name)
+    known = volume.room
     for record in context.nodes_on_volume(volume.name):
         pod = context.pod(record)
         if pod is None or pod.stage.terminated is None or (known is not None and known.generation >= record.generation):
@@ -76,7 +79,7 @@ def updated_room(context: ReadOnlyContext, volume: VolumeRecord) -> StagedRoom |
                 generation=record.generation,
                 ledger_bytes=report.room.ledger_bytes,
                 free_bytes=report.room.free_bytes,
-                capacity=(claim.capacity or None) if claim is not None else None,
+                capacity=capacity_of(context, volume),
             )
     return known
 

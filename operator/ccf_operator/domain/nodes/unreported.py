@@ -12,7 +12,7 @@ from collections.abc import Iterable, Sequence
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES
-from ccf_operator.domain.nodes.termination import has_run
+from ccf_operator.domain.nodes.termination import has_run, may_be_running
 from ccf_operator.domain.observation import PodView
 
 _MESSAGE_LIMIT = 200
@@ -61,6 +61,19 @@ def unreported_nodes(context: ReadOnlyContext, records: Iterable[NodeRecord]) ->
         if record.ended is None
         and context.answers(record) is None
         and unreported_state(record, context.pod(record)) is not None
+    ]
+
+
+def nodes_without_pods(context: ReadOnlyContext, records: Iterable[NodeRecord]) -> list[NodeRecord]:
+    """Those of the nodes whose pods went before their ends were seen, from machines that are Ready."""
+    ready = {name for name, machine in (context.observation.machines or {}).items() if machine.ready}
+    return [
+        record
+        for record in records
+        if may_be_running(record)
+        and context.pod(record) is None
+        and record.machine is not None
+        and record.machine.name in ready
     ]
 
 

@@ -249,6 +249,8 @@ def _out_of_doubt(context: ReadOnlyContext) -> NextStep:
         )
     else:
         words = f"if it stays so, end this attempt, and start another where the service does not come back: {end}"
+        if gone := unreported.nodes_without_pods(context, context.service_nodes()):
+            words += f" . {unreported.advise_on_gone_pods(gone)}"
     return for_decision(words, Action.ABORT, end)
 
 

@@ -18,7 +18,12 @@ from ccf_operator.domain.nodes import unresponsive
 from ccf_operator.domain.nodes.liveness import evidence_of_life, is_reported_running
 from ccf_operator.domain.nodes.pod_progress import describe_state
 from ccf_operator.domain.nodes.termination import may_be_running
-from ccf_operator.domain.nodes.unreported import advise_on_gone_pods, advise_on_unreported, unreported_nodes
+from ccf_operator.domain.nodes.unreported import (
+    advise_on_gone_pods,
+    advise_on_unreported,
+    nodes_without_pods,
+    unreported_nodes,
+)
 from ccf_operator.domain.presentation.network_advice import (
     check_node_names,
     check_node_network,
@@ -211,14 +216,17 @@ _GIVE_UP = (
 def advise_on_machines(context: ReadOnlyContext, records: Iterable[NodeRecord]) -> str:
     """What to do about machines of nodes whose ends are not known; what is Ready is nobody's to give up."""
     those = [record for record in records if may_be_running(record)]
-    if unclear := unreported_nodes(context, those):
-        others = [record for record in those if record not in unclear]
-        return ". ".join(
-            [advise_on_unreported(context, unclear), *([advise_on_machines(context, others)] if others else [])]
-        )
-    if gone := [record for record in those if _went_from_ready_machine(context, record)]:
-        others = [record for record in those if record not in gone]
-        return ". ".join([advise_on_gone_pods(gone), *([advise_on_machines(context, others)] if others else [])])
+    unclear, gone = unreported_nodes(context, those), nodes_without_pods(context, those)
+    others = [record for record in those if record not in unclear and record not in gone]
+    said = (
+        advise_on_unreported(context, unclear) if unclear else "",
+        advise_on_gone_pods(gone) if gone else "",
+        _advise_on_giving_up(context, others) if others or not those else "",
+    )
+    return ". ".join(filter(None, said))
+
+
+def _advise_on_giving_up(context: ReadOnlyContext, those: Sequence[NodeRecord]) -> str:
     living = [record for record in those if is_reported_running(context, record)]
     find_out = "find out whether the silent nodes' machines still run; for one that is down for good"
     if not living:
@@ -229,11 +237,6 @@ def advise_on_machines(context: ReadOnlyContext, records: Iterable[NodeRecord]) 
     if len(living) == len(those):
         return f"{spared}. Only of one that has been switched off since: {_GIVE_UP}"
     return f"{find_out}: {_GIVE_UP}. But {spared}"
-
-
-def _went_from_ready_machine(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    machine = (context.observation.machines or {}).get(record.machine.name) if record.machine is not None else None
-    return context.pod(record) is None and machine is not None and machine.ready
 
 
 def _machine(context: ReadOnlyContext, record: NodeRecord) -> str:

@@ -210,6 +210,14 @@ def test_where_the_pod_went_from_a_machine_that_is_well_nobody_waits_for_that_to
     assert "down for good" not in summary.next_step
 
 
+def test_a_loss_that_is_in_doubt_for_such_a_node_names_it() -> None:
+    of = silent_service(attempt=attempt(candidate("a"), phase="Recovering", reason="LossDoubted"))
+    of.nodes[2] = record("c", stop="Fenced", started_at=at(0), machine=Machine(name="m1"))
+    summary = told(of, pods={name: it for name, it in pods().items() if name != "c"}, machines={**READY})
+    assert summary.next_step.startswith("if it stays so, end this attempt")
+    assert "c may still run: look on m1" in summary.next_step
+
+
 # The only network
 
 

@@ -4,12 +4,16 @@ from __future__ import annotations
 
 import copy
 from collections.abc import Callable
+from dataclasses import dataclass
 from itertools import count
 
 import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
 
 from unit.simulation.history import History
 from unit.simulation.scenarios import asked, awaiting_members, check_whole, chosen, kill, opened, reconcile_until
+from unit.simulation.search import SEARCH
 
 
 def a_majority_is_killed(history: History) -> None:
@@ -17,9 +21,16 @@ def a_majority_is_killed(history: History) -> None:
 
 
 def the_winner_is_killed(history: History) -> None:
+    attempt = history.status.attempt
+    assert attempt is not None
+    assert attempt.winner is not None
+    history.kill(attempt.winner.node)
+
+
+def a_winner_is_killed_as_it_is_chosen(history: History) -> None:
     kill(history)
     reconcile_until(history, lambda: chosen(history))
-    _kill_winner(history)
+    the_winner_is_killed(history)
 
 
 def the_recovered_service_is_lost(history: History) -> None:
@@ -46,77 +57,79 @@ def the_status_is_lost(history: History) -> None:
     kill(history)
 
 
-@pytest.mark.parametrize(
-    "course",
-    [
-        a_majority_is_killed,
-        the_winner_is_killed,
-        the_recovered_service_is_lost,
-        one_is_replaced,
-        it_is_deleted_and_applied_again,
-        the_status_is_lost,
-    ],
-    ids=lambda course: course.__name__,
-)
-def test_it_dies_after_every_effect(course: Callable[[History], None]) -> None:
-    """What it had under way comes to nothing, or every other time to effect while its successor looks."""
-    for number in count():
-        history = opened()
-        history.dies_after, history.leaves_late = number, number % 2 == 1
-        course(history)
-        history.see_to_the_end(decides=True)
-        check_whole(history)
-        if course is a_majority_is_killed:
-            assert [past.number for past in history.status.history] == [1], "the same attempt goes on"
-        if history.dies_after is not None:
-            break
-    assert number > 10, "so many effects have an end of the operator after them"
-
-
-def _kill_winner(history: History) -> None:
-    attempt = history.status.attempt
-    assert attempt is not None
-    assert attempt.winner is not None
-    history.kill(attempt.winner.node)
-
-
 def the_winner_is_killed_after_the_vote(history: History) -> None:
     history.accept()
-    _kill_winner(history)
+    the_winner_is_killed(history)
 
 
 def the_winner_is_killed_while_the_ledger_is_read(history: History) -> None:
     history.accept()
     history.submit_shares(reading=5)
-    _kill_winner(history)
+    the_winner_is_killed(history)
 
 
 def the_opening_is_lost_with_the_winner(history: History) -> None:
     history.accept()
     history.submit_shares(commit=False)
-    _kill_winner(history)
+    the_winner_is_killed(history)
 
 
-@pytest.mark.parametrize(
-    ("course", "attempts"),
-    [
-        (_kill_winner, 1),
-        (the_winner_is_killed_after_the_vote, 1),
-        (the_winner_is_killed_while_the_ledger_is_read, 1),
-        (the_opening_is_lost_with_the_winner, 2),
-        (a_majority_is_killed, 3),  # the second finds that the first had not been opened
-    ],
-    ids=lambda it: getattr(it, "__name__", it),
-)
-def test_it_dies_after_every_effect_once_members_are_asked(course: Callable[[History], None], attempts: int) -> None:
-    recovered = awaiting_members()
-    for number in count():
-        history = copy.deepcopy(recovered)
-        history.dies_after, history.leaves_late = number, number % 2 == 1
-        course(history)
+@dataclass(frozen=True)
+class Case:
+    """What happens to a network, and what its status counts at the end wherever the operator has died."""
+
+    start: Callable[[], History]
+    course: Callable[[History], None]
+    recoveries: int
+    attempts: int | None
+    """None where it depends on how far the operator had come."""
+
+    def __str__(self) -> str:
+        return f"{self.start.__name__}-{self.course.__name__}"
+
+    def check_end(self, history: History) -> None:
         history.see_to_the_end(decides=True)
         check_whole(history)
-        assert (history.status.recoveries, len(history.status.history)) == (1, attempts)
+        assert history.status.recoveries == self.recoveries
+        assert self.attempts in (None, len(history.status.history))
+
+
+CASES = [
+    Case(opened, a_majority_is_killed, recoveries=1, attempts=1),
+    Case(opened, a_winner_is_killed_as_it_is_chosen, recoveries=1, attempts=None),
+    Case(opened, the_recovered_service_is_lost, recoveries=2, attempts=None),
+    Case(opened, one_is_replaced, recoveries=0, attempts=0),
+    Case(opened, it_is_deleted_and_applied_again, recoveries=1, attempts=1),
+    Case(opened, the_status_is_lost, recoveries=1, attempts=1),
+    Case(awaiting_members, the_winner_is_killed, recoveries=1, attempts=1),
+    Case(awaiting_members, the_winner_is_killed_after_the_vote, recoveries=1, attempts=1),
+    Case(awaiting_members, the_winner_is_killed_while_the_ledger_is_read, recoveries=1, attempts=1),
+    Case(awaiting_members, the_opening_is_lost_with_the_winner, recoveries=1, attempts=2),
+    # The second attempt finds that the first had not been opened.
+    Case(awaiting_members, a_majority_is_killed, recoveries=1, attempts=3),
+]
+
+
+@pytest.mark.parametrize("case", CASES, ids=str)
+def test_it_dies_after_every_effect(case: Case) -> None:
+    """What it had under way comes to nothing, or every other time to effect while its successor looks."""
+    start = case.start()
+    for number in count():
+        history = copy.deepcopy(start)
+        history.dies_after, history.leaves_late = number, number % 2 == 1
+        case.course(history)
+        case.check_end(history)
         if history.dies_after is not None:
             break
-    assert number > 3, "so many effects have an end of the operator after them"
+    assert number > (10 if case.start is opened else 3), "so many effects have an end of the operator after them"
+
+
+@settings(SEARCH, max_examples=SEARCH.max_examples // 5 + 1)
+@given(st.sampled_from(CASES), st.lists(st.integers(0, 4), min_size=2, max_size=25), st.booleans())
+def test_one_operator_dies_after_the_other(case: Case, effects_done: list[int], leaves_late: bool) -> None:
+    history = case.start()
+    history.leaves_late = leaves_late
+    case.course(history)
+    for done in effects_done:
+        history.reconcile(stop_after=done)
+    case.check_end(history)

@@ -52,13 +52,15 @@ def assert_refusals_are_told(observation: Observation, status: NetworkStatus) ->
     attempt = status.attempt
     if attempt is None or before is None or attempt.number != before.number:
         return
+    ended = {it.name for it in observation.status.nodes if it.ended is not None}
+    returned = {it.volume for it in status.nodes if it.ended is None and (it.name in ended or it.alive_evidence)}
     for candidate in attempt.candidates:
         claim = observation.claims.get(candidate.volume)
         if candidate.volume not in waiting or claim is None or claim.deleting:
             continue  # no pod is ever placed on a claim that goes, refused or not
         if candidate.result is CandidateResult.EXCLUDED:
             continue  # a person has left it out
-        if any(it.volume == candidate.volume and it.attempt is None and it.ended is None for it in status.nodes):
+        if candidate.volume in returned:
             continue  # its old node has come back, and no pod may start beside that, refused or not
         given_up = (
             candidate.result is CandidateResult.UNREACHABLE and candidate.retry_at is None and attempt.possible_loss

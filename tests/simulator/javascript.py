@@ -96,8 +96,8 @@ _PRELUDE = r"""
     if (typeof text !== "string") throw new TypeError("Argument must be a string");
     return fromBinary(unescape(encodeURIComponent(text)));
   };
-  const bufToStr = (value) => decode(buffer(value, "Argument must be an ArrayBuffer"));
   const ONE = "Argument must be an ArrayBuffer", BOTH = "Arguments must be ArrayBuffers";
+  const bufToStr = (value) => decode(buffer(value, ONE));
   const handle = (table) => {
     const map = {
       has: (key) => call("kv.get", table, "has", buffer(key, ONE)) !== null,
@@ -334,7 +334,7 @@ def _plain(described: Mapping[str, Any]) -> Any:
 def _digest(algorithm: str, data: str) -> str:
     if algorithm not in ("SHA-256", "SHA-384", "SHA-512"):
         raise ValueError(f"unsupported digest algorithm {algorithm}")
-    return hashlib.new(algorithm.replace("-", ""), data.encode(_BINARY)).hexdigest()
+    return hashlib.new(algorithm.replace("-", ""), data.encode(_BINARY)).digest().decode(_BINARY)
 
 
 def _is_certificate_bundle(pem: str) -> bool:

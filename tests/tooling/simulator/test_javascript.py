@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import hashlib
 from collections.abc import Callable
 from typing import Any
 
@@ -73,6 +74,11 @@ def test_every_byte_reaches_a_script_and_comes_back() -> None:
       }}"""
     _run(source, tx)
     assert tx.get(TABLE, b"to") == long[::-1]
+
+
+def test_a_digest_is_its_bytes() -> None:
+    source = 'export function run () { return [...new Uint8Array(ccf.crypto.digest("SHA-256", ccf.strToBuf("abc")))] }'
+    assert bytes(_run(source)) == hashlib.sha256(b"abc").digest()
 
 
 def test_what_does_not_evaluate_or_export() -> None:

@@ -53,7 +53,11 @@ def assert_refusals_are_told(observation: Observation, status: NetworkStatus) ->
     if attempt is None or before is None or attempt.number != before.number:
         return
     ended = {it.name for it in observation.status.nodes if it.ended is not None}
-    returned = {it.volume for it in status.nodes if it.ended is None and (it.name in ended or it.alive_evidence)}
+    returned = {
+        it.volume
+        for it in status.nodes
+        if it.attempt is None and it.ended is None and (it.name in ended or it.alive_evidence)
+    }
     for candidate in attempt.candidates:
         claim = observation.claims.get(candidate.volume)
         if candidate.volume not in waiting or claim is None or claim.deleting:

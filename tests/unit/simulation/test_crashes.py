@@ -92,6 +92,8 @@ class Case:
         check_whole(history)
         assert history.status.recoveries == self.recoveries
         assert self.attempts in (None, len(history.status.history))
+        if (self.start, self.course) == (opened, a_majority_is_killed):
+            assert [past.number for past in history.status.history] == [1], "the same attempt goes on"
 
 
 CASES = [

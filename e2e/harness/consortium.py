@@ -13,7 +13,7 @@ from typing import Any, TypeVar
 import httpx
 
 from ccf_operator.ccf.governance import gov_api
-from ccf_operator.ccf.governance.gov_api import Action, GovernanceClient, GovernanceError
+from ccf_operator.ccf.governance.gov_api import Action, GovernanceClient
 from ccf_operator.ccf.states import VotingState
 from e2e.harness.connectivity import Connectivity
 from e2e.harness.kubectl import Kubectl, Object
@@ -180,16 +180,14 @@ class Consortium:
 
 
 def patiently(what: str, act: Callable[[], T], *, within: float = 30) -> T:
-    """Do something that CCF may refuse for a moment (an election, a certificate not yet committed)."""
+    """Do something that CCF may refuse for a moment (an election, a certificate not yet committed).
+
+    Raises NeverHappened, with the last refusal, after `within` seconds.
+    """
     done: list[T] = []
 
     def attempt() -> bool:
-        try:
-            done.append(act())
-        except GovernanceError as error:
-            if error.status in (0, 500, 503):
-                return False
-            raise
+        done.append(act())
         return True
 
     eventually(what, attempt, within=within)

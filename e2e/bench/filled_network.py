@@ -10,6 +10,9 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
+from ccf_operator.ccf.governance.actions import trigger_snapshot
+from ccf_operator.ccf.versions.capabilities import Capability, supports
+from ccf_operator.ccf.versions.version import version_or_none
 from ccf_operator.domain.nodes.volume_use import LEAST_GROWTH
 from e2e.bench.__main__ import remove, say
 from e2e.harness.client import lengthen_ledger
@@ -80,20 +83,19 @@ def open_with_ledger(network: Network, size: int, tx_count: int) -> None:
 
 
 def open_with_default_snapshots(network: Network, size: int) -> None:
-    """The same with the spec's defaults, for a version whose primary the operator can ask for a snapshot.
+    """The same with the spec's defaults: the operator asks for a snapshot once the ledger is measured, and half of what
+    may follow one is written after that, as on an average day.
 
-    It asks once the ledger is measured. Half of what may follow a snapshot is written after that, as on an average day.
+    Where a version has no endpoint to ask at, the members propose it, as an operator's member would.
     """
     growth = max(LEAST_GROWTH, size // 20)
     tail = min(growth, size) // 2
     fill_ledger(network.open(), size - tail)
-    least = _written(network) - growth // ENTRY * 5 // 4
-
-    def is_made(status: dict[str, Any]) -> bool:
-        asked = tx_id((status.get("requestedSnapshot") or {}).get("committed") or "0.0")[1]
-        return max(asked, *_newest_snapshots(status)) >= least
-
-    _wait_until_scrubbed(network, OPEN_CHUNK, is_made)
+    version = version_or_none((network.status().get("ccf") or {}).get("version"))
+    if version is not None and supports(version, Capability.SNAPSHOT_CREATION):
+        _wait_until_scrubbed(network, OPEN_CHUNK, _has_requested_snapshot_within(network, growth // ENTRY * 5 // 4))
+    else:
+        network.consortium.pass_actions(network.interface(network.primary()), [trigger_snapshot()])
     fill_ledger(network, tail)
     _wait_until_scrubbed(network, OPEN_CHUNK, _has_snapshots_within(network, 2 * growth // ENTRY))
 
@@ -120,6 +122,17 @@ def _has_snapshots_within(network: Network, transactions: int) -> Callable[[dict
     """Whether a status shows one on every volume, no more than so many transactions before what is written by now."""
     least = _written(network) - transactions
     return lambda status: min(_newest_snapshots(status)) >= least
+
+
+def _has_requested_snapshot_within(network: Network, transactions: int) -> Callable[[dict[str, Any]], bool]:
+    """The same for one that was asked for, or is on some volume: it is proven only once more has been written."""
+    least = _written(network) - transactions
+
+    def check(status: dict[str, Any]) -> bool:
+        requested = tx_id((status.get("requestedSnapshot") or {}).get("committed") or "0.0")[1]
+        return max(requested, *_newest_snapshots(status)) >= least
+
+    return check
 
 
 def _wait_until_scrubbed(network: Network, unread: float, has_snapshots: Callable[[dict[str, Any]], bool]) -> None:

@@ -15,8 +15,6 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).parents[2] / "tests"))
 
-from ccf_operator.ccf.versions.capabilities import Capability, supports
-from ccf_operator.ccf.versions.version import version_or_none
 from e2e.bench import by_operator
 from e2e.bench.earlier_operator import EARLIER, earlier_operator
 from e2e.bench.filled_network import (
@@ -25,8 +23,6 @@ from e2e.bench.filled_network import (
     main,
     new_network,
     open_with_default_snapshots,
-    open_with_ledger,
-    snapshot_interval,
 )
 from e2e.bench.milestones import Cast, Milestone, shown
 from e2e.bench.recorder import Recorder
@@ -58,18 +54,11 @@ def measure(environment: Environment, size: int) -> Iterator[str]:
     for _ in range(EMPTY_RUNS):
         with new_network(environment) as network:
             network.open().write(5)
-            version = version_or_none((network.status().get("ccf") or {}).get("version"))
             empties.append(_recover(network))
     empty = sorted(empties, key=lambda found: found.took[Milestone.OPEN])[EMPTY_RUNS // 2]
     yield f"empty, the median of {_seconds_until_open(empties)}: {_describe(empty)}"
     with new_network(environment) as network:
-        if version is not None and supports(version, Capability.SNAPSHOT_CREATION):
-            yield "snapshots: by the spec's defaults"
-            open_with_default_snapshots(network, size)
-        else:
-            tx_count = snapshot_interval(size)
-            yield f"snapshots: txCount {tx_count}, not the default: without a member none can be asked of CCF {version}"
-            open_with_ledger(network, size, tx_count)
+        open_with_default_snapshots(network, size)
         long = _recover(network)
         yield f"with snapshots: {_describe(long)}"
         later = _recover_again(network)

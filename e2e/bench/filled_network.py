@@ -95,6 +95,7 @@ def open_with_default_snapshots(network: Network, size: int) -> None:
     if version is not None and supports(version, Capability.SNAPSHOT_CREATION):
         _wait_until_scrubbed(network, OPEN_CHUNK, _has_requested_snapshot_within(network, growth // ENTRY * 5 // 4))
     else:
+        say(f"the members propose a snapshot: none can be asked of CCF {version}")
         network.consortium.pass_actions(network.interface(network.primary()), [trigger_snapshot()])
     fill_ledger(network, tail)
     _wait_until_scrubbed(network, OPEN_CHUNK, _has_snapshots_within(network, 2 * growth // ENTRY))

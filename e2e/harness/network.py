@@ -14,7 +14,7 @@ from e2e.harness.consortium import Consortium, NodeInterface, patiently
 from e2e.harness.faults import Faults
 from e2e.harness.kubectl import Kubectl, Object
 from e2e.harness.tx_ids import tx_id
-from e2e.harness.waiting import eventually
+from e2e.harness.waiting import NeverHappened, eventually
 from e2e.harness.writer import Writer
 
 PRESENT = ("phase", "reason", "message", "nextStep", "conditions", "obstacles", "quorum", "attempt", "orphanedVolumes")
@@ -94,19 +94,17 @@ class Network:
 
     def wait_for_phase(self, *phases: str, within: float = 120) -> dict[str, Any]:
         """The status once the network is in one of these phases."""
-
-        def check() -> dict[str, Any] | None:
-            status = self.status()
-            return status if status.get("phase") in phases else None
-
-        return eventually(f"phase {' or '.join(phases)} of {self.name}", check, within=within)
+        what = f"phase {' or '.join(phases)} of {self.name}"
+        return self.wait_for(what, lambda status: status.get("phase") in phases, within)
 
     def wait_for(self, what: str, check: Any, within: float = 120) -> dict[str, Any]:
-        """The status once `check(status)` is true."""
+        """The status once `check(status)` is true. Raises NeverHappened with what the network said last."""
 
-        def checked() -> dict[str, Any] | None:
+        def checked() -> dict[str, Any]:
             status = self.status()
-            return status if check(status) else None
+            if not check(status):
+                raise NeverHappened(f"{status.get('phase')}, {status.get('reason')}: {status.get('message')}")
+            return status
 
         return eventually(what, checked, within=within)
 

@@ -39,6 +39,11 @@ def bent(setting: Setting, script: str) -> list[str]:
     return ["/bin/sh", "-c", f'{script}; exec "$@"', *command[:1], *command]
 
 
+def _reported(status: dict[str, Any]) -> NeverHappened:
+    """For `eventually`, which goes on asking, and tells the last error when its time is up."""
+    return NeverHappened(f"{status.get('phase')}, {status.get('reason')}: {status.get('message')}")
+
+
 WHOLE = frozenset({"Recovered", "Surpassed"})
 """Results of candidates whose ledgers are whole: of those that recover the same the first suffices."""
 
@@ -103,7 +108,7 @@ class Network:
         def checked() -> dict[str, Any]:
             status = self.status()
             if not check(status):
-                raise NeverHappened(f"{status.get('phase')}, {status.get('reason')}: {status.get('message')}")
+                raise _reported(status)
             return status
 
         return eventually(what, checked, within=within)
@@ -357,12 +362,12 @@ class Network:
     ) -> dict[str, Any]:
         """The members do what the status asks of them, as often as it asks, until `check(status)`; that status."""
 
-        def act() -> dict[str, Any] | None:
+        def act() -> dict[str, Any]:
             status = self.status()
             if check(status):
                 return status
             self._do_as_asked(status)
-            return None
+            raise _reported(status)
 
         return eventually(what, act, within=within, every=0.5)
 

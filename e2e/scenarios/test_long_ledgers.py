@@ -153,6 +153,36 @@ def test_a_joiner_fetches_its_snapshot_from_a_node(network: NewNetwork) -> None:
     bank.check_every_node_gives_receipts()
 
 
+@pytest.mark.extended
+@pytest.mark.alone
+def test_joiners_of_a_recovery_fetch_the_snapshot_that_their_ledgers_prove(
+    network: NewNetwork, operator: Operator
+) -> None:
+    """Only the primary's volume has one. It is sure to be chosen, for its node outlives the others and writes on."""
+    bank = network(spec={**LONG, "consensus": {"electionTimeout": "60s"}}).open()
+    bank.write(3 * EVERY)
+    eventually("all nodes have committed the same", lambda: len(_committed_by(bank)) == 1, within=30)
+    primary = bank.primary()
+    interface, longest = bank.interface(primary), bank.volume_of(primary)
+    with _no_senders(bank):
+        with operator.away():
+            bank.kill(*(set(bank.trusted()) - {primary}))
+            [last] = bank.client.write_uncommitted(interface)
+            eventually(
+                "the last entry is signed",
+                lambda: interface.ask(lambda it: it.get("/node/state"))["last_signed_seqno"] > tx_id(last.tx_id)[1],
+                within=30,
+            )
+            bank.kill(primary)
+            for volume in bank.volumes() - {longest}:
+                for path in _files(bank, volume, "snapshot_*"):
+                    path.unlink()
+        assert bank.let_members_recover()["history"][0]["winnerVolume"] == longest
+    _every_node_is_spared_the_beginning(bank)
+    bank.check_every_node_gives_receipts()
+    assert bank.missing() == []
+
+
 @contextmanager
 def _no_senders(bank: Network) -> Iterator[None]:
     """The API server refuses the pods that send joiners what they lack, in the namespace of this network."""
@@ -451,6 +481,20 @@ def test_what_no_ledger_needs_goes_only_when_the_spec_says_so(network: NewNetwor
     _recover_from_one_alone(bank, operator, joined, recoveries=2)
 
 
+@pytest.mark.extended
+def test_only_the_newest_snapshots_are_kept(network: NewNetwork) -> None:
+    bank = network(nodes=1, spec={**SCRUBBED, "snapshots": {"txCount": EVERY, "keep": 2}}).open()
+    for _ in range(5):
+        bank.write(EVERY)
+    (volume,) = bank.volumes()
+
+    def only_the_newest_are_left() -> bool:
+        left = [_seqno(path) for path in _files(bank, volume, "snapshot_*.committed")]
+        return len(left) == 2 and min(left) >= 2 * EVERY
+
+    eventually("two snapshots are left, and neither is the first", only_the_newest_are_left, within=60)
+
+
 # Room
 
 
@@ -492,6 +536,8 @@ def test_a_new_volume_without_room_for_the_ledger(network: NewNetwork, setting: 
     bank.nodes = 4
     bank.kubectl.apply(bank.manifest())
     eventually("people read that there is no room", lambda: "are free" in bank.words(), within=90)
+    told = bank.wait_for("a program reads how much", lambda s: (s.get("requiredAction") or {}).get("missingBytes"))
+    assert ENTRIES * SIZE - 8 * 2**20 < told["requiredAction"]["missingBytes"] < 2 * ENTRIES * SIZE
     (new,) = bank.volumes() - before
     setting.faults.resize(bank.kubectl, new, "64m")
     bank.let_members_recover(recoveries=0, within=180)
@@ -566,17 +612,34 @@ def test_a_disk_that_fills_while_a_joiner_of_a_recovery_is_sent_the_ledger(
 ) -> None:
     storage = {"storageClassName": setting.faults.small_volumes("512m"), "scrubInterval": "5s"}
     bank = network(spec={**LONG, "snapshots": {"txCount": 1000}, "storage": storage})
+    _fill_and_drain(bank, *_lost_with_a_volume(bank, operator))
+    bank.let_members_recover(within=180)
+    bank.check_every_node_gives_receipts()
+    bank.check_nothing_is_missing()
+
+
+@pytest.mark.extended
+@pytest.mark.alone
+def test_a_winner_killed_while_an_empty_volume_is_filled(network: NewNetwork, operator: Operator) -> None:
+    """The beginning of the ledger that has arrived there is not chosen in the attempt that follows."""
+    bank = network(spec={**LONG, "snapshots": {"txCount": 1000}, "storage": {"scrubInterval": "5s"}})
+    volume, _ = _lost_with_a_volume(bank, operator)
+    bank.kill(bank.status()["attempt"]["winner"]["node"])
+    assert bank.let_members_recover(within=240)["history"][0]["winnerVolume"] != volume
+    bank.check_every_node_gives_receipts()
+    bank.check_nothing_is_missing()
+
+
+def _lost_with_a_volume(bank: Network, operator: Operator) -> tuple[str, str]:
+    """Write a ledger, end all nodes and wipe a volume; that, and the joiner that stands still while it is filled."""
     _open_with_long_ledger(bank, LARGE)
     _wait_for_snapshots_on_every_volume(bank)
     volume = min(bank.volumes())
     with operator.away():
         bank.kill(*bank.trusted())
-        setting.faults.wipe(bank.kubectl, volume)
+        bank.setting.faults.wipe(bank.kubectl, volume)
     bank.wait_for_winner()
-    _fill_and_drain(bank, volume, _freeze_while_it_receives(bank, "node", "stage", volume))
-    bank.let_members_recover(within=180)
-    bank.check_every_node_gives_receipts()
-    bank.check_nothing_is_missing()
+    return volume, _freeze_while_it_receives(bank, "node", "stage", volume)
 
 
 def _fill_and_drain(bank: Network, volume: str, frozen: str) -> None:

@@ -74,9 +74,7 @@ def test_the_same_is_recovered_with_a_snapshot_and_without(network: NewNetwork, 
     primary = bank.volume_of(bank.primary())
     with operator.away():
         bank.kill(*bank.trusted())
-        for volume in bank.volumes() - {primary}:
-            for path in _files(bank, volume, "snapshot_*"):
-                path.unlink()
+        _leave_snapshots_only_on(bank, primary)
     candidates = {one["volume"]: one for one in bank.wait_for_winner()["candidates"]}
     assert (candidates.pop(primary).get("snapshot") or 0) >= EVERY
     assert [one.get("snapshot") for one in candidates.values()] == [None, None]
@@ -85,6 +83,12 @@ def test_the_same_is_recovered_with_a_snapshot_and_without(network: NewNetwork, 
     bank.let_members_recover()
     bank.check_every_node_gives_receipts()
     assert bank.missing() == []
+
+
+def _leave_snapshots_only_on(bank: Network, volume: str) -> None:
+    for other in bank.volumes() - {volume}:
+        for path in _files(bank, other, "snapshot_*"):
+            path.unlink()
 
 
 def _committed_by(bank: Network) -> set[str]:
@@ -174,9 +178,7 @@ def test_joiners_of_a_recovery_fetch_the_snapshot_that_their_ledgers_prove(
                 within=30,
             )
             bank.kill(primary)
-            for volume in bank.volumes() - {longest}:
-                for path in _files(bank, volume, "snapshot_*"):
-                    path.unlink()
+            _leave_snapshots_only_on(bank, longest)
         assert bank.let_members_recover()["history"][0]["winnerVolume"] == longest
     _every_node_is_spared_the_beginning(bank)
     bank.check_every_node_gives_receipts()

@@ -415,6 +415,7 @@ spec:
                   quorumLossWindow: 30s
                   startDeadline: 10m
                   candidateDeadline: 10m
+                  compareBeforeStart: 1s
                   trustMachineDisks: false
                 properties:
                   mode:
@@ -450,6 +451,16 @@ spec:
                     type: string
                     maxLength: 32
                     default: 10m
+                    x-kubernetes-validations:
+                    - rule: self.matches(r'^([0-9]+(h|ms|m|s))+$')
+                      message: write a number with its unit, h, m, s or ms, for example 30s, 10m or 500ms
+                  compareBeforeStart:
+                    description: For how long a candidate compares the files that were verified before with their digests,
+                      before CCF starts. The rest is compared by a pod beside it while CCF replays the ledger, and the choice
+                      waits for both. The default is less than such a pod takes to start; `0s` leaves all of it to that.
+                    type: string
+                    maxLength: 32
+                    default: 1s
                     x-kubernetes-validations:
                     - rule: self.matches(r'^([0-9]+(h|ms|m|s))+$')
                       message: write a number with its unit, h, m, s or ms, for example 30s, 10m or 500ms
@@ -2561,6 +2572,11 @@ spec:
                         backfill:
                           description: Whether a joiner may start from a snapshot alone, before its volume has the rest.
                           type: boolean
+                        compareMs:
+                          description: 'Of a candidate: milliseconds for which files that were verified before are compared
+                            before CCF starts; absent: all of them are.'
+                          type: integer
+                          format: int64
                     backfill:
                       description: Present while its volume may lack the ledger before its snapshot. It gets no clients then,
                         and nothing can be recovered from that volume.
@@ -3250,6 +3266,38 @@ spec:
                               items:
                                 type: string
                               x-kubernetes-list-type: atomic
+                            uncomparedBytes:
+                              description: Bytes of files that were verified before, and were left to be compared beside the
+                                candidate.
+                              type: integer
+                              format: int64
+                        compared:
+                          description: How far the comparison beside its node has come, while that goes on.
+                          type: object
+                          properties:
+                            done:
+                              description: Bytes it has read.
+                              type: integer
+                              format: int64
+                            total:
+                              description: Bytes it has to read, as far as is known.
+                              type: integer
+                              format: int64
+                            at:
+                              description: When it was last seen to have come further.
+                              type: string
+                              format: date-time
+                          required:
+                          - at
+                          - done
+                          - total
+                        comparedAt:
+                          description: When that had found all files unchanged.
+                          type: string
+                          format: date-time
+                        comparesFirst:
+                          description: 'Whether its nodes compare all files before they start: one has failed without.'
+                          type: boolean
                         snapshot:
                           description: 'Seqno of the snapshot that its node starts from; absent: it reads the ledger from
                             entry 1.'

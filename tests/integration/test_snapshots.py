@@ -70,6 +70,28 @@ async def test_a_long_ledger_is_recovered_and_joined_from_a_snapshot_again_and_a
         await has_all(world)
 
 
+async def test_the_choice_waits_for_the_comparison_beside_the_replay(world: World) -> None:
+    await world.operator()
+    await world.open(snapshots=EVERY_10, storage={"scrubInterval": "1s"}, recovery={"compareBeforeStart": "0s"})
+    for _ in range(30):
+        await world.write()
+    await world.watch.until("all are verified", lambda s: len(it := verified(s)) == 3 and min(it.values()) >= 30)
+    world.kubelet.trouble.held_roles.add(labels.Role.COMPARER.value)
+    world.kubelet.kill(*[one["name"] for one in world.watch.nodes(serving=True)])
+
+    def replayed(watch: NetworkWatch) -> list[Raw]:
+        candidates = (watch.status.get("attempt") or {}).get("candidates", [])
+        return [one for one in candidates if one.get("survey") and one.get("progress", 0) >= 30]
+
+    await world.watch.until("all have replayed", lambda s: len(replayed(s)) == 3)
+    assert [(it.get("result"), it["survey"]["uncomparedBytes"] > 0) for it in replayed(world.watch)] == [
+        (None, True)
+    ] * 3
+    world.kubelet.trouble.held_roles.remove(labels.Role.COMPARER.value)
+    await world.recovered()
+    await has_all(world)
+
+
 async def test_new_volumes_join_a_service_that_was_recovered_from_a_snapshot(world: World) -> None:
     """Its winner refuses whoever starts before that, so they are sent what came before."""
     await world.operator()

@@ -91,6 +91,10 @@ class Survey(StatusModel):
         alias="doubts",
         description="Generations beside the ledger that may hold a later service that was opened; one sentence each.",
     )
+    uncompared_bytes: int | None = Field(
+        default=None,
+        description="Bytes of files that were verified before, and were left to be compared beside the candidate.",
+    )
 
 
 class VolumeSnapshotState(StrEnum):
@@ -172,6 +176,13 @@ class Candidate(RenamedStatusModel):
         default=None, description="Digest of all of the spec that its last node's objects were made of."
     )
     survey: Survey | None = Field(default=None, description="What was found on the volume before it started.")
+    compared: StageProgress | None = Field(
+        default=None, description="How far the comparison beside its node has come, while that goes on."
+    )
+    compared_at: Moment | None = Field(default=None, description="When that had found all files unchanged.")
+    compares_first: bool | None = Field(
+        default=None, description="Whether its nodes compare all files before they start: one has failed without."
+    )
     snapshot: int | None = Field(
         default=None,
         description="Seqno of the snapshot that its node starts from; absent: it reads the ledger from entry 1.",
@@ -184,6 +195,11 @@ class Candidate(RenamedStatusModel):
     volume_snapshot: VolumeSnapshotRecord | None = Field(
         default=None, description="The VolumeSnapshot of its volume, where the spec wants one before it starts."
     )
+
+    @property
+    def awaits_comparison(self) -> bool:
+        """Whether its survey rests on files that were verified before and are not known to be unchanged."""
+        return self.survey is not None and bool(self.survey.uncompared_bytes) and self.compared_at is None
 
 
 class Approval(StatusModel):

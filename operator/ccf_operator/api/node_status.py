@@ -209,6 +209,11 @@ class LedgerHistory(StatusModel):
     backfill: bool | None = Field(
         default=None, description="Whether a joiner may start from a snapshot alone, before its volume has the rest."
     )
+    compare_ms: int | None = Field(
+        default=None,
+        description="Of a candidate: milliseconds for which files that were verified before are compared before CCF "
+        "starts; absent: all of them are.",
+    )
 
 
 class Backfill(StatusModel):

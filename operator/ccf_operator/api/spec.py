@@ -223,6 +223,12 @@ class Recovery(ApiModel):
         description="How long a candidate may run without progress, while its init container reads the ledger as well "
         "as from the start of its container.",
     )
+    compare_before_start: Duration = Field(
+        default=Duration("1s"),
+        description="For how long a candidate compares the files that were verified before with their digests, before "
+        "CCF starts. The rest is compared by a pod beside it while CCF replays the ledger, and the choice waits for "
+        "both. The default is less than such a pod takes to start; `0s` leaves all of it to that.",
+    )
     trust_machine_disks: bool = Field(
         default=False,
         description="Whether what a node had written counts as kept though its machine went down with it. CCF does not "

@@ -84,7 +84,10 @@ def _result(candidate: Candidate, now: datetime) -> Text:
 def how_far(candidate: Candidate, now: datetime) -> str:
     """How far a candidate has come that has no result yet."""
     if candidate.stage is CandidateStage.READING:
-        return f"Reading {candidate.progress}"
+        compared = candidate.compared
+        if compared is None:
+            return f"Reading {candidate.progress}"
+        return f"Comparing {mebibytes(compared.done)} of {mebibytes(compared.total)} MiB"
     if candidate.stage is CandidateStage.STAGING and candidate.read is not None and candidate.read.total > 0:
         return f"Staging {mebibytes(candidate.read.done)} of {mebibytes(candidate.read.total)} MiB"
     return f"{candidate.stage} {since(candidate.created_at, now)}".rstrip()

@@ -259,6 +259,7 @@ def _ranking(network: str, attempt: Attempt, now: datetime) -> RenderableType:
     for candidate in every:
         survey = candidate.survey
         seen = "–" if survey is None else f"{survey.last_signed or 'empty'}{'' if survey.sound else ', damaged'}"
+        seen += ", not compared" if candidate.awaits_comparison else ""
         result = candidate.result.value if candidate.result else how_far(candidate, now)
         rows.add(candidate.volume, result.rstrip(), str(candidate.tx_id or "–"), seen)
     return Group(rows, *details(every))

@@ -61,6 +61,9 @@ class HistoryPlan:
     """
     chunk_sources: tuple[str, ...] = ()
     """Of a joiner that is backfilled: the nodes that may serve files of the ledger, in the order to ask them."""
+    compare_ms: int | None = None
+    """Of a candidate: for how long files that were verified before are compared, the rest being left to a comparer.
+    None: all are."""
 
     def to_json(self) -> dict[str, Any]:
         """As the plan has it: without what is left at its default."""
@@ -76,6 +79,7 @@ class HistoryPlan:
             "backfill": self.backfill or None,
             "snapshotSources": list(self.snapshot_sources) or None,
             "chunkSources": list(self.chunk_sources) or None,
+            "compareMs": self.compare_ms,
         }
         return {key: value for key, value in every.items() if value is not None}
 
@@ -205,6 +209,7 @@ def _history(found: dict[str, Any], generation: int) -> HistoryPlan:
             backfill=bool(found.get("backfill")),
             snapshot_sources=_addresses(found, "snapshotSources"),
             chunk_sources=_addresses(found, "chunkSources"),
+            compare_ms=_need(found, "compareMs", int) if "compareMs" in found else None,
         )
     except (ValueError, TypeError) as error:
         raise BadPlan(f"'history': {error}") from error

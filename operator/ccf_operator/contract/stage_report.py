@@ -57,6 +57,7 @@ class SurveyReport:
     `configurations`: CCF ids of the nodes of the last consensus configurations, oldest first; `configuration_seqnos`:
     where each was set. `later_services`: public keys of later services that generations beside the ledger show to have
     been opened; `possible_later_services`: a sentence for each of these generations that may hold one.
+    `uncompared_bytes`: of files that were verified before and not compared since; all this holds if they are unchanged.
     """
 
     last_signed: TxID | None
@@ -71,6 +72,7 @@ class SurveyReport:
     opened: bool
     later_services: tuple[str, ...] = ()
     possible_later_services: tuple[str, ...] = ()
+    uncompared_bytes: int = 0
 
     def to_json(self) -> dict[str, Any]:
         """The survey as it stands in a report."""
@@ -87,6 +89,7 @@ class SurveyReport:
             "serviceKey": self.service_key,
             "opened": self.opened,
             **(beside if self.possible_later_services else {}),
+            **({"uncomparedBytes": self.uncompared_bytes} if self.uncompared_bytes else {}),
         }
 
 
@@ -205,6 +208,7 @@ def _parse_survey(found: dict[str, Any]) -> SurveyReport:
         opened=bool(found.get("opened", False)),
         later_services=_texts(found.get("openedLater")),
         possible_later_services=_texts(found.get("doubts")),
+        uncompared_bytes=int(found.get("uncomparedBytes") or 0),
     )
 
 

@@ -37,6 +37,7 @@ from ccf_operator.domain.effects import (
     ApplyServices,
     ApplyTrustedBudget,
     BackfillVolume,
+    CompareLedger,
     CreateClaim,
     CreateNode,
     CreateSnapshot,
@@ -78,6 +79,7 @@ from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.backfill import backfill_pod
 from ccf_operator.render.backup_pods import restored_claim, restorer_pod
 from ccf_operator.render.claim import claim, claim_again
+from ccf_operator.render.comparer import comparer_pod
 from ccf_operator.render.disruption_budgets import recovery_budget, trusted_budget
 from ccf_operator.render.history_sender import history_sender_pod
 from ccf_operator.render.image_probe import image_probe_pod
@@ -280,6 +282,11 @@ class Executor:
                     raise NotRenderable(f"{node} is gone")
                 image = record.stage_image or self.platform.stage_image
                 return await self.objects.create(backfill_pod(observation.spec, network, image, record, name))
+            case CompareLedger(node):
+                if (record := status.node(node)) is None:
+                    raise NotRenderable(f"{node} is gone")
+                image = record.stage_image or self.platform.stage_image
+                return await self.objects.create(comparer_pod(observation.spec, network, image, record))
             case ScrubVolume(node, whole, remove, prune, at_least):
                 record = status.node(node)
                 if record is None:
@@ -613,7 +620,7 @@ def _is_released(pod: PodView | None, uid: str) -> bool:
 
 def _node_of(effect: Effect) -> str | None:
     match effect:
-        case CreateNode(node) | SendHistory(node) | BackfillVolume(node) | ScrubVolume(node):
+        case CreateNode(node) | SendHistory(node) | BackfillVolume(node) | CompareLedger(node) | ScrubVolume(node):
             return node
         case DeletePod(pod) | ReleasePod(pod) | LabelPod(pod) | HoldPod(pod) | ProbeImage(pod):
             return pod

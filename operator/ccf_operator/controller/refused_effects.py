@@ -18,6 +18,7 @@ from ccf_operator.domain.effects import (
     AnswerDecision,
     ApplyTrustedBudget,
     BackfillVolume,
+    CompareLedger,
     CreateClaim,
     CreateNode,
     CreateSnapshot,
@@ -201,6 +202,7 @@ def _object(effect: Effect, network: str) -> str:
             CreateNode(name)
             | SendHistory(name)
             | BackfillVolume(pod=name)
+            | CompareLedger(name)
             | ScrubVolume(name)
             | DeletePod(name)
             | ReleasePod(name)

@@ -113,6 +113,13 @@ class BackfillVolume:
 
 
 @dataclass(frozen=True)
+class CompareLedger:
+    """Create the pod that compares, beside a candidate's node, the files that its `stage` has had no time for."""
+
+    node: str
+
+
+@dataclass(frozen=True)
 class ScrubVolume:
     """Create the pod that verifies the ledger on the volume of a node that runs.
 
@@ -317,6 +324,7 @@ Effect = (
     | ShowVolume
     | SendHistory
     | BackfillVolume
+    | CompareLedger
     | ScrubVolume
     | ScrubSpareVolume
     | CreateNode
@@ -350,7 +358,7 @@ def object_names(effect: Effect) -> tuple[str, ...]:
             return (name,)
         case DeletePod(name) | ReleasePod(name) | DeleteConfigMap(name) | LabelPod(name) | HoldPod(name):
             return (name,)
-        case CreateVolumeSnapshot(volume=name) | BackfillVolume(name) | ScrubSpareVolume(name):
+        case CreateVolumeSnapshot(volume=name) | BackfillVolume(name) | ScrubSpareVolume(name) | CompareLedger(name):
             return (name,)
     return ()
 
@@ -365,6 +373,7 @@ __all__ = [
     "ApplyServices",
     "ApplyTrustedBudget",
     "BackfillVolume",
+    "CompareLedger",
     "CreateClaim",
     "CreateNode",
     "CreateSnapshot",

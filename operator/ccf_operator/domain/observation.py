@@ -462,6 +462,11 @@ def is_scrubber(pod: PodView) -> bool:
     return pod.labels.get(ROLE) == Role.SCRUBBER.value
 
 
+def is_comparer(pod: PodView) -> bool:
+    """Whether a pod compares, beside a candidate, the files of its ledger that were verified before."""
+    return pod.labels.get(ROLE) == Role.COMPARER.value
+
+
 def is_copier(pod: PodView) -> bool:
     """Whether a pod makes a backup of the ledger on the volume of a node that runs."""
     return pod.labels.get(ROLE) == Role.COPIER.value

@@ -84,6 +84,8 @@ class Role(StrEnum):
     BACKFILL = "backfill"
     """It receives the ledger before the snapshot that a node has started from."""
     SCRUBBER = "scrubber"
+    COMPARER = "comparer"
+    """It compares, beside a candidate, the files of its ledger that were verified before."""
     PROBE = "probe"
     RESTORER = "restorer"
     """It puts a backup on a volume that no node has used."""
@@ -96,7 +98,16 @@ class Role(StrEnum):
 SCANNERS = frozenset({Role.SCANNER.value, "explorer"})
 """The present and the earlier role of a pod that reads what a volume shows by itself."""
 
-READERS = SCANNERS | {Role.SENDER, Role.BACKFILL, Role.SCRUBBER, Role.PROBE, Role.COPIER, Role.VERIFIER, Role.RESTORER}
+READERS = SCANNERS | {
+    Role.SENDER,
+    Role.BACKFILL,
+    Role.SCRUBBER,
+    Role.COMPARER,
+    Role.PROBE,
+    Role.COPIER,
+    Role.VERIFIER,
+    Role.RESTORER,
+}
 """Roles of pods that are no nodes, and write no ledger."""
 
 

@@ -87,6 +87,11 @@ def backfill(node: str, failures: int) -> str:
     return f"{node}-backfill-{failures}"
 
 
+def comparer(node: str) -> str:
+    """The pod that compares, beside a candidate, the files of its ledger that were verified before."""
+    return f"{node}-compare"
+
+
 def scrubber(node: str) -> str:
     """The pod that verifies the ledger on a node's volume."""
     return f"{node}-scrub"

@@ -78,6 +78,7 @@ def _history(order: NodeOrder, history: LedgerHistory) -> HistoryPlan:
         backfill=bool(history.backfill),
         snapshot_sources=order.snapshot_sources,
         chunk_sources=order.chunk_sources,
+        compare_ms=history.compare_ms,
     )
 
 

@@ -4,6 +4,8 @@
 
 `scrub` verifies the ledger on a volume beside the node that writes it.
 
+`compare` compares, beside a candidate, the files that were verified before and that its `stage` has had no time for.
+
 `send` gives a joiner, whose plan it is told, what its volume lacks of the ledger that is on this one.
 
 `backfill` receives the ledger before the snapshot that a joiner, whose plan it is told, has started from.
@@ -29,6 +31,7 @@ from ccf_operator.contract.stage_plan import BadPlan, StagePlan, parse_plan
 from ccf_operator.contract.stage_report import ExitCode, Outcome, Report, termination_message
 from ccf_operator.model import names
 from ccf_operator.model.txid import TxID
+from ccf_operator.stage.comparison import Changed, compare
 from ccf_operator.stage.joining import HistoryRequest, Receive
 from ccf_operator.stage.json_log import say as _say
 from ccf_operator.stage.reading import Reading
@@ -48,7 +51,14 @@ SCRUB_NICENESS = 5
 
 def main(arguments: Sequence[str]) -> int:
     """Run one of the forms; returns the exit code (a survey: 1 if the ledger is not sound)."""
-    others = {"survey": _survey, "scan": _scan, "scrub": _scrub, "send": _send, "backfill": _backfill}
+    others = {
+        "survey": _survey,
+        "scan": _scan,
+        "scrub": _scrub,
+        "compare": _compare,
+        "send": _send,
+        "backfill": _backfill,
+    }
     if arguments and arguments[0] in others:
         return others[arguments[0]](arguments[1:])
     parser = argparse.ArgumentParser(prog="python -m ccf_operator.stage", description=__doc__)
@@ -125,6 +135,24 @@ def _scrub(arguments: Sequence[str]) -> int:
         failed = _fail(error, options.termination_log)
         return ExitCode.DISK_ERROR if error.errno in _DISK_ERRORS else failed
     options.termination_log.write_text(dump_report(report))
+    return ExitCode.STAGED
+
+
+def _compare(arguments: Sequence[str]) -> int:
+    parser = argparse.ArgumentParser(prog="python -m ccf_operator.stage compare", description=__doc__)
+    parser.add_argument("--volume", type=Path, required=True, help="root of the volume")
+    parser.add_argument("--writable", type=Path, required=True, help="where what may be changed of it is mounted")
+    parser.add_argument("--generation", type=int, required=True, help="the generation of the candidate")
+    parser.add_argument("--progress", metavar="HOST:PORT", help="where to tell how far the reading has come")
+    parser.add_argument("--termination-log", type=Path, default=TERMINATION_LOG, help="where to write why it failed")
+    options = parser.parse_args(arguments)
+    try:
+        with _progress_server(reading := Reading(), options.progress):
+            compare(options.volume, options.writable, options.generation, reading)
+    except (Changed, OSError, ValueError) as error:
+        return _fail(error, options.termination_log)
+    _say("compared", bytes=reading.done)
+    options.termination_log.write_text("")
     return ExitCode.STAGED
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import math
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -13,6 +14,7 @@ from ccf_operator.contract.stage_plan import StagePlan
 from ccf_operator.contract.stage_report import Outcome, Report
 from ccf_operator.stage import generations
 from ccf_operator.stage.active_writers import StillWritten, record_files, refuse_what_lives
+from ccf_operator.stage.comparison import list_uncompared
 from ccf_operator.stage.durable_files import create_file
 from ccf_operator.stage.generations import Claimed, Missing, Outdated
 from ccf_operator.stage.history import find_starting_point, link_by_path, link_files, snapshot_directories, start_from
@@ -21,7 +23,7 @@ from ccf_operator.stage.later_services import possible_openings
 from ccf_operator.stage.ownership import BelongsToAnother, refuse_files_of_another
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.room import measure_room, refuse_full_volume, report_failure, require_room_for_ledger
-from ccf_operator.stage.surveying import Say, report_survey, survey_all_bytes, survey_on_volume
+from ccf_operator.stage.surveying import Say, report_survey, survey_comparing_for, survey_on_volume
 
 if TYPE_CHECKING:
     from ccf_operator.ccf.ledger.survey import Survey
@@ -78,13 +80,19 @@ def _recover(volume: Path, plan: StagePlan, directory: Path, say: Say, reading: 
     lineage = read_lineage(ledgers)
     if lineage.empty:
         return Report(Outcome.EMPTY, plan.generation, error=f"no ledger in generations {list(plan.lineage)}")
-    survey = survey_all_bytes(volume, lineage, say, reading)
+    limit = plan.history.compare_ms if plan.history is not None else None
+    survey, uncompared = survey_comparing_for(
+        math.inf if limit is None else limit / 1000, volume, lineage, say, reading
+    )
+    if uncompared:
+        list_uncompared(volume, directory, uncompared)
     later = possible_openings(volume, plan, lambda other: survey_on_volume(volume, other, say, reading))
     found = replace(
         report_survey(survey),
         problems=(*survey.problems, *generations.foreign_generations(volume, plan)),
         later_services=tuple(sorted({one.opened for one in later if one.opened is not None})),
         possible_later_services=tuple(one.why for one in later),
+        uncompared_bytes=sum(file.size for file in uncompared),
     )
     copied = generations.copy_tail(lineage, directory)
     snapshot = _spare_what_came_before(volume, plan, lineage, survey, directory, say)

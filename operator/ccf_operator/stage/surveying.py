@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import math
 import time
+from collections import deque
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from ccf_operator.ccf.ledger.files import LedgerFile, Lineage, chain
 from ccf_operator.contract.layout import VERIFIED
@@ -16,7 +18,7 @@ from ccf_operator.stage.checkpoint_file import forget_verified, read_verified, w
 from ccf_operator.stage.reading import Reading
 
 if TYPE_CHECKING:
-    from ccf_operator.ccf.ledger.checkpoints import VerifiedFile, VerifiedLedger
+    from ccf_operator.ccf.ledger.checkpoints import VerifiedLedger
     from ccf_operator.ccf.ledger.survey import Survey
 
 Say = Callable[..., None]
@@ -24,6 +26,14 @@ Say = Callable[..., None]
 
 GOOD_FOR = 3 * 86400.0
 """Seconds for which files pass for verified by their samples alone: disks lose bits without a word."""
+
+
+class KnownFile(NamedTuple):
+    """A committed file that was verified before: its size in bytes then, and the digest of all of it."""
+
+    path: Path
+    size: int
+    digest: str
 
 
 def survey_on_volume(
@@ -44,29 +54,44 @@ def survey_all_bytes(
 ) -> Survey:
     """As `survey_and_remember`, but a file is passed over only if all its bytes are those that were verified, however
     long ago: it finds what `survey_whole` finds. Raises OSError."""
+    return survey_comparing_for(math.inf, volume, lineage, say, reading, clock)[0]
+
+
+def survey_comparing_for(
+    seconds: float, volume: Path, lineage: Lineage, say: Say, reading: Reading, clock: Callable[[], float] = time.time
+) -> tuple[Survey, Sequence[KnownFile]]:
+    """As `survey_all_bytes`, but no further file is compared after so many seconds. Raises OSError.
+
+    Also returns the files that were passed over without: the survey holds only if these are unchanged, too.
+    """
     began, ledger = clock(), chain(lineage.committed)
     verified = read_verified(volume).outwardly_part_of(ledger)
-    same = _count_unchanged(ledger[: verified.skipped], verified.files, reading)
-    if same < verified.skipped:
+    known = zip(ledger, verified.files[: verified.skipped], strict=False)
+    left = deque(KnownFile(file.path, it.size, it.digest) for file, it in known)
+    reading.expect(sum(file.size for file in left))
+    while left and clock() - began < seconds:
+        if is_unchanged(left[0], reading):
+            left.popleft()
+            continue
         # At once: this survey may never end, and whoever goes by samples would pass over the file.
         forget_verified(volume)
-        say("changed-since-verified", file=ledger[same].path.name)
-    found = _survey_after(replace(verified.first(same), read_at=began), lineage, say, reading, clock)
-    return _remember(volume, found)
+        say("changed-since-verified", file=left[0].path.name)
+        verified = verified.first(verified.skipped - len(left))
+        left.clear()
+    reading.expect(-sum(file.size for file in left))
+    found = _survey_after(verified if left else replace(verified, read_at=began), lineage, say, reading, clock)
+    return _remember(volume, found), tuple(left) if found.sound else ()
 
 
-def _count_unchanged(files: Sequence[LedgerFile], known: Sequence[VerifiedFile], reading: Reading) -> int:
-    """How many files, from the first on, have the digests that are known. One that does not read has not."""
+def is_unchanged(file: KnownFile, reading: Reading) -> bool:
+    """Whether all bytes of a file are those that were verified. Of one that does not read they are not."""
     from ccf_operator.ccf.ledger.checkpoints import digest_all_bytes
 
-    reading.expect(sum(one.size for one in known[: len(files)]))
-    for number, file in enumerate(files):
-        reading.enter(file.path.name)
-        with suppress(OSError):
-            if digest_all_bytes(file.path, reading.reach) == known[number].digest:
-                continue
-        return number
-    return len(files)
+    reading.enter(file.path.name)
+    try:
+        return digest_all_bytes(file.path, reading.reach) == file.digest
+    except OSError:
+        return False
 
 
 def _survey_after(

@@ -21,6 +21,7 @@ from ccf_operator.model.labels import Role
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.backfill import backfill_pod
 from ccf_operator.render.backup_pods import BackupOrder, copier_pod, restorer_pod, verifier_pod
+from ccf_operator.render.comparer import comparer_pod
 from ccf_operator.render.history_sender import history_sender_pod
 from ccf_operator.render.image_probe import image_probe_pod
 from ccf_operator.render.network_policy import OperatorPods, network_policy
@@ -53,6 +54,7 @@ def pods_of(network: NetworkRef, **fields: Any) -> dict[Role, Pod]:
         scanner_pod(spec, network, "stage", "claim", "claim-uid"),
         history_sender_pod(spec, network, "stage", node, "receiver", "10.0.0.8", node),
         backfill_pod(spec, network, "stage", node, "backfill"),
+        comparer_pod(spec, network, "stage", node),
         scrubber_pod(spec, network, "stage", node, whole=False, remove=()),
         image_probe_pod(spec, network, ProbeImage("probe")),
         restorer_pod(spec, network, "stage", "claim"),
@@ -93,10 +95,10 @@ NEEDED = {
     "snapshots and chunks for a volume": ([OWN[Role.NODE], OWN[Role.BACKFILL], OWN[Role.SCRUBBER]], JOIN, NODES),
     "history that is sent": ([OWN[Role.SENDER]], HISTORY, (Role.NODE, Role.BACKFILL)),
     "states, governance, snapshots, removals": ([OPERATOR], OPERATOR_INTERFACE, NODES),
-    "how far a volume is read": ([OPERATOR], STAGE, (*NODES, Role.SCANNER, Role.BACKFILL)),
+    "how far a volume is read": ([OPERATOR], STAGE, (*NODES, Role.SCANNER, Role.BACKFILL, Role.COMPARER)),
 }
 """Every connection to a pod of the network but a client's: from whom, at which port, to whom. Probes, scanners,
-restorers, copiers and verifiers connect to none."""
+comparers, restorers, copiers and verifiers connect to none."""
 
 
 def policy(clients: Any = None, *, peers_use_operator_interface: bool = False) -> dict[str, Any]:

@@ -307,6 +307,10 @@ class History:
                 record = status.node(node)
                 assert record is not None, "a volume is scrubbed beside a node on record"
                 self.cluster.scrub(names.scrubber(node), record.volume, self.now)
+            case fx.CompareLedger(node):
+                record = status.node(node)
+                assert record is not None, "a ledger is compared beside a node on record"
+                self.cluster.compare(names.comparer(node), record.volume, self.now)
             case fx.ScrubSpareVolume(volume, generation):
                 assert not any(it.volume == volume and it.ended is None for it in status.nodes), "no node runs on it"
                 self.cluster.scrub(names.spare_scrubber(volume, generation), volume, self.now)

@@ -184,6 +184,7 @@ class Scanner:
     found: str | None = None
     role: labels.Role = labels.Role.SCANNER
     done_at: datetime | None = None
+    exit_code: int = 0
 
 
 class Kubernetes:
@@ -212,6 +213,8 @@ class Kubernetes:
         """Which container of the next candidates needs more memory than it gets: `stage` or `ccf`."""
         self.snapshot: int | None = None
         """Seqno of the snapshot that candidates find, if they may start from one. No joiner can be sent it."""
+        self.has_long_ledgers = False
+        """Whether candidates leave the beginning of their ledgers to comparers, if they may; CCF does not read it."""
         self.sticks: list[PodState] = []
         """Where the next pods get stuck, one each."""
         self.spoiled = dict[str, str]()
@@ -250,6 +253,10 @@ class Kubernetes:
     def scrub(self, name: str, volume: str, now: datetime) -> None:
         if volume in self.claims and name not in self.scanners:
             self.scanners[name] = Scanner(self._uid(), volume, self.network_uid, now, role=labels.Role.SCRUBBER)
+
+    def compare(self, name: str, volume: str, now: datetime) -> None:
+        if volume in self.claims and name not in self.scanners:
+            self.scanners[name] = Scanner(self._uid(), volume, self.network_uid, now, role=labels.Role.COMPARER)
 
     def create_node(self, name: str, status: NetworkStatus, now: datetime, image: str, *, is_late: bool) -> None:
         if name in self.pods:
@@ -354,6 +361,8 @@ class Kubernetes:
             scanner.done_at = scanner.done_at or now
             if scanner.role is labels.Role.SCRUBBER:
                 scanner.found = dump_report(ScrubReport(True, None, None, 0, None, 1, 1, 1))
+            elif scanner.role is labels.Role.COMPARER:
+                scanner.found, scanner.exit_code = ("", 0) if claim.damage is None else ("a file has changed", 1)
             else:
                 scanner.found = json.dumps(
                     {
@@ -550,8 +559,10 @@ class Kubernetes:
             pod.stage_code = 4 if log is None else 5
             return
         whole = log if claim.damage is None else log[: claim.damage]
-        found = {**_survey(whole, len(log)), **_later_services(claim, pod)}
-        planned = pod.record.history
+        is_partial, planned = len(whole) < len(log), pod.record.history
+        uncompared = self.has_long_ledgers and planned is not None and planned.compare_ms is not None
+        whole = log if uncompared else whole
+        found = {**_survey(whole, len(log)), **_later_services(claim, pod), "uncomparedBytes": int(uncompared)}
         snapshot = self.snapshot if planned is not None and planned.least_snapshot is not None else None
         pod.stage_code, pod.stage_message = 0, json.dumps({"version": 1, "survey": found, "snapshot": snapshot})
         if not whole:
@@ -560,7 +571,7 @@ class Kubernetes:
             return
         disk.base = len(whole)
         pod.process = self.ccf.recover(pod.name, whole, disk)
-        pod.process.partial, pod.process.startup_seqno = len(whole) < len(log), snapshot or 0
+        pod.process.partial, pod.process.startup_seqno = is_partial, snapshot or 0
 
     def _end(self, process: Process) -> None:
         process.alive = process.leads = False
@@ -786,7 +797,7 @@ def _stuck_stage(pod: Pod) -> ContainerView:
 
 
 def _scanner_view(name: str, pod: Scanner) -> PodView:
-    ended = Terminated(0, message=pod.found, finished_at=pod.done_at) if pod.found is not None else None
+    ended = Terminated(pod.exit_code, message=pod.found, finished_at=pod.done_at) if pod.found is not None else None
     return PodView(
         name=name,
         uid=pod.uid,

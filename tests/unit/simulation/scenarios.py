@@ -257,6 +257,30 @@ def damage_hides_what_was_committed() -> None:
     ends_with_a_person(history)
 
 
+def a_long_ledger_has_rotted_where_ccf_does_not_read() -> None:
+    """Of equal ledgers this one would be chosen."""
+    history = opened()
+    history.cluster.has_long_ledgers = True
+    rotten = min(history.cluster.claims)
+    history.cluster.claims[rotten].damage = 4
+    kill(history)
+    reconcile_until(history, lambda: chosen(history))
+    history.cluster.claims[rotten].damage = None
+    ends_whole(history)
+    assert history.status.history[0].winner_volume != rotten
+
+
+def comparers_are_refused() -> None:
+    history = opened()
+    history.cluster.has_long_ledgers, history.refused = True, frozenset({fx.CompareLedger})
+    kill(history)
+    for _ in range(20):
+        history.pass_time(5)
+        history.reconcile()
+    assert chosen(history)
+    ends_whole(history)
+
+
 def a_primary_appends_in_vain() -> None:
     """The greater seqno is on the branch that never committed (CCF facts §8.3)."""
     history = opened()
@@ -1541,6 +1565,8 @@ ALL: tuple[Scenario, ...] = (
     members_open_it_unasked_and_it_is_lost,
     an_impostor_answers,
     members_are_slow,
+    a_long_ledger_has_rotted_where_ccf_does_not_read,
+    comparers_are_refused,
     a_candidate_that_could_be_no_better_hangs,
     those_that_have_all_recover_last,
     an_opening_is_seen_before_it_commits,

@@ -12,6 +12,7 @@ from hypothesis import strategies as st
 
 from ccf_operator.api.spec import SnapshotBefore
 from ccf_operator.api.status import Phase
+from ccf_operator.domain.effects import CompareLedger
 from unit.simulation.events import (
     HAPPENS,
     HARMLESS,
@@ -71,6 +72,14 @@ def test_volume_snapshots_before_a_recovery_lose_no_service(sequence: list[Event
     before = SnapshotBefore.model_validate({"policy": policy, "deadline": "10s"})
     recovery = history.spec.recovery.model_copy(update={"snapshot_before": before})
     history.spec = history.spec.model_copy(update={"recovery": recovery})
+    _check_that_it_recovers(history, sequence)
+
+
+@SEARCH
+@given(sequence=events(*HARMLESS), refused=st.booleans())
+def test_comparers_lose_no_service(sequence: list[Event], refused: bool) -> None:
+    history = opened(3, trusted=True)
+    history.cluster.has_long_ledgers, history.refused = True, frozenset({CompareLedger} if refused else ())
     _check_that_it_recovers(history, sequence)
 
 

@@ -1249,13 +1249,27 @@ MUTATIONS = (
     Mutation(
         20,
         "a candidate goes by samples",
-        "stage.surveying.survey_all_bytes",
-        surveying.survey_and_remember,
+        "stage.surveying.survey_comparing_for",
+        lambda _seconds, *others: (surveying.survey_and_remember(*others), ()),
         UnitTest(
             "stage.test_surveying",
             "test_a_candidate_finds_a_bit_that_was_lost_since_it_was_verified",
             {"name": "ledger_43-115.committed", "offset": SAMPLE},
         ),
+    ),
+    Mutation(
+        20,
+        "the choice does not wait for the comparison",
+        "api.attempt_status.Candidate.awaits_comparison",
+        property(lambda _candidate: False),
+        scenarios.a_long_ledger_has_rotted_where_ccf_does_not_read,
+    ),
+    Mutation(
+        20,
+        "a recovery depends on comparers",
+        "domain.recovery.results.blame_uncompared_files",
+        lambda found, _candidate, _failure: found,
+        scenarios.comparers_are_refused,
     ),
     Mutation(
         20,

@@ -14,7 +14,7 @@ from ccf_operator.contract.stage_report import ExitCode, parse_report
 from ccf_operator.domain.backoff import wait_after
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import BackfillVolume, DeletePod, Effect
-from ccf_operator.domain.nodes.pod_progress import has_missed_start_deadline, reads_no_further, update_read_progress
+from ccf_operator.domain.nodes.pod_progress import has_missed_start_deadline, has_stalled, update_reader_progress
 from ccf_operator.domain.nodes.scrubbing import damaged_volumes
 from ccf_operator.domain.observation import PodView, is_backfill
 from ccf_operator.domain.pending_events import Event
@@ -64,12 +64,8 @@ def updated_backfill(context: ReadOnlyContext, record: NodeRecord) -> Backfill |
         why = "its pod did not start"
     else:
         said = context.observation.read.get(pod.name)
-        # A pod that was deleted is followed by one of the same name, which counts from nothing.
-        noted = known.read if known.read is not None and known.read.at >= pod.created_at else None
-        read = update_read_progress(noted, said, context.spec.recovery, context.now)
-        # One that is not heard at present may have come further: an operator that was away has not asked it yet.
-        since, heard = read.at if read is not None else pod.created_at, read if said is not None else None
-        if reads_no_further(since, heard, context.spec.recovery, context.now):
+        read = update_reader_progress(known.read, pod, said, context.spec.recovery, context.now)
+        if has_stalled(read, pod, said, context.spec.recovery, context.now):
             return Backfill(failures=known.failures + 1, failed_at=context.now, message="its pod came no further")
         if read is not None and read.done:  # a pod checks the room before it receives anything
             known = known.model_copy(update={"no_room": None, "missing_bytes": None})

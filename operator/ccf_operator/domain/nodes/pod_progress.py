@@ -137,6 +137,25 @@ def update_read_progress(
     return StageProgress(done=read.done, total=max(read.total, read.done), at=now)
 
 
+def update_reader_progress(
+    known: StageProgress | None, pod: PodView, read: ReadProgress | None, recovery: Recovery, now: datetime
+) -> StageProgress | None:
+    """The same of a pod beside a node. After one that was deleted, the next of its name counts from nothing."""
+    of_this_pod = known if known is not None and known.at >= pod.created_at else None
+    return update_read_progress(of_this_pod, read, recovery, now)
+
+
+def has_stalled(
+    known: StageProgress | None, pod: PodView, read: ReadProgress | None, recovery: Recovery, now: datetime
+) -> bool:
+    """Whether such a pod is not waited for any longer.
+
+    One that is not heard at present may have come further: an operator that was away has not asked it yet.
+    """
+    since = known.at if known is not None else pod.created_at
+    return reads_no_further(since, known if read is not None else None, recovery, now)
+
+
 def has_waited_too_long(record: NodeRecord, recovery: Recovery, now: datetime) -> bool:
     """Whether a node that has not started is not waited for any longer in the state it is in."""
     if record.state not in WITH_DEADLINE or record.state_since is None:

@@ -21,12 +21,14 @@ from ccf_operator.domain.nodes.unreported import unreported_end
 from ccf_operator.domain.nodes.unresponsive import describe_silence, is_unresponsive
 from ccf_operator.domain.observation import RefusedEffect
 from ccf_operator.domain.pending_events import Event
+from ccf_operator.domain.recovery.comparison import update_comparison
 from ccf_operator.domain.recovery.corrected_candidates import detach_node
 from ccf_operator.domain.recovery.fencing import TRIES, is_spent, not_its_claim
 from ccf_operator.domain.recovery.results import (
     Deadlines,
     Judgement,
     blame_snapshot,
+    blame_uncompared_files,
     judge_candidate,
     judge_recovered_since,
     update_candidate,
@@ -86,9 +88,13 @@ def _update_and_judge(context: ReadOnlyContext, candidate: Mutable[Candidate], r
         return judge_recovered_since(candidate, record.ended, deadlines, context.now)
     pod = context.pod(record)
     update_candidate(candidate, record, pod, answers, context.now, refusal_of_node(context, record))
+    failure = update_comparison(context, candidate, record)
     judged = judge_candidate(candidate, attempt, record.ended, pod, answers, deadlines, context.now)
     found = blame_snapshot(candidate, judged)
     candidate.failed_snapshot = candidate.failed_snapshot if found is judged else candidate.snapshot
+    if (again := blame_uncompared_files(judged, candidate, failure)) is not judged:
+        candidate.compares_first = True
+        return again
     return found
 
 

@@ -11,6 +11,7 @@ from datetime import timedelta
 
 from ccf_operator.api.attempt_status import Candidate, CandidateResult, CandidateStage, VolumeSnapshotState
 from ccf_operator.api.node_status import Command, LedgerHistory, NodeRecord, StopReason
+from ccf_operator.api.spec import AccessMode
 from ccf_operator.domain.changes import Change, Mutable, PlannedNode, Stop
 from ccf_operator.domain.cluster.deletions import why_not_readable
 from ccf_operator.domain.context import ReadOnlyContext
@@ -25,6 +26,7 @@ from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.loss import QuorumLoss
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.recovery.volume_snapshots import updated_volume_snapshot
+from ccf_operator.model.durations import milliseconds
 
 STOPPING = timedelta(seconds=60)
 """How long a node that was told to stop is waited for beyond the quorum-loss window; its grace period is 30 s."""
@@ -178,6 +180,7 @@ def _plan_candidate(context: ReadOnlyContext, candidate: Mutable[Candidate]) -> 
     candidate.node, candidate.generation, candidate.snapshot = record.name, record.generation, None
     candidate.created_at, candidate.retry_at = context.now, None
     candidate.stage, candidate.read = CandidateStage.NOT_CREATED, None
+    candidate.compared = candidate.compared_at = None
     candidate.spec_digest, record.tries = record.spec_digest, candidate.unstarted
     if is_next_node_awaited(candidate):
         candidate.result, candidate.detail = None, None
@@ -186,11 +189,19 @@ def _plan_candidate(context: ReadOnlyContext, candidate: Mutable[Candidate]) -> 
 
 def history_for_candidate(context: ReadOnlyContext, candidate: Candidate) -> LedgerHistory:
     """What is planned for the next node of a candidate: no snapshot, once it or a winner has failed with one."""
+    compare_ms = _time_to_compare(context, candidate)
     if candidate.failed_snapshot is not None:
-        return LedgerHistory()
+        return LedgerHistory(compare_ms=compare_ms)
     volumes = {one.volume for one in context.attempt.candidates}
     checks = (it.check for it in context.status.volumes if it.name in volumes)
-    return LedgerHistory(least_snapshot=least_snapshot_of_candidates(context, checks))
+    return LedgerHistory(least_snapshot=least_snapshot_of_candidates(context, checks), compare_ms=compare_ms)
+
+
+def _time_to_compare(context: ReadOnlyContext, candidate: Candidate) -> int | None:
+    """Milliseconds for which `stage` compares; None: to the end, for no pod beside it is to be relied on."""
+    if candidate.compares_first or context.spec.storage.access_mode is AccessMode.READ_WRITE_ONCE_POD:
+        return None
+    return milliseconds(context.spec.recovery.compare_before_start)
 
 
 def _has_testified(record: NodeRecord, observed: ServiceView) -> bool:

@@ -60,6 +60,7 @@ def surpassed_candidates(attempt: Attempt) -> list[Candidate]:
         c
         for c in attempt.candidates
         if (c.result is CandidateResult.SURPASSED or (c.result is None and c.stage in _WAS_READ))
+        and not c.awaits_comparison
         and ends_within(c.survey, attempt.base_service, end)
         # Of equal ones it is the turn of one that was not chosen before.
         and not (in_vain and c.volume not in attempt.tried and c.survey and c.survey.last_signed == best.tx_id)

@@ -91,6 +91,7 @@ def _recorded(found: SurveyReport) -> Survey:
         opened=found.opened,
         later_services=list(found.later_services),
         possible_later_services=_shorten(found.possible_later_services),
+        uncompared_bytes=found.uncompared_bytes or None,
     )
 
 
@@ -146,7 +147,7 @@ def judge_candidate(
     if answers is not None and answers.state is not None and answers.state.state in IN_A_SERVICE:
         recovered = judge_recovery(attempt, answers, _stage_report(pod))
         if recovered is not None:
-            return recovered
+            return None if recovered.result is CandidateResult.RECOVERED and candidate.awaits_comparison else recovered
     return judge_deadlines(candidate, answers.state if answers is not None else None, deadlines, now)
 
 
@@ -156,6 +157,14 @@ def blame_snapshot(candidate: Candidate, found: Judgement | None) -> Judgement |
     if found is None or not failed or candidate.snapshot is None:
         return found
     return _tried(f"{found.detail}; it had started from the snapshot at {candidate.snapshot}")
+
+
+def blame_uncompared_files(found: Judgement | None, candidate: Candidate, failure: str | None) -> Judgement | None:
+    """The result of a candidate whose comparer has this `failure`, or that seems damaged before all is compared: it is
+    tried again. Else `found` itself."""
+    damage = found.detail if found is not None and found.result is CandidateResult.DAMAGED else None
+    why = failure or (damage if candidate.awaits_comparison and not candidate.compares_first else None)
+    return found if why is None else _tried(f"{why}; its next node compares all files before it starts")
 
 
 def judge_recovered_since(
@@ -258,7 +267,8 @@ def judge_deadlines(
                 CandidateResult.UNREACHABLE, f"its pod did not start within {deadlines.start} ({candidate.stage})"
             )
         return None
-    since = max(candidate.started_at, candidate.progress_at or candidate.started_at)
+    compared_at = candidate.compared.at if candidate.compared is not None else candidate.compared_at
+    since = max(at for at in (candidate.started_at, candidate.progress_at, compared_at) if at is not None)
     if now - since > deadlines.progress:
         where = state.state if state is not None else "no answer"
         return Judgement(CandidateResult.TIMED_OUT, f"no progress for {deadlines.progress} ({where})")

@@ -35,6 +35,7 @@ from ccf_operator.domain.quorum.service import (
     ServiceView,
 )
 from ccf_operator.domain.recovery.certificate_overlap import is_overlap_over, previous_certificate
+from ccf_operator.domain.recovery.comparison import comparer_changes
 from ccf_operator.domain.restore.from_backup import restore_changes
 from ccf_operator.domain.restore.orphaned_volumes import (
     releases_of_adopted_pods,
@@ -76,6 +77,7 @@ def ensure_pods(context: ReadOnlyContext) -> list[Change]:
     if _may_have_objects(context):
         changes += pod_changes(context)
         changes += backfill_changes(context)
+        changes += comparer_changes(context)
         changes += sender_changes(context)
         changes += scrub_changes(context)
         changes += probe_changes(context, host_data_probe(context))

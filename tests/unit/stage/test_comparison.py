@@ -1,0 +1,93 @@
+"""What a candidate has no time to compare is compared beside it."""
+
+from __future__ import annotations
+
+import itertools
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from ccf_operator.ccf.ledger.checkpoints import SAMPLE
+from ccf_operator.ccf.ledger.files import read_lineage
+from ccf_operator.contract.stage_report import SurveyReport, parse_report, termination_message
+from ccf_operator.stage.__main__ import main
+from ccf_operator.stage.checkpoint_file import read_verified
+from ccf_operator.stage.reading import Reading
+from ccf_operator.stage.staging import stage
+from ccf_operator.stage.surveying import survey_and_remember, survey_comparing_for, survey_on_volume
+from unit.stage.volumes import lose_a_bit, plan, put_ledger, silent
+
+FIRST, SECOND = "ledger_1-42.committed", "ledger_43-115.committed"
+"""The committed files but for the last, which is always verified anew."""
+
+
+@pytest.fixture
+def ledger(tmp_path: Path) -> Path:
+    """The directory of one that was verified."""
+    directory = put_ledger(tmp_path, 0, "damaged/intact") / "ledger"
+    survey_and_remember(tmp_path, read_lineage([directory]), silent, Reading())
+    return directory
+
+
+def staged(volume: Path, generation: int, history: dict[str, int], reading: Reading | None = None) -> SurveyReport:
+    """The survey as the operator reads it."""
+    report = parse_report(termination_message(stage(volume, plan(generation, history=history), silent, reading)))
+    assert report is not None
+    assert report.survey is not None
+    return report.survey
+
+
+def compared(volume: Path) -> tuple[int, str]:
+    """Exit code and termination message of the comparer of generation 1."""
+    said = volume / "termination-log"
+    places = ["--volume", str(volume), "--writable", str(volume), "--termination-log", str(said)]
+    return main(["compare", "--generation", "1", *places]), said.read_text()
+
+
+def test_without_time_only_what_is_new_is_read_before_the_start(tmp_path: Path, ledger: Path) -> None:
+    hasty = staged(tmp_path, 1, {"compareMs": 0}, reading := Reading())
+    left = sum((ledger / name).stat().st_size for name in (FIRST, SECOND))
+    assert reading.done == reading.total == sum(path.stat().st_size for path in ledger.iterdir()) - left
+    assert hasty == replace(staged(tmp_path, 2, {}), uncompared_bytes=left)
+
+
+@pytest.mark.parametrize(("seconds", "left"), [(0, [FIRST, SECOND]), (1.5, [SECOND]), (2.5, [])])
+def test_files_are_compared_until_the_time_is_up(tmp_path: Path, ledger: Path, seconds: float, left: list[str]) -> None:
+    clock = itertools.count(0.0).__next__
+    _, uncompared = survey_comparing_for(seconds, tmp_path, read_lineage([ledger]), silent, Reading(), clock)
+    assert [file.path.name for file in uncompared] == left
+
+
+def test_the_ledger_is_as_good_as_just_verified_only_after_its_comparer(tmp_path: Path, ledger: Path) -> None:
+    before = read_verified(tmp_path)
+    staged(tmp_path, 1, {"compareMs": 0})
+    assert read_verified(tmp_path).read_at == before.read_at
+    assert compared(tmp_path) == (0, "")
+    assert read_verified(tmp_path).read_at > before.read_at
+    assert read_verified(tmp_path).files == before.files
+
+
+def test_a_comparer_finds_a_lost_bit_and_so_does_whoever_follows(tmp_path: Path, ledger: Path) -> None:
+    lose_a_bit(ledger / SECOND, SAMPLE)
+    assert staged(tmp_path, 1, {"compareMs": 0}).sound
+    assert compared(tmp_path) == (1, f"Changed: {SECOND} is not what it was when it was verified")
+    assert not survey_on_volume(tmp_path, read_lineage([ledger]), silent, Reading()).sound
+
+
+def test_a_comparer_fails_where_a_file_is_gone(tmp_path: Path, ledger: Path) -> None:
+    staged(tmp_path, 1, {"compareMs": 0})
+    (ledger / FIRST).unlink()
+    assert compared(tmp_path)[0] == 1
+
+
+@pytest.mark.usefixtures("ledger")
+def test_a_comparer_fails_that_was_left_no_list(tmp_path: Path) -> None:
+    staged(tmp_path, 1, {})
+    assert compared(tmp_path)[0] == 1
+
+
+def test_nothing_is_left_to_compare_of_a_ledger_that_is_damaged_anyway(tmp_path: Path, ledger: Path) -> None:
+    lose_a_bit(ledger / "ledger_116-167.committed", 1000)
+    found = staged(tmp_path, 1, {"compareMs": 0})
+    assert (found.sound, found.uncompared_bytes) == (False, 0)

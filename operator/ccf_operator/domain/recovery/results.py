@@ -16,6 +16,7 @@ from datetime import datetime, timedelta
 
 from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult, CandidateStage, Survey
 from ccf_operator.api.node_status import Ended, EndEvidence, NeverRan, NodeRecord, PodState
+from ccf_operator.ccf.failure_log import could_not_write_ledger
 from ccf_operator.ccf.node_responses import NodeAnswers, NodeState
 from ccf_operator.ccf.states import IN_A_SERVICE
 from ccf_operator.contract.stage_report import ExitCode, Report, SurveyReport, parse_report
@@ -143,7 +144,7 @@ def judge_candidate(
 ) -> Judgement | None:
     """The candidate's result, or None while there is none yet. `ended` is the proof of its node's end, if there is."""
     if ended is not None:
-        return _judge_end(ended)
+        return _judge_end(ended, candidate.survey)
     if answers is not None and answers.state is not None and answers.state.state in IN_A_SERVICE:
         recovered = judge_recovery(attempt, answers, _stage_report(pod))
         if recovered is not None:
@@ -172,7 +173,7 @@ def judge_recovered_since(
 ) -> Judgement | None:
     """What has become of a candidate that had recovered: it must still answer to be chosen, and is given some time."""
     if ended is not None:
-        found = _judge_end(ended)
+        found = _judge_end(ended, candidate.survey)
         then = _tried(f"it had recovered {candidate.tx_id}, then {found.detail}")
         return replace(then, out_of_memory=found.out_of_memory)
     if candidate.silent_since is not None and now - candidate.silent_since > deadlines.progress:
@@ -180,7 +181,7 @@ def judge_recovered_since(
     return None
 
 
-def _judge_end(ended: Ended) -> Judgement:
+def _judge_end(ended: Ended, survey: Survey | None) -> Judgement:
     said = describe_last_message(ended.message)
     if ended.out_of_memory:
         which = "stage" if ended.evidence is EndEvidence.NEVER_STARTED else "CCF"
@@ -195,6 +196,8 @@ def _judge_end(ended: Ended) -> Judgement:
         return _tried(f"stage gave up with exit code {ended.exit_code}{said}")
     if ended.evidence is EndEvidence.CONTAINER_TERMINATED:
         if (why := describe_ccf_failure(ended)) is not None:
+            if survey is not None and survey.sound and could_not_write_ledger(ended.message or ""):
+                return _tried(f"it could not write its ledger, as where no space is left on its volume; {why}")
             return Judgement(CandidateResult.DAMAGED, why)
         return _tried(f"CCF was ended from outside (exit code {ended.exit_code})")
     return _tried(f"its node ended: {ended.reason or ended.evidence.value}{said}")

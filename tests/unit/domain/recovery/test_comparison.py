@@ -59,7 +59,7 @@ def replayed(
 ) -> Context:
     """The candidate of the volume `v-a` says that it has made a service at `created`; None: it says nothing."""
     node = record("r-a", volume="v-a", generation=1, command=Command.RECOVER, attempt=1, state="Running", stop=stop)
-    recovery = {"key": NEW, "status": "Recovering", "state": "PartOfPublicNetwork", "recovery_count": 1}
+    recovery: dict[str, Any] = {"key": NEW, "status": "Recovering", "state": "PartOfPublicNetwork", "recovery_count": 1}
     said = {"r-a": answers("r-a", **recovery, previous=OLD, created=created)} if created is not None else {}
     pods = {one.name: one for one in (pod("r-a", stage=stage), *beside)}
     known = status(node, attempt=attempt(of or candidate("a", survey=UNCOMPARED)))

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from ccf_operator.api.attempt_status import Candidate, CandidateResult, CandidateStage
+from ccf_operator.api.attempt_status import Candidate, CandidateResult, CandidateStage, Survey
 from ccf_operator.api.node_status import Ended, EndEvidence, NeverRan
 from ccf_operator.api.spec import Recovery
 from ccf_operator.ccf.node_responses import NodeAnswers
@@ -21,7 +21,7 @@ from ccf_operator.domain.recovery.results import (
     update_candidate,
 )
 from ccf_operator.model.txid import TxID
-from unit.domain.given import NEW, OLD, answers, at, attempt, candidate, end, pod, record, stage_message
+from unit.domain.given import NEW, OLD, answers, at, attempt, candidate, end, pod, record, stage_message, survey
 
 MINUTES = Deadlines(start=timedelta(minutes=10), progress=timedelta(minutes=10))
 
@@ -163,6 +163,24 @@ def test_a_node_that_gave_up_on_its_ledger_speaks_of_damage(code: int) -> None:
     assert found is not None
     assert (found.result, found.again) == (CandidateResult.DAMAGED, False)
     assert "Could not open" in found.detail
+
+
+@pytest.mark.parametrize(
+    ("surveyed", "expected", "again"),
+    [
+        (survey("2.20"), CandidateResult.UNREACHABLE, True),
+        (survey("2.20").model_copy(update={"sound": False}), CandidateResult.DAMAGED, False),
+        (None, CandidateResult.DAMAGED, False),
+    ],
+)
+def test_a_node_that_could_not_write_says_nothing_against_a_sound_ledger(
+    surveyed: Survey | None, expected: CandidateResult, again: bool
+) -> None:
+    # CCF facts §14.6: its last words on a full disk.
+    ended = ended_with(134, message="Exception while processing message <::consensus::ledger_append:1234> of size 80")
+    found = judged(ended=ended, of=candidate("a", survey=surveyed))
+    assert found is not None
+    assert (found.result, found.again, "space" in found.detail) == (expected, again, again)
 
 
 def test_of_the_report_of_stage_people_are_told_the_error_alone() -> None:

@@ -4,8 +4,9 @@ from dataclasses import replace
 
 import pytest
 
-from ccf_operator.api.attempt_status import CandidateResult
+from ccf_operator.api.attempt_status import CandidateResult, CandidateStage
 from ccf_operator.api.decision import Action, CCFRecoveryDecisionSpec
+from ccf_operator.api.node_status import StageProgress
 from ccf_operator.cli import decisions
 from ccf_operator.cli.advice import NOBODY, advise
 from ccf_operator.cli.errors import Exit, Failure
@@ -21,7 +22,7 @@ from ccf_operator.model import labels
 from ccf_operator.model.txid import TxID
 from unit.cli import phases
 from unit.cli.phases import WORLDS, ObservedNetwork, observe
-from unit.domain.given import UID, at
+from unit.domain.given import UID, at, survey
 from unit.domain.recovery.both_services import both, both_lost, seen_both
 from unit.domain.world import World
 
@@ -64,6 +65,19 @@ def test_nothing_is_said_to_be_there_before_all_candidates_have_a_result() -> No
     attempt.candidates[0].result, attempt.candidates[0].tx_id = CandidateResult.RECOVERED, TxID(2, 1204)
     assert "✓ nothing that was committed" not in rendered(observed)
     assert "✓ nothing that was committed" in rendered(observe(phases.awaiting_members()))
+
+
+def test_a_candidate_that_awaits_its_comparison_is_not_shown_as_whole() -> None:
+    observed = observe(phases.recovering())
+    attempt = observed.network.status.attempt
+    assert attempt is not None
+    waiting = attempt.candidates[0]
+    waiting.stage, waiting.survey = CandidateStage.READING, survey("2.20").model_copy(update={"uncompared_bytes": 1})
+    waiting.compared = StageProgress(done=2**20, total=3 * 2**20, at=at(0))
+    assert "Comparing 1.0 of 3.0 MiB" in rendered(observed)
+    assert "2.20, not compared" in rendered(observed)
+    waiting.compared, waiting.compared_at = None, at(1)
+    assert "ompar" not in rendered(observed)
 
 
 def rendered(observed: ObservedNetwork) -> str:

@@ -1404,6 +1404,17 @@ MUTATIONS = (
     ),
     Mutation(
         27,
+        "joiners of a recovery copy a long ledger together",
+        "domain.membership.ledger_history.is_copying_long_ledger",
+        lambda _context, _target: False,
+        UnitTest(
+            "domain.membership.test_ledger_history",
+            "test_one_joiner_after_the_other_copies_a_long_ledger",
+            {"last_signed": 100, "joiner": {}, "said": "PartOfPublicNetwork", "after": 0, "expected": True},
+        ),
+    ),
+    Mutation(
+        27,
         "snapshots are as far apart where entries are large",
         "domain.nodes.volume_use.snapshot_spacing",
         lambda context, _check: context.spec.snapshots.tx_count,

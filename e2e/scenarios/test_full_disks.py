@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from e2e.harness.network import Network, Setting
+from e2e.harness.network import Network, Setting, bent
 from e2e.harness.waiting import eventually
 
 NewNetwork = Callable[..., Network]
@@ -56,6 +56,36 @@ def test_all_disks_are_full(network: NewNetwork, setting: Setting) -> None:
         setting.faults.resize(bank.kubectl, volume, "64m")
     bank.wait_for_winner(within=180)
     bank.let_members_recover()
+    bank.check_every_node_gives_receipts()
+    bank.check_nothing_is_missing()
+
+
+@pytest.mark.extended
+@pytest.mark.alone
+def test_disks_that_fill_once_candidates_are_staged(network: NewNetwork, setting: Setting) -> None:
+    """CCF ends as it does on a ledger that is damaged. These are whole, and recovered once there is room."""
+    held = """while grep -qs '"Recover"' /config/config.json && [ -e /ledger/volume/hold ]; do sleep 0.2; done"""
+    bank = _on_small_disks(network, setting, "32m")
+    bank.spec["command"] = bent(setting, held)
+    bank.busy().write()
+    holds = {volume: setting.faults.volume_path(bank.kubectl, volume) / "hold" for volume in bank.volumes()}
+    for hold in holds.values():
+        hold.touch()
+    bank.kill(*bank.trusted())
+
+    def of_candidates(status: dict[str, Any], field: str) -> list[Any]:
+        return [one.get(field) for one in status["attempt"]["candidates"] if one["volume"] in holds]
+
+    bank.wait_for("all are staged", lambda s: s.get("attempt") and of_candidates(s, "stage") == ["Reading"] * 3)
+    for volume, hold in holds.items():
+        setting.faults.fill(bank.kubectl, volume)
+        hold.unlink()
+    ended = bank.wait_for("all have a result", lambda s: all(of_candidates(s, "result")))
+    assert of_candidates(ended, "result") == ["Unreachable"] * 3, of_candidates(ended, "detail")
+    assert all("space" in detail for detail in of_candidates(ended, "detail"))
+    for volume in holds:
+        setting.faults.drain(bank.kubectl, volume)
+    bank.let_members_recover(within=180)
     bank.check_every_node_gives_receipts()
     bank.check_nothing_is_missing()
 

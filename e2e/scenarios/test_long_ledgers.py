@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from datetime import datetime
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from ccf_operator.ccf.ledger.checkpoints import SAMPLE
 from e2e.harness.branches import kill_with_two_branches
 from e2e.harness.client import lengthen_ledger, missing
 from e2e.harness.network import WHOLE, Network, Setting, bent
@@ -50,11 +53,11 @@ def test_a_long_ledger_is_recovered_from_a_snapshot_and_new_volumes_get_all_of_i
     bank.check_nothing_is_missing()
 
 
-def _wait_for_snapshots_on_every_volume(bank: Network) -> None:
+def _wait_for_snapshots_on_every_volume(bank: Network, least: int = EVERY) -> None:
     """Which of equal ledgers is chosen does not depend on who has snapshots."""
 
     def has_snapshots(status: dict[str, Any]) -> bool:
-        return all(((one.get("check") or {}).get("newestSnapshot") or 0) >= EVERY for one in status["volumes"])
+        return all(((one.get("check") or {}).get("newestSnapshot") or 0) >= least for one in status["volumes"])
 
     bank.wait_for("every volume has a snapshot", has_snapshots)
 
@@ -86,8 +89,12 @@ def test_the_same_is_recovered_with_a_snapshot_and_without(network: NewNetwork, 
 
 
 def _leave_snapshots_only_on(bank: Network, volume: str) -> None:
-    for other in bank.volumes() - {volume}:
-        for path in _files(bank, other, "snapshot_*"):
+    _remove_snapshots(bank, *bank.volumes() - {volume})
+
+
+def _remove_snapshots(bank: Network, *volumes: str) -> None:
+    for volume in volumes:
+        for path in _files(bank, volume, "snapshot_*"):
             path.unlink()
 
 
@@ -168,7 +175,7 @@ def test_joiners_of_a_recovery_fetch_the_snapshot_that_their_ledgers_prove(
     eventually("all nodes have committed the same", lambda: len(_committed_by(bank)) == 1, within=30)
     primary = bank.primary()
     interface, longest = bank.interface(primary), bank.volume_of(primary)
-    with _no_senders(bank):
+    with _refused(bank, "sender"):
         with operator.away():
             bank.kill(*(set(bank.trusted()) - {primary}))
             [last] = bank.client.write_uncommitted(interface)
@@ -186,16 +193,16 @@ def test_joiners_of_a_recovery_fetch_the_snapshot_that_their_ledgers_prove(
 
 
 @contextmanager
-def _no_senders(bank: Network) -> Iterator[None]:
-    """The API server refuses the pods that send joiners what they lack, in the namespace of this network."""
-    name, namespace = f"{bank.kubectl.namespace}-no-senders", bank.kubectl.namespace
+def _refused(bank: Network, role: str) -> Iterator[None]:
+    """The API server refuses the pods of a role, in the namespace of this network."""
+    name, namespace = f"{bank.kubectl.namespace}-no-{role}", bank.kubectl.namespace
     head = {"apiVersion": "admissionregistration.k8s.io/v1", "metadata": {"name": name}}
-    senders = {
+    pods = {
         "resourceRules": [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}],
         "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": namespace}},
-        "objectSelector": {"matchLabels": {"ccf.dev/role": "sender"}},
+        "objectSelector": {"matchLabels": {"ccf.dev/role": role}},
     }
-    policy = {"matchConstraints": senders, "validations": [{"expression": "false", "message": "no senders"}]}
+    policy = {"matchConstraints": pods, "validations": [{"expression": "false", "message": f"no {role}"}]}
     binding = {"policyName": name, "validationActions": ["Deny"]}
     try:
         bank.kubectl.apply(
@@ -215,7 +222,7 @@ def test_where_a_joiner_gets_no_snapshot_a_person_has_the_ledger_replayed(
 ) -> None:
     """The joiner on the empty volume waits two minutes for a sender before it gives up."""
     bank = network(spec=SCRUBBED).busy()
-    with _no_senders(bank):
+    with _refused(bank, "sender"):
         bank.write(3 * EVERY)
         _wait_for_snapshots_on_every_volume(bank)
         with operator.away():
@@ -234,6 +241,83 @@ def test_where_a_joiner_gets_no_snapshot_a_person_has_the_ledger_replayed(
     assert winner.ask(lambda client: client.get("/node/state"))["startup_seqno"] == 0
     bank.check_every_node_gives_receipts()
     bank.check_nothing_is_missing()
+
+
+@pytest.mark.extended
+@pytest.mark.alone
+def test_joiners_without_a_snapshot_copy_one_after_the_other(network: NewNetwork, operator: Operator) -> None:
+    """The winner holds in memory what each of them has not taken yet (CCF facts §14.5)."""
+    bank = network(spec=LONG).open()
+    bank.write(3 * EVERY)
+    with operator.away():
+        bank.kill(*bank.trusted())
+        _remove_snapshots(bank, *bank.volumes())
+    bank.wait_for_phase("AwaitingMembers")
+    joiners = [record for record in bank.records() if record.get("attempt") and record["command"] == "Join"]
+    first, second = sorted(joiners, key=lambda record: datetime.fromisoformat(record["plannedAt"]))
+    assert datetime.fromisoformat(first["joinedAt"]) <= datetime.fromisoformat(second["plannedAt"])
+    bank.let_members_recover()
+    bank.check_every_node_gives_receipts()
+    assert bank.missing() == []
+
+
+# Beside the replay
+
+
+def _verified_and_at_rest(network: NewNetwork) -> Network:
+    """A network whose candidates will compare nothing before they start. Its files are larger than their samples."""
+    spec = {**LONG, "recovery": {"compareBeforeStart": "0s"}}
+    bank = network(spec={**spec, "storage": {"scrubInterval": "5s"}}).open()
+    bank.write()
+    lengthen_ledger(bank.interface(bank.primary()), 5 * EVERY, SIZE)
+    bank.write()
+    _wait_for_snapshots_on_every_volume(bank, 3 * EVERY)
+    bank.spec = spec
+    bank.kubectl.apply(bank.manifest())
+    bank.wait_for(
+        "nobody scrubs",
+        lambda s: s["observedGeneration"] > 1 and not bank.kubectl.names("pods", "ccf.dev/role=scrubber"),
+    )
+    return bank
+
+
+@pytest.mark.extended
+@pytest.mark.alone
+def test_a_bit_that_is_lost_below_the_snapshot_is_found_beside_the_replay(
+    network: NewNetwork, operator: Operator
+) -> None:
+    """CCF does not read it, and the file has the size and the time that it had when it was verified."""
+    bank = _verified_and_at_rest(network)
+    rotten = min(bank.volumes())
+    with operator.away():
+        bank.kill(*bank.trusted())
+        closed = sorted(_files(bank, rotten, "ledger_*.committed"), key=lambda it: int(re.findall(r"\d+", it.name)[0]))
+        file = next(path for path in closed if path.stat().st_size > 5 * SAMPLE)
+        before = file.stat()
+        bank.setting.faults.flip(bank.kubectl, rotten, f"gen-0/ledger/{file.name}", SAMPLE)
+        os.utime(file, ns=(before.st_atime_ns, before.st_mtime_ns))
+    candidates = {one["volume"]: one for one in bank.wait_for_winner()["candidates"]}
+    found = candidates.pop(rotten)
+    assert found["comparesFirst"]
+    assert found["result"] not in WHOLE
+    assert all(one["comparedAt"] for one in candidates.values() if one["result"] == "Recovered")
+    assert bank.let_members_recover()["history"][0]["winnerVolume"] in candidates
+    bank.check_every_node_gives_receipts()
+    assert bank.missing() == []
+
+
+@pytest.mark.extended
+def test_where_comparers_are_refused_candidates_compare_before_they_start(network: NewNetwork) -> None:
+    bank = _verified_and_at_rest(network)
+    with _refused(bank, "comparer"):
+        bank.kill(*bank.trusted())
+        attempt = bank.wait_for_winner()
+    chosen = next(one for one in attempt["candidates"] if one["volume"] == attempt["winner"]["volume"])
+    assert chosen["comparesFirst"]
+    assert "uncomparedBytes" not in chosen["survey"]
+    bank.let_members_recover()
+    bank.check_every_node_gives_receipts()
+    assert bank.missing() == []
 
 
 # What may have become of the volume that has the snapshots
@@ -545,6 +629,29 @@ def test_a_new_volume_without_room_for_the_ledger(network: NewNetwork, setting: 
     bank.let_members_recover(recoveries=0, within=180)
     bank.check_every_node_gives_receipts()
     bank.check_nothing_is_missing()
+
+
+@pytest.mark.extended
+@pytest.mark.alone
+def test_a_full_disk_is_scrubbed_and_gets_its_snapshot_once_there_is_room(
+    network: NewNetwork, setting: Setting
+) -> None:
+    """Nobody writes meanwhile, so its node lives."""
+    storage = {"storageClassName": setting.faults.small_volumes("32m")}
+    bank = network(spec={**SCRUBBED, "storage": {**storage, "scrubInterval": "0s"}}).open()
+    bank.write(3 * EVERY)
+    eventually("all nodes have committed the same", lambda: len(_committed_by(bank)) == 1, within=30)
+    full = min(bank.volumes() - {bank.volume_of(bank.primary())})
+    _remove_snapshots(bank, full)
+    setting.faults.fill(bank.kubectl, full)
+    bank.spec["storage"]["scrubInterval"] = "5s"
+    bank.kubectl.apply(bank.manifest())
+    bank.wait_for("all ledgers are whole", lambda _: bank.condition("LedgersIntact").get("status") == "True")
+    assert _files(bank, full, "snapshot_*") == []
+    setting.faults.drain(bank.kubectl, full)
+    _wait_for_snapshots_on_every_volume(bank)
+    bank.check_every_node_gives_receipts()
+    assert bank.missing() == []
 
 
 # In the middle of a copy

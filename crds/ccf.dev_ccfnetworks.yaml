@@ -2560,8 +2560,9 @@ spec:
                             format: int64
                           x-kubernetes-list-type: atomic
                         service:
-                          description: 'Public key of the service whose ledger that is; absent: of an earlier one, so that
-                            it counts only as far as what the joiner is sent proves it.'
+                          description: 'Public key of the service whose ledger that is; absent: of an earlier one, or its
+                            candidate has not compared it, so that it counts only as far as what the joiner is sent proves
+                            it.'
                           type: string
                         until:
                           description: 'The TxID up to which it is part of the ledger joined; absent: as far as committed.'

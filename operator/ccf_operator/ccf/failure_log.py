@@ -13,7 +13,7 @@ from ccf_operator.api.status import RefusedAttestation
 _CODE_NOT_ALLOWED = "InvalidQuote"
 """CCF's word for a joiner whose code the members have not allowed (CCF facts §7.1)."""
 
-_LEDGER_FAILED = re.compile(r"Exception while processing message <(::consensus::ledger_\w+|ccf::node_outbound)\b")
+_LEDGER_FAILED = re.compile(r"Exception while processing message <(::consensus::ledger_append|ccf::node_outbound)\b")
 """The messages for which a node's host writes its ledger; a primary's does so as it reads what it sends to others."""
 
 _LOG_LINE = re.compile(r"\S+Z [^[]*\[(?P<level>\w+) *\][^|]*\| (?P<text>.*)")

@@ -87,10 +87,16 @@ def history_for_joiner(
         recent_snapshot=max(0, said.state.last_signed_seqno - 2 * context.spec.snapshots.tx_count),
         required=required > 0,
         lineage=[] if is_damaged else list(volume.lineage),
-        service=service if own and not is_damaged else None,
+        service=service if own and not is_damaged and not _awaits_comparison(context, volume) else None,
         until=recovered.tx_id if recovered is not None else None if own else _recovered_from(context.status.service),
         joins=recovered.public_key if recovered is not None else context.status.service.public_key,
     )
+
+
+def _awaits_comparison(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
+    """Whether the choice was made before the candidate on a volume had compared its files, maybe for their damage."""
+    candidates = context.status.attempt.candidates if context.status.attempt is not None else ()
+    return any(one.volume == volume.name and one.awaits_comparison for one in candidates)
 
 
 def _recovered_from(service: ServiceStatus) -> TxID | None:

@@ -38,6 +38,7 @@ from unit.domain.given import (
     service,
     spec,
     status,
+    survey,
     volume,
 )
 
@@ -159,6 +160,18 @@ def test_a_ledger_that_is_known_to_be_damaged_is_not_taken_over(
     found = history_for_joiner(ctx, used, LEADER, ctx.spec)
     assert found is not None
     assert found.lineage == lineage
+
+
+@pytest.mark.parametrize(("compared_at", "whose"), [(START, OLD), (None, None)])
+def test_a_ledger_whose_comparison_has_not_ended_is_taken_over_only_as_far_as_proven(
+    compared_at: object, whose: str | None
+) -> None:
+    uncompared = survey("2.20").model_copy(update={"uncompared_bytes": 1000})
+    loser = candidate("b", survey=uncompared, compared_at=compared_at)
+    ctx = context(status(LEADER, attempt=attempt(loser)), answers=led(200), spec=SMALL)
+    found = history_for_joiner(ctx, volume("v-b", (2, 3)), LEADER, ctx.spec)
+    assert found is not None
+    assert (found.lineage, found.service) == ([2, 3], whose)
 
 
 def test_a_snapshot_of_its_own_should_be_no_older_than_what_the_primary_has() -> None:

@@ -166,18 +166,19 @@ def test_a_node_that_gave_up_on_its_ledger_speaks_of_damage(code: int) -> None:
 
 
 @pytest.mark.parametrize(
-    ("surveyed", "expected", "again"),
+    ("message", "surveyed", "expected", "again"),
     [
-        (survey("2.20"), CandidateResult.UNREACHABLE, True),
-        (survey("2.20").model_copy(update={"sound": False}), CandidateResult.DAMAGED, False),
-        (None, CandidateResult.DAMAGED, False),
+        ("ledger_no_entry_range", survey("2.20"), CandidateResult.DAMAGED, False),
+        ("ledger_append", survey("2.20"), CandidateResult.UNREACHABLE, True),
+        ("ledger_append", survey("2.20").model_copy(update={"sound": False}), CandidateResult.DAMAGED, False),
+        ("ledger_append", None, CandidateResult.DAMAGED, False),
     ],
 )
 def test_a_node_that_could_not_write_says_nothing_against_a_sound_ledger(
-    surveyed: Survey | None, expected: CandidateResult, again: bool
+    message: str, surveyed: Survey | None, expected: CandidateResult, again: bool
 ) -> None:
-    # CCF facts §14.6: its last words on a full disk.
-    ended = ended_with(134, message="Exception while processing message <::consensus::ledger_append:1234> of size 80")
+    # CCF facts §14.6: its last words on a full disk, and §4.6: on a file that does not read.
+    ended = ended_with(134, message=f"Exception while processing message <::consensus::{message}:1234> of size 80")
     found = judged(ended=ended, of=candidate("a", survey=surveyed))
     assert found is not None
     assert (found.result, found.again, "space" in found.detail) == (expected, again, again)

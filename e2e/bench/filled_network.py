@@ -11,8 +11,6 @@ from contextlib import contextmanager
 from typing import Any
 
 from ccf_operator.ccf.governance.actions import trigger_snapshot
-from ccf_operator.ccf.versions.capabilities import Capability, supports
-from ccf_operator.ccf.versions.version import version_or_none
 from ccf_operator.domain.nodes.volume_use import LEAST_GROWTH
 from e2e.bench.__main__ import remove, say
 from e2e.harness.client import lengthen_ledger
@@ -82,23 +80,23 @@ def open_with_ledger(network: Network, size: int, tx_count: int) -> None:
     _wait_until_scrubbed(network, 0.05 * _written(network), _has_snapshots_within(network, 2 * tx_count))
 
 
-def open_with_default_snapshots(network: Network, size: int) -> None:
-    """The same with the spec's defaults: the operator asks for a snapshot once the ledger is measured, and half of what
-    may follow one is written after that, as on an average day.
+def tail_of(size: int) -> int:
+    """Bytes of a ledger that follow its last snapshot on an average day: half of what the spec's defaults allow."""
+    return min(max(LEAST_GROWTH, size // 20), size) // 2
 
-    Where a version has no endpoint to ask at, the members propose it, as an operator's member would.
-    """
-    growth = max(LEAST_GROWTH, size // 20)
-    tail = min(growth, size) // 2
-    fill_ledger(network.open(), size - tail)
-    version = version_or_none((network.status().get("ccf") or {}).get("version"))
-    if version is not None and supports(version, Capability.SNAPSHOT_CREATION):
-        _wait_until_scrubbed(network, OPEN_CHUNK, _has_requested_snapshot_within(network, growth // ENTRY * 5 // 4))
-    else:
-        say(f"the members propose a snapshot: none can be asked of CCF {version}")
-        network.consortium.pass_actions(network.interface(network.primary()), [trigger_snapshot()])
+
+def write_tail_after_snapshot(network: Network, tail: int) -> None:
+    """Have a snapshot made and write so many bytes after it, until every volume is verified and has that snapshot."""
+    least = propose_snapshot(network)
     fill_ledger(network, tail)
-    _wait_until_scrubbed(network, OPEN_CHUNK, _has_snapshots_within(network, 2 * growth // ENTRY))
+    _wait_until_scrubbed(network, OPEN_CHUNK, lambda status: min(_newest_snapshots(status)) >= least)
+
+
+def propose_snapshot(network: Network) -> int:
+    """The members have a snapshot made, as an operator's member would; a seqno that it is not before."""
+    network.write(1)
+    network.consortium.pass_actions(network.interface(network.primary()), [trigger_snapshot()])
+    return _written(network)
 
 
 def fill_ledger(network: Network, size: int) -> None:
@@ -123,17 +121,6 @@ def _has_snapshots_within(network: Network, transactions: int) -> Callable[[dict
     """Whether a status shows one on every volume, no more than so many transactions before what is written by now."""
     least = _written(network) - transactions
     return lambda status: min(_newest_snapshots(status)) >= least
-
-
-def _has_requested_snapshot_within(network: Network, transactions: int) -> Callable[[dict[str, Any]], bool]:
-    """The same for one that was asked for, or is on some volume: it is proven only once more has been written."""
-    least = _written(network) - transactions
-
-    def check(status: dict[str, Any]) -> bool:
-        requested = tx_id((status.get("requestedSnapshot") or {}).get("committed") or "0.0")[1]
-        return max(requested, *_newest_snapshots(status)) >= least
-
-    return check
 
 
 def _wait_until_scrubbed(network: Network, unread: float, has_snapshots: Callable[[dict[str, Any]], bool]) -> None:

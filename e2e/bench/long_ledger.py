@@ -16,13 +16,15 @@ from pathlib import Path
 sys.path.append(str(Path(__file__).parents[2] / "tests"))
 
 from e2e.bench import by_operator
+from e2e.bench.cached_ledger import LEDGER, SNAPSHOTS, cached_ledger, open_by_adoption
 from e2e.bench.earlier_operator import EARLIER, earlier_operator
 from e2e.bench.filled_network import (
     NEVER,
     fill_ledger,
     main,
     new_network,
-    open_with_default_snapshots,
+    tail_of,
+    write_tail_after_snapshot,
 )
 from e2e.bench.milestones import Cast, Milestone, shown
 from e2e.bench.recorder import Recorder
@@ -33,6 +35,8 @@ from e2e.harness.network import Network
 EMPTY_RUNS = 3
 IN_A_ROW = 5
 """Recoveries of the long ledger; the first alone is compared with the others' times."""
+ADOPTIONS = 1
+"""Recoveries that a network has had before the first that is measured."""
 
 
 @dataclass(frozen=True)
@@ -49,7 +53,7 @@ class Result:
 
 
 def measure(environment: Environment, size: int) -> Iterator[str]:
-    """Write a ledger of so many bytes, lose the majority, and have the service open again."""
+    """Take a ledger of so many bytes, lose the majority, and have the service open again."""
     empties = []
     for _ in range(EMPTY_RUNS):
         with new_network(environment) as network:
@@ -57,8 +61,11 @@ def measure(environment: Environment, size: int) -> Iterator[str]:
             empties.append(_recover(network))
     empty = sorted(empties, key=lambda found: found.took[Milestone.OPEN])[EMPTY_RUNS // 2]
     yield f"empty, the median of {_seconds_until_open(empties)}: {_describe(empty)}"
+    tail = tail_of(size)
+    cached = cached_ledger(environment, size - tail)
     with new_network(environment) as network:
-        open_with_default_snapshots(network, size)
+        open_by_adoption(network, cached, (LEDGER, SNAPSHOTS))
+        write_tail_after_snapshot(network, tail)
         long = _recover(network)
         yield f"with snapshots: {_describe(long)}"
         later = _recover_again(network)
@@ -66,9 +73,7 @@ def measure(environment: Environment, size: int) -> Iterator[str]:
     yield f"the recoveries right after it, with next to nothing after the last snapshot: {_seconds_until_open(later)}"
     yield f"the fullest volume after {IN_A_ROW} recoveries: {held / long.ledger:.2f} of the ledger (aim: 1.3)"
     with earlier_operator(environment), new_network(environment) as network:
-        if not EARLIER:
-            network.spec["snapshots"] = {"txCount": NEVER}
-        fill_ledger(network.open(), size)
+        _open_without_snapshots(network, cached, tail)
         baseline = _recover(network)
     yield f"{'the earlier build' if EARLIER else 'without snapshots'}: {_describe(baseline)}"
     took = long.took[Milestone.OPEN]
@@ -79,14 +84,24 @@ def measure(environment: Environment, size: int) -> Iterator[str]:
     yield f"peak memory of the winner: {long.memory / long.ledger:.2f} of the ledger (aim: 0.4, or 300 MB)"
 
 
+def _open_without_snapshots(network: Network, cached: Path, tail: int) -> None:
+    if not EARLIER:
+        network.spec["snapshots"] = {"txCount": NEVER}
+    open_by_adoption(network, cached, (LEDGER,))
+    fill_ledger(network, tail)
+    for volume in network.volumes():  # a winner makes one when its service opens, whatever it was told
+        for path in network.setting.faults.volume_path(network.kubectl, volume).glob(f"gen-*/{SNAPSHOTS}/*"):
+            path.unlink()
+
+
 def _recover_again(network: Network) -> list[Result]:
     """The recoveries that follow the first, each once all nodes serve; they do after the last one, too."""
     results = []
     for done in range(1, IN_A_ROW):
-        network.let_members_recover(done, within=300)
+        network.let_members_recover(ADOPTIONS + done, within=300)
         network.write(5)
         results.append(_recover(network))
-    network.let_members_recover(IN_A_ROW, within=300)
+    network.let_members_recover(ADOPTIONS + IN_A_ROW, within=300)
     return results
 
 
@@ -111,7 +126,7 @@ def _recover(network: Network) -> Result:
     with Recorder(network.kubectl) as recorder:
         setup = Setup(network, recorder, network.object(), killed=[primary, backups[0]], survivor=backups[1])
         before = {claim: _used(network, claim) for claim in network.volumes()}
-        ledger = max(_used(network, claim, "ledger_*") for claim in before)
+        ledger = min(_used(network, claim, "ledger_*") for claim in before)
         zero = setup.kill()
         winner, marks = by_operator.recover(setup)
     cast = Cast(killed=frozenset(setup.killed), old=frozenset(setup.old), winner=winner)

@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import json
 import shutil
+from collections.abc import Mapping, Sequence
 from pathlib import Path
+
+from e2e.harness.network import Network
 
 
 def replace_files(ledger: Path, other: Path) -> None:
@@ -14,3 +18,17 @@ def replace_files(ledger: Path, other: Path) -> None:
     for file in other.iterdir():
         copied = shutil.copyfile(file, ledger / file.name)
         shutil.chown(copied, owner.st_uid, owner.st_gid)
+
+
+def leave_on_volumes(network: Network, given: Mapping[str, Sequence[Path]], service_certificate: str) -> None:
+    """Delete a new network, and leave its volumes as another hand would: with the files of another service.
+
+    `given` has, for each volume, the directories whose files replace those of the same name in its first generation.
+    """
+    network.delete()
+    annotation = f"ccf.dev/recovery={json.dumps({'serviceCertificate': service_certificate})}"
+    for volume, directories in given.items():
+        generation = network.setting.faults.volume_path(network.kubectl, volume) / "gen-0"
+        for directory in directories:
+            replace_files(generation / directory.name, directory)
+        network.kubectl.run("annotate", "--overwrite", "pvc", volume, annotation)

@@ -79,6 +79,11 @@ class Network:
         """kubectl apply of the ConfigMaps and the network."""
         self.kubectl.apply(*self.consortium.config_maps(self.name), self.manifest())
 
+    def delete(self) -> None:
+        """kubectl delete of the network, until the pods of its nodes are gone; its volumes stay."""
+        self.kubectl.delete("ccfnetwork", [self.name])
+        eventually("its pods are gone", lambda: not self.pods(), within=60)
+
     def object(self) -> Object:
         return self.kubectl.get("ccfnetwork", self.name)
 

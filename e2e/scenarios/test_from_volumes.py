@@ -11,10 +11,9 @@ import pytest
 
 from ccf_operator.ccf.versions.upgrades import refused_candidate
 from ccf_operator.ccf.versions.version import CCFVersion
-from e2e.harness.ledger_files import replace_files
+from e2e.harness.ledger_files import leave_on_volumes
 from e2e.harness.network import WHOLE, Network
 from e2e.harness.tx_ids import tx_id
-from e2e.harness.waiting import eventually
 
 NewNetwork = Callable[..., Network]
 
@@ -28,7 +27,7 @@ def test_volumes_whose_claims_say_nothing_are_read(network: NewNetwork) -> None:
     bank = network().busy()
     bank.writer.wait_for_more()
     certificate = bank.identity()["service_cert.pem"]
-    _delete(bank)
+    bank.delete()
     for volume in bank.volumes():
         bank.kubectl.run("annotate", "pvc", volume, "ccf.dev/recovery-")
     bank.create()
@@ -84,22 +83,15 @@ def _adopt_ledgers(bank: Network, where: str, ledgers: list[str]) -> dict[str, d
     [image] = bank.wait_for_phase("AwaitingOpen")["images"]
     if refused_candidate(CCFVersion.parse(image["version"]), WRITTEN_BY) is not None:
         pytest.skip(f"CCF {image['version']} does not go on with ledgers of {WRITTEN_BY}")
-    _delete(bank)
     source = dict(zip(sorted(bank.volumes()), ledgers, strict=True))
-    for volume, ledger in source.items():
-        _put(bank, volume, FOREIGN / where / ledger / "ledger")
-        _annotate(bank, volume, {"serviceCertificate": (FOREIGN / where / "previous_service_cert.pem").read_text()})
+    given = {volume: [FOREIGN / where / ledger / "ledger"] for volume, ledger in source.items()}
+    leave_on_volumes(bank, given, (FOREIGN / where / "previous_service_cert.pem").read_text())
     bank.create()
     _decide(
         bank, "Adopt", _orphaned_volumes(bank, "all volumes are found", lambda volumes: len(volumes) == len(source))
     )
     blocked = bank.wait_for("a person is asked", lambda s: s["reason"] == "ApprovalRequired")
     return {source[c["volume"]]: c for c in blocked["attempt"]["candidates"]}
-
-
-def _delete(bank: Network) -> None:
-    bank.kubectl.delete("ccfnetwork", [bank.name])
-    eventually("its pods are gone", lambda: not bank.pods(), within=60)
 
 
 def _orphaned_volumes(bank: Network, what: str, check: Callable[[list[dict[str, Any]]], bool]) -> dict[str, Any]:
@@ -116,12 +108,3 @@ def _orphaned_volumes(bank: Network, what: str, check: Callable[[list[dict[str, 
 def _decide(bank: Network, action: str, found: dict[str, Any]) -> None:
     answer = bank.decide(action, found["token"])["status"]
     assert answer["state"] == "Applied", answer
-
-
-def _put(bank: Network, volume: str, ledger: Path) -> None:
-    """Replace the ledger on a volume, owned as the one before."""
-    replace_files(bank.setting.faults.volume_path(bank.kubectl, volume) / "gen-0" / "ledger", ledger)
-
-
-def _annotate(bank: Network, volume: str, annotation: dict[str, Any]) -> None:
-    bank.kubectl.run("annotate", "--overwrite", "pvc", volume, f"ccf.dev/recovery={json.dumps(annotation)}")

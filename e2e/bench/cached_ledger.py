@@ -1,0 +1,77 @@
+"""A long ledger that is written once for each image and size, and adopted by the networks of later runs."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import re
+import shutil
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+from e2e.bench.__main__ import say
+from e2e.bench.filled_network import fill_ledger, new_network, propose_snapshot
+from e2e.harness.consortium import Consortium
+from e2e.harness.environment import ROOT, Environment
+from e2e.harness.ledger_files import leave_on_volumes
+from e2e.harness.network import Network
+from e2e.harness.waiting import eventually
+from members import GeneratedMember
+
+CACHE = ROOT / "build" / "bench-ledgers"
+LEDGER, SNAPSHOTS = "ledger", "snapshots"
+"""Directories of a generation, and of a ledger in the cache."""
+
+_CERTIFICATE, _MEMBERS = "service_cert.pem", "members.json"
+
+
+def cached_ledger(environment: Environment, size: int) -> Path:
+    """The directory of a ledger of so many bytes, with a snapshot at its end and its members; written if need be."""
+    cached = CACHE / re.sub(r"[^\w.-]", "_", f"{environment.setting.image}-{size}")
+    if cached.exists():
+        say(f"the ledger is that of {cached.relative_to(ROOT)}")
+        return cached
+    partial = cached.with_name(f"{cached.name}.partial")
+    shutil.rmtree(partial, ignore_errors=True)
+    with new_network(environment) as network:
+        fill_ledger(network.open(), size)
+        _save(network, partial)
+    return partial.rename(cached)
+
+
+def open_by_adoption(network: Network, cached: Path, directories: Sequence[str]) -> None:
+    """Recover a new network from three volumes that hold these `directories` of a cached ledger."""
+    say("adopting the ledger")
+    members = [GeneratedMember(**member) for member in json.loads((cached / _MEMBERS).read_text())]
+    network.consortium = Consortium(members=members)
+    network.create()
+    network.wait_for_phase("AwaitingOpen")
+    given = {volume: [cached / name for name in directories] for volume in network.volumes()}
+    leave_on_volumes(network, given, (cached / _CERTIFICATE).read_text())
+    network.create()
+    network.decide("Adopt", _offer(network.wait_for("adoption is offered", _offer, within=300)))
+    network.approve_if_asked()
+    network.let_members_recover(within=900)
+
+
+def _offer(status: dict[str, Any]) -> str:
+    """The token for an adoption, empty while there is none. Earlier builds have it in `found`."""
+    return str((status.get("orphanedVolumes") or status.get("found") or {}).get("token", ""))
+
+
+def _save(network: Network, directory: Path) -> None:
+    volume = network.volume_of(network.primary())
+    generation = network.setting.faults.volume_path(network.kubectl, volume) / "gen-0"
+    least = propose_snapshot(network)
+
+    def is_made() -> bool:
+        return any(int(it.name.split("_")[1]) >= least for it in (generation / SNAPSHOTS).glob("*.committed"))
+
+    eventually("the primary has made a snapshot", is_made, within=60)
+    certificate = network.identity()[_CERTIFICATE]
+    network.delete()
+    for name in (LEDGER, SNAPSHOTS):
+        shutil.copytree(generation / name, directory / name)
+    (directory / _CERTIFICATE).write_text(certificate)
+    (directory / _MEMBERS).write_text(json.dumps([dataclasses.asdict(it) for it in network.consortium.members]))

@@ -302,6 +302,7 @@ def test_a_bit_that_is_lost_below_the_snapshot_is_found_beside_the_replay(
     assert found["result"] not in WHOLE
     assert all(one["comparedAt"] for one in candidates.values() if one["result"] == "Recovered")
     assert bank.let_members_recover()["history"][0]["winnerVolume"] in candidates
+    assert [path for path in _files(bank, rotten, file.name) if path.samefile(file)] == [file], "it was taken over"
     bank.check_every_node_gives_receipts()
     assert bank.missing() == []
 

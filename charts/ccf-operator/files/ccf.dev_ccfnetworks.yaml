@@ -415,7 +415,7 @@ spec:
                   quorumLossWindow: 30s
                   startDeadline: 10m
                   candidateDeadline: 10m
-                  compareBeforeStart: 1s
+                  compareBeforeStart: 3s
                   trustMachineDisks: false
                 properties:
                   mode:
@@ -457,10 +457,10 @@ spec:
                   compareBeforeStart:
                     description: For how long a candidate compares the files that were verified before with their digests,
                       before CCF starts. The rest is compared by a pod beside it while CCF replays the ledger, and the choice
-                      waits for both. The default is less than such a pod takes to start; `0s` leaves all of it to that.
+                      waits for both. The default is about what such a pod takes to start; `0s` leaves all of it to that.
                     type: string
                     maxLength: 32
-                    default: 1s
+                    default: 3s
                     x-kubernetes-validations:
                     - rule: self.matches(r'^([0-9]+(h|ms|m|s))+$')
                       message: write a number with its unit, h, m, s or ms, for example 30s, 10m or 500ms

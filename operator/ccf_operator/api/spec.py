@@ -224,10 +224,10 @@ class Recovery(ApiModel):
         "as from the start of its container.",
     )
     compare_before_start: Duration = Field(
-        default=Duration("1s"),
+        default=Duration("3s"),
         description="For how long a candidate compares the files that were verified before with their digests, before "
         "CCF starts. The rest is compared by a pod beside it while CCF replays the ledger, and the choice waits for "
-        "both. The default is less than such a pod takes to start; `0s` leaves all of it to that.",
+        "both. The default is about what such a pod takes to start; `0s` leaves all of it to that.",
     )
     trust_machine_disks: bool = Field(
         default=False,

@@ -159,7 +159,7 @@ def test_there_is_none(known: dict[str, Any]) -> None:
 @pytest.mark.parametrize(
     ("wanted", "compare_ms"),
     [
-        ({}, 1000),
+        ({}, 3000),
         ({"recovery": {"compareBeforeStart": "0s"}}, 0),
         ({"storage": {"accessMode": "ReadWriteOncePod"}}, None),
     ],

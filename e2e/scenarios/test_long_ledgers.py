@@ -302,7 +302,9 @@ def test_a_bit_that_is_lost_below_the_snapshot_is_found_beside_the_replay(
     assert found["result"] not in WHOLE
     assert all(one["comparedAt"] for one in candidates.values() if one["result"] == "Recovered")
     assert bank.let_members_recover()["history"][0]["winnerVolume"] in candidates
-    assert [path for path in _files(bank, rotten, file.name) if path.samefile(file)] == [file], "it was taken over"
+    [joiner] = [record for record in map(bank.record, bank.serving()) if record["volume"] == rotten]
+    [in_its_place] = file.parents[2].glob(f"gen-{joiner['generation']}/*/{file.name}")
+    assert not in_its_place.samefile(file)
     bank.check_every_node_gives_receipts()
     assert bank.missing() == []
 

@@ -2,15 +2,21 @@
 
 from __future__ import annotations
 
+import errno
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import BinaryIO
 
+from simulator.exits import abort
+
 ANYBODY = 0o666
 """But for what the process' umask forbids."""
 OWNER = 0o600
+
+UNBUFFERED = 1024
+"""Bytes from which C++'s streams write at once; less is written when they are closed."""
 
 
 def create(path: Path, mode: int) -> BinaryIO:
@@ -22,6 +28,19 @@ def write(path: Path, text: str, mode: int) -> None:
     """A file with this text; one that is there keeps its mode. Raises OSError."""
     with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, mode), "w") as file:
         file.write(text)
+
+
+@contextmanager
+def dumping(path: Path, text: str) -> Iterator[None]:
+    """Around the writing of a whole file: that a short one does not fit goes unnoticed (CCF facts §14.6).
+
+    Raises NodeExit in place of any other OSError.
+    """
+    try:
+        yield
+    except OSError as error:
+        if error.errno != errno.ENOSPC or len(text) >= UNBUFFERED:
+            raise abort(f"Failed to write to file: {path}") from error
 
 
 @contextmanager

@@ -224,13 +224,13 @@ class SimulatedNode:
         return
 
     def _latch(self) -> None:
-        try:
-            with files.create(self.config.pid_file, self.config.file_mode) as file:
-                file.write(str(os.getpid()).encode())
-        except FileExistsError as error:
-            raise NodeExit(PID_FILE_EXISTS, f"PID file {self.config.pid_file} already exists. Exiting.") from error
-        except OSError as error:
-            raise abort(f"Could not write {self.config.pid_file}: {error.strerror}") from error
+        path, pid = self.config.pid_file, str(os.getpid())
+        with files.dumping(path, pid):
+            try:
+                with files.create(path, self.config.file_mode) as file:
+                    file.write(pid.encode())
+            except FileExistsError as error:
+                raise NodeExit(PID_FILE_EXISTS, f"PID file {path} already exists. Exiting.") from error
 
     async def _listen(self) -> None:
         assert self._transport is not None
@@ -310,10 +310,8 @@ class SimulatedNode:
     def _write(self, path: Path | None, text: str) -> None:
         if path is None:
             return
-        try:
+        with files.dumping(path, text):
             files.write(path, text, self.config.file_mode)
-        except OSError as error:
-            raise abort(f"Could not write {path}: {error.strerror}") from error
 
     # What startup does.
 

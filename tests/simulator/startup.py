@@ -19,6 +19,7 @@ from simulator.config import (
     StartCommand,
 )
 from simulator.exits import BAD_START, NodeExit, abort
+from simulator.files import dumping
 from simulator.gov_tables import SERVICE_INFO, read_json
 from simulator.identity import KeyPair, Validity
 from simulator.join_client import Joiner
@@ -204,10 +205,8 @@ def read_json_file(path: Path) -> Any:
 
 def _new_service(node: SimulatedNode, subject: str, days: int) -> ServiceIdentity:
     service = ServiceIdentity.create(subject, days, node.config.node_certificate.curve)
-    try:
+    with dumping(node.config.service_certificate_file, service.certificate):
         node.config.service_certificate_file.write_text(service.certificate)
-    except OSError as error:
-        raise abort(f"Could not write {node.config.service_certificate_file}: {error.strerror}") from error
     return service
 
 

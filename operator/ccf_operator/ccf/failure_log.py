@@ -98,6 +98,11 @@ def could_not_write_ledger(said: str) -> bool:
     return _LEDGER_FAILED.search(said) is not None
 
 
+def could_not_write(said: str) -> bool:
+    """The same of any file: a node writes its certificates before its first entry (CCF facts §14.6)."""
+    return could_not_write_ledger(said) or "Failed to write to file: " in said
+
+
 def _logged(line: str) -> _Record | None:
     """The record that a line begins, in either format of the log; None of any other line."""
     if (found := _LOG_LINE.fullmatch(line)) is not None:

@@ -16,7 +16,7 @@ from datetime import datetime, timedelta
 
 from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult, CandidateStage, Survey
 from ccf_operator.api.node_status import Ended, EndEvidence, NeverRan, NodeRecord, PodState
-from ccf_operator.ccf.failure_log import could_not_write_ledger
+from ccf_operator.ccf.failure_log import could_not_write
 from ccf_operator.ccf.node_responses import NodeAnswers, NodeState
 from ccf_operator.ccf.states import IN_A_SERVICE
 from ccf_operator.contract.stage_report import ExitCode, Report, SurveyReport, parse_report
@@ -196,8 +196,8 @@ def _judge_end(ended: Ended, survey: Survey | None) -> Judgement:
         return _tried(f"stage gave up with exit code {ended.exit_code}{said}")
     if ended.evidence is EndEvidence.CONTAINER_TERMINATED:
         if (why := describe_ccf_failure(ended)) is not None:
-            if survey is not None and survey.sound and could_not_write_ledger(ended.message or ""):
-                return _tried(f"it could not write its ledger, as where no space is left on its volume; {why}")
+            if survey is not None and survey.sound and could_not_write(ended.message or ""):
+                return _tried(f"it could not write, as where no space is left on its volume; {why}")
             return Judgement(CandidateResult.DAMAGED, why)
         return _tried(f"CCF was ended from outside (exit code {ended.exit_code})")
     return _tried(f"its node ended: {ended.reason or ended.evidence.value}{said}")

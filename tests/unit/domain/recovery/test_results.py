@@ -165,20 +165,29 @@ def test_a_node_that_gave_up_on_its_ledger_speaks_of_damage(code: int) -> None:
     assert "Could not open" in found.detail
 
 
+ABORTED = "Exception while processing message <::consensus::{}:1234> of size 80"
+
+
 @pytest.mark.parametrize(
     ("message", "surveyed", "expected", "again"),
     [
-        ("ledger_no_entry_range", survey("2.20"), CandidateResult.DAMAGED, False),
-        ("ledger_append", survey("2.20"), CandidateResult.UNREACHABLE, True),
-        ("ledger_append", survey("2.20").model_copy(update={"sound": False}), CandidateResult.DAMAGED, False),
-        ("ledger_append", None, CandidateResult.DAMAGED, False),
+        (ABORTED.format("ledger_no_entry_range"), survey("2.20"), CandidateResult.DAMAGED, False),
+        (ABORTED.format("ledger_append"), survey("2.20"), CandidateResult.UNREACHABLE, True),
+        (
+            ABORTED.format("ledger_append"),
+            survey("2.20").model_copy(update={"sound": False}),
+            CandidateResult.DAMAGED,
+            False,
+        ),
+        ("Failed to write to file: /ledger/current/node.pem", survey("2.20"), CandidateResult.UNREACHABLE, True),
+        (ABORTED.format("ledger_append"), None, CandidateResult.DAMAGED, False),
     ],
 )
 def test_a_node_that_could_not_write_says_nothing_against_a_sound_ledger(
     message: str, surveyed: Survey | None, expected: CandidateResult, again: bool
 ) -> None:
     # CCF facts §14.6: its last words on a full disk, and §4.6: on a file that does not read.
-    ended = ended_with(134, message=f"Exception while processing message <::consensus::{message}:1234> of size 80")
+    ended = ended_with(134, message=message)
     found = judged(ended=ended, of=candidate("a", survey=surveyed))
     assert found is not None
     assert (found.result, found.again, "space" in found.detail) == (expected, again, again)

@@ -266,13 +266,12 @@ def test_joiners_without_a_snapshot_copy_one_after_the_other(network: NewNetwork
 
 def _verified_and_at_rest(network: NewNetwork) -> Network:
     """A network whose candidates will compare nothing before they start. Its files are larger than their samples."""
-    spec = {**LONG, "recovery": {"compareBeforeStart": "0s"}}
-    bank = network(spec={**spec, "storage": {"scrubInterval": "5s"}}).open()
+    bank = network(spec={**LONG, "recovery": {"compareBeforeStart": "0s"}, "storage": {"scrubInterval": "5s"}}).open()
     bank.write()
     lengthen_ledger(bank.interface(bank.primary()), 5 * EVERY, SIZE)
     bank.write()
     _wait_for_snapshots_on_every_volume(bank, 3 * EVERY)
-    bank.spec = spec
+    del bank.spec["storage"]
     bank.kubectl.apply(bank.manifest())
     bank.wait_for(
         "nobody scrubs",
@@ -302,9 +301,7 @@ def test_a_bit_that_is_lost_below_the_snapshot_is_found_beside_the_replay(
     assert found["result"] not in WHOLE
     assert all(one["comparedAt"] for one in candidates.values() if one["result"] == "Recovered")
     assert bank.let_members_recover()["history"][0]["winnerVolume"] in candidates
-    [joiner] = [record for record in map(bank.record, bank.serving()) if record["volume"] == rotten]
-    [in_its_place] = file.parents[2].glob(f"gen-{joiner['generation']}/*/{file.name}")
-    assert not in_its_place.samefile(file)
+    assert rotten not in map(bank.volume_of, bank.trusted())
     bank.check_every_node_gives_receipts()
     assert bank.missing() == []
 

@@ -94,7 +94,7 @@ def history_for_joiner(
 
 
 def _awaits_comparison(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
-    """Whether the choice was made before the candidate on a volume had compared its files, maybe for their damage."""
+    """Whether the choice was made before the candidate on a volume had compared its files, as a person may."""
     candidates = context.status.attempt.candidates if context.status.attempt is not None else ()
     return any(one.volume == volume.name and one.awaits_comparison for one in candidates)
 

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
+from ccf_operator.contract.layout import LEDGER, SNAPSHOTS
 from e2e.bench.__main__ import say
 from e2e.bench.filled_network import fill_ledger, new_network, propose_snapshot
 from e2e.harness.consortium import Consortium
@@ -20,8 +21,6 @@ from e2e.harness.waiting import eventually
 from members import GeneratedMember
 
 CACHE = ROOT / "build" / "bench-ledgers"
-LEDGER, SNAPSHOTS = "ledger", "snapshots"
-"""Directories of a generation, and of a ledger in the cache."""
 
 _CERTIFICATE, _MEMBERS = "service_cert.pem", "members.json"
 

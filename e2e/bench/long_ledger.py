@@ -15,8 +15,9 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).parents[2] / "tests"))
 
+from ccf_operator.contract.layout import LEDGER, SNAPSHOTS
 from e2e.bench import by_operator
-from e2e.bench.cached_ledger import LEDGER, SNAPSHOTS, cached_ledger, open_by_adoption
+from e2e.bench.cached_ledger import cached_ledger, open_by_adoption
 from e2e.bench.earlier_operator import EARLIER, earlier_operator
 from e2e.bench.filled_network import (
     NEVER,

@@ -278,19 +278,15 @@ class Executor:
             case SendHistory():
                 return await self.objects.create(self._history_sender(observation, network, status, effect))
             case BackfillVolume(node, name):
-                if (record := status.node(node)) is None:
-                    raise NotRenderable(f"{node} is gone")
+                record = _record_of(status, node)
                 image = record.stage_image or self.platform.stage_image
                 return await self.objects.create(backfill_pod(observation.spec, network, image, record, name))
             case CompareLedger(node):
-                if (record := status.node(node)) is None:
-                    raise NotRenderable(f"{node} is gone")
+                record = _record_of(status, node)
                 image = record.stage_image or self.platform.stage_image
                 return await self.objects.create(comparer_pod(observation.spec, network, image, record))
             case ScrubVolume(node, whole, remove, prune, at_least):
-                record = status.node(node)
-                if record is None:
-                    raise NotRenderable(f"{node} is gone")
+                record = _record_of(status, node)
                 image = self.platform.stage_image  # that of the node may be of an operator that scrubbed nothing
                 peers = _snapshot_sources(observation, status, record)
                 volume_record = status.volume(record.volume)
@@ -616,6 +612,13 @@ def _snapshot_sources(observation: Observation, status: NetworkStatus, node: Nod
 
 def _is_released(pod: PodView | None, uid: str) -> bool:
     return pod is not None and pod.uid == uid and pod.deleting and labels.POD_FINALIZER not in pod.finalizers
+
+
+def _record_of(status: NetworkStatus, node: str) -> NodeRecord:
+    """That of the node beside which a pod is to run. Raises NotRenderable where there is none."""
+    if (record := status.node(node)) is None:
+        raise NotRenderable(f"{node} is gone")
+    return record
 
 
 def _node_of(effect: Effect) -> str | None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import subprocess
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -68,6 +68,21 @@ class Kubectl:
     def get(self, kind: str, name: str) -> Object:
         """One object. Raises KubectlFailed if it is not there."""
         return self._require(kind, name)
+
+    def poller(self, kind: str, name: str) -> Callable[[], Object]:
+        """A `get` to be called again and again: first the object as it is, then never an older one than before.
+
+        The API server answers the latter from its watch cache. To read a CCFNetwork from etcd, and to prune and default
+        it by its schema, takes it several times as long.
+        """
+        not_older: dict[str, str] = {}
+
+        def get() -> Object:
+            found = self._require(kind, name, **not_older)
+            not_older["resourceVersion"] = found["metadata"]["resourceVersion"]
+            return found
+
+        return get
 
     def list(self, kind: str, selector: str = "") -> list[Object]:
         """All objects of a kind, or of several with commas between, or those that a label selector picks."""

@@ -109,9 +109,10 @@ class Network:
 
     def wait_for(self, what: str, check: Any, within: float = 120) -> dict[str, Any]:
         """The status once `check(status)` is true. Raises NeverHappened with what the network said last."""
+        poll = self.kubectl.poller("ccfnetwork", self.name)
 
         def checked() -> dict[str, Any]:
-            status = self.status()
+            status: dict[str, Any] = poll().get("status") or {}
             if not check(status):
                 raise _reported(status)
             return status

@@ -37,6 +37,20 @@ async def test_an_image_that_cannot_be_pulled_is_named_before_anything_is_made_o
     await world.watch.until("members are asked to open", lambda s: s.status.get("phase") == "AwaitingOpen")
 
 
+@pytest.mark.parametrize("version", ["6.0.28", "7.0.22"], ids=["alone", "with its image"])
+async def test_a_field_of_7_0_does_not_keep_a_network_of_6_0_from_being_recovered(world: World, version: str) -> None:
+    await world.operator()
+    await world.open(ccfVersion=None, image="registry.example/ccf-simulator:6.0.28")
+    await world.write()
+    await world.watch.until("what the nodes are made of is on record", lambda s: "currentRevision" in s.status)
+    changes = {"image": f"registry.example/ccf-simulator:{version}", "ledger": {"maxTransactionSize": "1MB"}}
+    await world.api.patch(world.path, {"spec": changes})
+    await world.watch.until("a rollout has begun", lambda s: "rollout" in s.status)
+    world.kubelet.kill(*world.majority())
+    await world.recovered()
+    await world.nothing_is_missing()
+
+
 def _probes(world: World) -> int:
     """How many pods have ever asked an image."""
     runs = world.kubelet.runs.values()

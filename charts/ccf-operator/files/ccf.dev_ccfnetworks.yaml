@@ -3984,7 +3984,8 @@ spec:
                       type: string
                     x-kubernetes-list-type: atomic
                   settings:
-                    description: 'Those of `currentRevision`, after a rollout has failed; absent: the spec''s.'
+                    description: 'Those of `currentRevision`, after a rollout has failed or where the spec''s do not fit this
+                      image; absent: the spec''s.'
                     type: string
                   insteadOf:
                     description: The image and the command that the spec asks for.
@@ -4007,7 +4008,8 @@ spec:
                     - image
                   reason:
                     description: 'Why these are not relied on. NotTried: no node of them has joined yet; Refused: their version
-                      of CCF is not known, or cannot go on with the ledger; Failed: their nodes do not start, or give up.'
+                      of CCF is not known, cannot go on with the ledger, or cannot be configured as the spec says; Failed:
+                      their nodes do not start, or give up.'
                     type: string
                     enum:
                     - NotTried

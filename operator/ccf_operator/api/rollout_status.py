@@ -60,7 +60,7 @@ class FallbackReason(OpenEnum):
     NOT_TRIED = "NotTried"
     """No node of it has joined the network yet."""
     REFUSED = "Refused"
-    """The version of CCF in it is not known, or cannot go on with the ledger."""
+    """The version of CCF in it is not known, cannot go on with the ledger, or cannot be configured so."""
     FAILED = "Failed"
     """Its nodes do not start, or give up."""
     OTHER = "Other"
@@ -84,12 +84,15 @@ class Fallback(StatusModel):
     image: str = Field(description="Image of the container `ccf`.")
     command: list[str] = Field(default_factory=list, description="Its command, without the operator's arguments.")
     settings: str | None = Field(
-        default=None, description="Those of `currentRevision`, after a rollout has failed; absent: the spec's."
+        default=None,
+        description="Those of `currentRevision`, after a rollout has failed or where the spec's do not fit this image; "
+        "absent: the spec's.",
     )
     instead_of: Revision = Field(description="The image and the command that the spec asks for.")
     reason: FallbackReason = Field(
         description="Why these are not relied on. NotTried: no node of them has joined yet; Refused: their version of "
-        "CCF is not known, or cannot go on with the ledger; Failed: their nodes do not start, or give up."
+        "CCF is not known, cannot go on with the ledger, or cannot be configured as the spec says; Failed: their nodes "
+        "do not start, or give up."
     )
     message: str = Field(default="", description="The same in a sentence.")
     failure: FallbackFailure | None = Field(

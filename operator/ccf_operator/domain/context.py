@@ -75,7 +75,8 @@ class ReadOnlyContext:
         """What new nodes are made of, but for those that a rollout tries: what the spec says.
 
         With an image and a command that the network has run, while nobody has seen the spec's run: neither a recovery
-        nor what replaces a node that has ended may depend on these. After a failed rollout, with all else of before.
+        nor what replaces a node that has ended may depend on these. With all else of before, too, after a failed
+        rollout or where the spec's settings do not fit that image.
         """
         fallback = self.fallback
         if fallback is None:

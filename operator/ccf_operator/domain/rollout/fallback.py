@@ -3,7 +3,7 @@
 An image that cannot be pulled, that hides its version or that crashes is for a rollout to find out, and for a person to
 correct. Neither a network that has lost its quorum nor one that lacks a node waits for that: their nodes are made of
 what the network has run. Should that not start any more, the spec's is tried: a person may have named another image for
-just that reason.
+just that reason. Nor do they wait for settings that the version of CCF cannot be configured by.
 """
 
 from __future__ import annotations
@@ -24,6 +24,8 @@ from ccf_operator.api.rollout_status import (
     RolloutPhase,
 )
 from ccf_operator.api.service_status import Verdict
+from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.ccf.versions.settings import UnsupportedSetting, unsupported_settings
 from ccf_operator.ccf.versions.upgrades import Refused
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.image_versions import refused_return
@@ -31,7 +33,7 @@ from ccf_operator.domain.nodes.image_refusals import candidate_refusal, joiner_r
 from ccf_operator.domain.nodes.pod_progress import awaits_ccf_image
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.pending_events import Event
-from ccf_operator.domain.spec_digests import revision_digest, with_image
+from ccf_operator.domain.spec_digests import revision_digest, with_image, with_settings
 
 PULLED_WITHIN = timedelta(minutes=2)
 """How long an image may be unavailable before another is tried: registries fail for moments."""
@@ -65,9 +67,10 @@ def find_fallback(context: ReadOnlyContext) -> Fallback | None:
     status = context.status
     asked = Revision(image=context.spec.image, command=context.spec.command)
     failed, refused = _rollout_failure(context), _refusal(context)
-    if status.service.opened_at is None or (failed is None and refused is None and asked in _joined(context)):
-        return None
     back = _revision_to_go_back_to(context, failed)
+    is_relied_on = failed is None and refused is None and asked in _joined(context)
+    if status.service.opened_at is None or (is_relied_on and (back is None or not _unsupported(context, context.spec))):
+        return None
     others = (it for it in _known(context) if it != asked and refused_return(status, it.image) is None)
     runs = Revision(image=back.image, command=back.command) if back is not None else next(others, None)
     if runs is None:
@@ -85,14 +88,26 @@ def find_fallback(context: ReadOnlyContext) -> Fallback | None:
 
 
 def _revision_to_go_back_to(context: ReadOnlyContext, failed: RolloutFailure | None) -> CurrentRevision | None:
-    """Where the spec has failed, or its settings have with the image of before: naming another does not mend these."""
+    """Where the spec has failed, or its settings have with the image of before, or do not fit that image: naming
+    another does not mend these."""
     current, rollout = context.status.current_revision, context.status.rollout
     if current is None or current.digest == context.revision or refused_return(context.status, current.image):
         return None
     if failed is not None:
         return current
     has_failed = rollout.failure.revision if rollout is not None and rollout.failure is not None else None
-    return current if has_failed == revision_digest(with_image(context.spec, current.image, current.command)) else None
+    mixed = with_image(context.spec, current.image, current.command)
+    # `enclave` says what an image was built for, and an upgrade to 7 has to take it out of the spec.
+    is_other_platform = mixed.enclave != with_settings(context.spec, current.settings).enclave
+    return (
+        current if has_failed == revision_digest(mixed) or is_other_platform or _unsupported(context, mixed) else None
+    )
+
+
+def _unsupported(context: ReadOnlyContext, spec: CCFNetworkSpec) -> tuple[UnsupportedSetting, ...]:
+    """What a spec sets that the CCF in its image cannot be configured by, as far as its version is known."""
+    version = context.version_of(spec)
+    return unsupported_settings(spec, version) if version is not None else ()
 
 
 def _find_failure(context: ReadOnlyContext, runs: Revision, asked: Revision) -> FallbackFailure | None:
@@ -176,6 +191,8 @@ def _objection(
         return FallbackReason.FAILED, failed.message
     if refused is not None:
         return FallbackReason.REFUSED, f"its version of CCF is refused ({refused.why})"
+    if unsupported := _unsupported(context, context.spec):
+        return FallbackReason.REFUSED, "; ".join(map(str, unsupported))
     if status.attempt is not None or status.quorum.verdict is Verdict.LOST:  # else the rollout finds out
         if before is not None and before.reason is FallbackReason.FAILED and before.instead_of == asked:
             return before.reason, before.message

@@ -6,12 +6,12 @@ import pytest
 
 from ccf_operator.api.image_status import ImageRecord
 from ccf_operator.api.node_status import NodeRecord
-from ccf_operator.api.rollout_status import Fallback, FallbackFailure, FallbackReason, Revision
+from ccf_operator.api.rollout_status import CurrentRevision, Fallback, FallbackFailure, FallbackReason, Revision
 from ccf_operator.api.service_status import LedgerVersions, QuorumStatus, Verdict
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.observation import ContainerView
 from ccf_operator.domain.rollout.fallback import fallback_events, find_fallback
-from ccf_operator.domain.spec_digests import revision_digest
+from ccf_operator.domain.spec_digests import revision_digest, revision_settings
 from unit.domain.given import at, attempt, candidate, context, end, made_of, pod, recovered, service, spec, status
 
 ABC = [made_of(name, joined_at=at(0)) for name in "abc"]
@@ -165,3 +165,38 @@ def test_of_what_a_rollout_has_failed_with_no_node_is_made_until_it_is_tried_aga
     assert reason(found(network(joined, rollout=rollout))) is FallbackReason.FAILED
     assert found(network(joined, rollout={**rollout, "failure": {**stopped, "resumedAt": "before"}})) is None
     assert found(network(joined, rollout={**rollout, "rollback": True})) is None, "it goes back to what has run"
+
+
+ONLY_7 = {"ledger": {"maxTransactionSize": "1MB"}}
+ONLY_6 = {"enclave": {"platform": "SNP"}}
+BOTH = {"workerThreads": 2}
+
+
+@pytest.mark.parametrize(
+    ("had", "image", "asked", "used", "why"),
+    [
+        pytest.param({}, "ccf:7", ONLY_7, {}, FallbackReason.NOT_TRIED, id="a field of the new version"),
+        pytest.param(ONLY_6, "ccf:7", {}, ONLY_6, FallbackReason.NOT_TRIED, id="the platform goes with the image"),
+        pytest.param(ONLY_6, "ccf:7", ONLY_6, ONLY_6, FallbackReason.REFUSED, id="the platform was left in"),
+        pytest.param({}, "ccf:7", BOTH, BOTH, FallbackReason.NOT_TRIED, id="a field of both versions"),
+        pytest.param({}, "ccf:6", ONLY_7, {}, FallbackReason.REFUSED, id="a field without its image"),
+        pytest.param({}, "ccf:6", BOTH, BOTH, None, id="a field that the image knows"),
+    ],
+)
+def test_a_recovery_of_6_0_goes_on_with_settings_that_fit_6_0(
+    had: dict[str, Any], image: str, asked: dict[str, Any], used: dict[str, Any], why: FallbackReason | None
+) -> None:
+    ran = spec(image="ccf:6", ccfVersion=None, **had)
+    current = CurrentRevision(
+        image=ran.image, command=ran.command, digest=revision_digest(ran), settings=revision_settings(ran)
+    )
+    known = status(
+        *(made_of(name, ran.image, joined_at=at(0), ccf_version="ccf-6.0.28") for name in "abc"),
+        images=[ImageRecord(image="ccf:7", at=at(0), version="7.0.22")],
+        current_revision=current,
+        attempt=attempt(candidate("a", node=None)),
+    )
+    ctx = context(known, spec=spec(image=image, ccfVersion=None, **asked))
+    ctx.status.fallback = find_fallback(ctx)
+    assert ctx.node_spec == spec(image="ccf:6", ccfVersion=None, **used)
+    assert reason(ctx.fallback) is why

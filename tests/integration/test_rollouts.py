@@ -105,7 +105,6 @@ async def test_a_network_of_6_0_becomes_one_of_7_0_and_is_recovered(governed: Wo
         image=LAST_OF_6,
         ccfVersion=None,
         governance=MEMBER,
-        snapshots={"timeInterval": "2s"},
         storage={"scrubInterval": "1s"},
         recovery={"quorumLossWindow": "10s"},
     )
@@ -114,6 +113,8 @@ async def test_a_network_of_6_0_becomes_one_of_7_0_and_is_recovered(governed: Wo
 
     [first, *_] = world.watch.nodes(serving=True)
     await world.consortium.allow_code(world.node(first["name"]), world.certificate(), NEWEST_OF_7)
+    await world.api.patch(world.path, {"spec": {"image": NEWEST_OF_7}})
+    await world.watch.until("it begins though nobody writes", lambda s: s.nodes(image=NEWEST_OF_7), within=2 * PATIENCE)
     await replace_all(world, NEWEST_OF_7)
     nodes, versions = world.watch.nodes(serving=True), world.watch.status["service"]["versions"]
     assert {one["ccfVersion"] for one in nodes} == {"ccf-7.0.22"}

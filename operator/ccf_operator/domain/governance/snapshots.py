@@ -14,10 +14,12 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.operator_member_status import ProposedSnapshot
 from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.ccf.versions.capabilities import Capability, supports
+from ccf_operator.ccf.versions.upgrades import Refusal
 from ccf_operator.ccf.versions.version import version_or_none
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import CreateSnapshot
 from ccf_operator.domain.membership.ledger_history import least_snapshot
+from ccf_operator.domain.nodes.image_refusals import joiner_refusal
 from ccf_operator.domain.nodes.scrubbing import present_check
 from ccf_operator.domain.nodes.volume_use import snapshot_spacing, transactions_left
 from ccf_operator.domain.observation import is_copier
@@ -34,7 +36,7 @@ OPEN_FOR_GROWTH = timedelta(minutes=1)
 
 def is_snapshot_wanted(context: ReadOnlyContext) -> bool:
     """Whether a proposal of one may stay open: members are not asked to vote for a backup that is over."""
-    if context.spec.snapshots.time_interval or _awaited_seqnos(context) or _would_spare_joiner(context):
+    if context.spec.snapshots.time_interval or _awaited_seqnos(context) or _is_of_use_to_rollout(context):
         return True
     own = context.status.operator_member
     last = own.snapshot if own is not None else None
@@ -94,6 +96,7 @@ def makes_snapshots_within(record: NodeRecord, interval: timedelta) -> bool:
 def _is_due(context: ReadOnlyContext, primary: str, last: ProposedSnapshot | None) -> bool:
     return (
         _is_due_for_rollout(context, last)
+        or _is_due_to_prove_last(context, last)
         or _is_due_by_growth(context, last)
         or _is_due_by_time(context, primary, last)
     )
@@ -123,7 +126,29 @@ def _is_due_by_growth(context: ReadOnlyContext, last: ProposedSnapshot | None) -
 def _is_due_for_rollout(context: ReadOnlyContext, last: ProposedSnapshot | None) -> bool:
     """Once: each new node copies what came after its snapshot, while it counts in the quorum already."""
     rollout = context.status.rollout
-    return rollout is not None and _would_spare_joiner(context) and (last is None or last.at < rollout.started_at)
+    return rollout is not None and _is_of_use_to_rollout(context) and (last is None or last.at < rollout.started_at)
+
+
+def _is_due_to_prove_last(context: ReadOnlyContext, last: ProposedSnapshot | None) -> bool:
+    """Whether the one that an upgrade waits for is found, and not proven: its digest is in the open chunk, which in a
+    quiet network only another snapshot closes. Where a volume has several unproven ones, that is not the reason."""
+    mark = context.status.high_water_mark
+    if last is None or mark is None or not _is_awaited_by_upgrade(context):
+        return False
+    checks = (present_check(context, record) for record in context.live_nodes())
+    unproven = (check.unproven_snapshots for check in checks if check is not None)
+    return any(len(seqnos) == 1 and last.committed.seqno < seqnos[0] <= mark.tx_id.seqno for seqnos in unproven)
+
+
+def _is_of_use_to_rollout(context: ReadOnlyContext) -> bool:
+    return _would_spare_joiner(context) or _is_awaited_by_upgrade(context)
+
+
+def _is_awaited_by_upgrade(context: ReadOnlyContext) -> bool:
+    """Whether a rollout waits because nodes of the next major version have none to start from."""
+    rollout = context.status.rollout
+    refused = joiner_refusal(context) if rollout is not None and rollout.phase is RolloutPhase.WAITING else None
+    return refused is not None and refused.why is Refusal.NEEDS_SNAPSHOT
 
 
 def _would_spare_joiner(context: ReadOnlyContext) -> bool:

@@ -21,6 +21,7 @@ FILES = [
 ]
 OURS = "\n".join(file.read_text() for file in FILES)
 OLD, NEW = CCFVersion(7, 0, 6), CCFVersion(7, 0, 22)
+UVM = "add_snp_uvm_endorsement"
 Found = set[tuple[str | None, str | None]]
 
 
@@ -78,8 +79,20 @@ def test_who_decides_is_told(sample: SampleService) -> None:
         ('write("nodes.info", id, node);', "missing();", "remove_node", "apply: ReferenceError"),
         ("const id = ccf.strToBuf(args.node_id);", "const id = args.node_id;", "remove_node", "apply: TypeError"),
         ("unknown.length === 0", '!input.includes("remove_node")', "remove_node", "validate: "),
+        ("set_member_data(args) {", "set_member_data(args) { missing();", "set_member_data", "apply: ReferenceError"),
+        ("remove_node(args)", f"{UVM}(args) {{ missing(); }}, remove_node(args)", UVM, "apply: ReferenceError"),
     ],
-    ids=["missing", "no opening", "no new code", "unknown to the sample", "broken", "wrong type", "refused"],
+    ids=[
+        "missing",
+        "no opening",
+        "no new code",
+        "unknown to the sample",
+        "broken",
+        "wrong type",
+        "refused",
+        "member data",
+        "utility VM",
+    ],
 )
 def test_an_action_that_would_fail(sample: SampleService, before: str, after: str, action: str, why: str) -> None:
     [found, *_] = [

@@ -20,6 +20,7 @@ class ActionName(StrEnum):
     SET_ALL_NODES_CERTIFICATE_VALIDITY = "set_all_nodes_certificate_validity"
     SET_SERVICE_CERTIFICATE_VALIDITY = "set_service_certificate_validity"
     SET_MEMBER = "set_member"
+    SET_MEMBER_DATA = "set_member_data"
     REMOVE_MEMBER = "remove_member"
     SET_RECOVERY_THRESHOLD = "set_recovery_threshold"
     SET_CONSTITUTION = "set_constitution"
@@ -81,7 +82,7 @@ def remove_member(member_id: str) -> Action:
 
 
 def set_member_data(member_id: str, member_data: Any) -> Action:
-    return _action("set_member_data", {"member_id": member_id, "member_data": member_data})
+    return _action(ActionName.SET_MEMBER_DATA, {"member_id": member_id, "member_data": member_data})
 
 
 def set_recovery_threshold(threshold: int) -> Action:
@@ -109,6 +110,11 @@ def add_snp_host_data(host_data: str) -> Action:
 def add_snp_measurement(measurement: str) -> Action:
     """Allow a launch measurement, in hexadecimal."""
     return _action("add_snp_measurement", {"measurement": measurement})
+
+
+def add_snp_uvm_endorsement(did: str, feed: str, svn: str) -> Action:
+    """Allow utility VMs that an issuer endorses in a feed, from a security version number on."""
+    return _action("add_snp_uvm_endorsement", {"did": did, "feed": feed, "svn": svn})
 
 
 def trigger_ledger_rekey() -> Action:

@@ -27,6 +27,7 @@ _FORMER = ("trust_node", "retire_node", "new_node_code")
 """What CCF's own sample for operators lets them pass: no actions of any version that is still in use."""
 _OPTIONAL = (
     ActionName.SET_MEMBER,
+    ActionName.SET_MEMBER_DATA,
     ActionName.REMOVE_MEMBER,
     ActionName.SET_RECOVERY_THRESHOLD,
     ActionName.SET_CONSTITUTION,
@@ -119,6 +120,7 @@ class _Trial:
             yield self._try(action, Proposer.OPERATOR, Situation.OPEN)
         for action in (
             adding,
+            actions.set_member_data(self._operator, {"is_operator": True}),
             actions.remove_member(member_id(sample.members[-1])),
             actions.set_recovery_threshold(2),
             {"name": ActionName.SET_CONSTITUTION.value, "args": {"constitution": self._source}},
@@ -131,7 +133,8 @@ class _Trial:
         """Actions that let nodes of new code join. A constitution needs those of its own platform alone."""
         digest = "ab" * 32
         of_snp = actions.add_snp_host_data(digest)
-        every = of_snp, actions.add_snp_measurement("ab" * 48), actions.add_virtual_host_data(digest)
+        of_uvm = actions.add_snp_uvm_endorsement(f"did:x509:0:sha256:{'A' * 43}::subject:CN:sample", "sample", "100")
+        every = of_snp, actions.add_snp_measurement("ab" * 48), of_uvm, actions.add_virtual_host_data(digest)
         known = [action for action in every if not self._is_missing(action, Situation.OPEN)]
         for action in known or [of_snp]:
             yield self._try(action, Proposer.MEMBERS, Situation.OPEN)

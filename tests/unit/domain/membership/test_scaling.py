@@ -220,3 +220,13 @@ def test_a_joiner_that_keeps_failing_does_not_keep_pods_coming() -> None:
     assert not planned(ctx)
     again, _ = wanted([ABC[0]], quorum("a"), nodes=2)
     assert planned(again)
+
+
+@pytest.mark.parametrize(("row", "expected"), [({"j": "Pending"}, ["j"]), ({}, [])], ids=["there", "expired"])
+def test_members_are_not_asked_to_trust_a_joiner_whose_row_has_expired(
+    row: dict[str, str], expected: list[str]
+) -> None:
+    """From 7.0.16 on the row of one that has not asked for an hour is removed (CCF #8173)."""
+    said = {**quorum("a", rows={"a": "Trusted", **row}), "j": pending("j")}
+    _, asked = wanted([ABC[0], record("j", join_target="a")], said, nodes=2)
+    assert [r.name for r in asked.trust] == expected

@@ -151,8 +151,12 @@ with its power, only other volumes have. |
 _FEATURES = """
 ## Features of interfaces
 
-A node whose interfaces offer a feature can join only where all others understand it. The operator has nodes offer it
-once the last older one has left.
+A node whose interfaces offer a feature can join only where all others understand it. Nodes offer it that are
+made once the last older one has left; a node that runs keeps what it was made with.
+
+So the nodes of 7.0 that have replaced nodes of 6.0.21 to 6.0.26 lack `SnapshotCreate`. Without a member of its own the
+operator then gets no snapshot on request, and backups leave out the open chunk, as they did on 6.0. That ends when
+the nodes are replaced once more (`kubectl ccf replace`), and does not happen from 6.0.27 on.
 
 | feature | understood from 6.0 | understood from 7.0 |
 |---|---|---|

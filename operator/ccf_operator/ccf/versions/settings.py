@@ -135,8 +135,11 @@ _DONE_BY_OPERATOR: Final = frozenset({"snapshots.timeInterval"})
 
 
 def unsupported_settings(spec: CCFNetworkSpec, version: CCFVersion) -> tuple[UnsupportedSetting, ...]:
-    """The fields of a spec that nodes of this version cannot be configured by, in the order of the spec's keys."""
-    given = spec.model_dump(mode="json", by_alias=True, exclude_none=True)
+    """The fields of a spec that nodes of this version cannot be configured by, in the order of the spec's keys.
+
+    One that says its default counts as left out, as it does for what nodes are made of.
+    """
+    given = spec.model_dump(mode="json", by_alias=True, exclude_none=True, exclude_defaults=True)
     unknown = (
         UnsupportedSetting(field, version, Objection.UNKNOWN, releases_of(key).first_of(version.major))
         for key, field in FIELDS.items()

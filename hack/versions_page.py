@@ -72,6 +72,7 @@ From 6.0 to 7.0 (CCF's own guide):
 
 1. Have all nodes at {UPGRADABLE_SINCE[6]} or later.
 2. Have them make a new snapshot: by the governance action `trigger_snapshot`, or by waiting for the next one.
+   It counts once the ledger file with its digest is closed, which a second `trigger_snapshot` does.
 3. Let nodes of 7.0 join. Each starts from that snapshot, or a later one: if it copied the ledger from its first entry,
    it would divide it into other files than its peers.
 
@@ -105,7 +106,7 @@ _REFUSALS = {
     ),
     Refusal.NEEDS_SNAPSHOT: (
         "Nodes of the next major version start from a snapshot, and there is none that they can start from.",
-        "Have the nodes that run make one.",
+        "Have the nodes that run make one, and a second that closes the file which proves it.",
     ),
 }
 

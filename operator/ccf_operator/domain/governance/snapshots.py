@@ -30,6 +30,9 @@ from ccf_operator.model.labels import AWAITED_SEQNO
 LEAST = 20
 """Transactions that must have been committed since the last one: the proposal itself makes some."""
 
+MOST_UNPROVEN = 3
+"""With so many on a volume that its ledger does not prove, more would only fill it."""
+
 OPEN_FOR_GROWTH = timedelta(minutes=1)
 """How long a proposal for growth stays open: nobody has asked for it, so it is not left to wait for members' votes."""
 
@@ -96,7 +99,7 @@ def makes_snapshots_within(record: NodeRecord, interval: timedelta) -> bool:
 def _is_due(context: ReadOnlyContext, primary: str, last: ProposedSnapshot | None) -> bool:
     return (
         _is_due_for_rollout(context, last)
-        or _is_due_to_prove_last(context, last)
+        or _is_due_again_for_upgrade(context, primary, last)
         or _is_due_by_growth(context, last)
         or _is_due_by_time(context, primary, last)
     )
@@ -129,15 +132,16 @@ def _is_due_for_rollout(context: ReadOnlyContext, last: ProposedSnapshot | None)
     return rollout is not None and _is_of_use_to_rollout(context) and (last is None or last.at < rollout.started_at)
 
 
-def _is_due_to_prove_last(context: ReadOnlyContext, last: ProposedSnapshot | None) -> bool:
-    """Whether the one that an upgrade waits for is found, and not proven: its digest is in the open chunk, which in a
-    quiet network only another snapshot closes. Where a volume has several unproven ones, that is not the reason."""
-    mark = context.status.high_water_mark
-    if last is None or mark is None or not _is_awaited_by_upgrade(context):
+def _is_due_again_for_upgrade(context: ReadOnlyContext, primary: str, last: ProposedSnapshot | None) -> bool:
+    """Whether an upgrade still waits though the primary's volume has been scrubbed since the last one was proposed.
+
+    That proposal was dropped, or the digest is in the open chunk, which in a quiet network only another one closes.
+    """
+    leader = context.status.node(primary)
+    check = present_check(context, leader) if leader is not None else None
+    if last is None or check is None or check.problem is not None or check.at <= last.at:
         return False
-    checks = (present_check(context, record) for record in context.live_nodes())
-    unproven = (check.unproven_snapshots for check in checks if check is not None)
-    return any(len(seqnos) == 1 and last.committed.seqno < seqnos[0] <= mark.tx_id.seqno for seqnos in unproven)
+    return len(check.unproven_snapshots) < MOST_UNPROVEN and _is_awaited_by_upgrade(context)
 
 
 def _is_of_use_to_rollout(context: ReadOnlyContext) -> bool:

@@ -105,8 +105,8 @@ def _step(context: ReadOnlyContext, step: Step | None) -> NextStep:
     if step.action is Action.MAKE_SNAPSHOT:
         return for_person(
             "wait for the next snapshot, or have members propose trigger_snapshot twice, one after the other (the "
-            "second closes the file that proves the first; a member of the operator does so by itself); until then, "
-            "nodes of the image before can join",
+            "second closes the file that proves the first; a member of the operator proposes them by itself); until "
+            "then, nodes of the image before can join",
             ActionKind.FIX_INPUTS,
         )
     return for_person(f"use an image of CCF {step.version}, or a later one of its major version", ActionKind.FIX_INPUTS)

@@ -112,26 +112,27 @@ def test_one_is_proposed_for_a_rollout_that_began_after_a_minute(
 
 
 @pytest.mark.parametrize(
-    ("runs", "phase", "proposed", "unproven", "due"),
+    ("runs", "phase", "proposed_after", "found", "due"),
     [
-        pytest.param("6.0.28", RolloutPhase.WAITING, None, [], True, id="none so far"),
-        pytest.param("6.0.28", RolloutPhase.WAITING, 20, [], False, id="scrubbing has yet to find it"),
-        pytest.param("6.0.28", RolloutPhase.WAITING, 20, [23], True, id="another closes the file that proves it"),
-        pytest.param("6.0.28", RolloutPhase.WAITING, 25, [23], False, id="that one has been proposed"),
-        pytest.param("6.0.28", RolloutPhase.WAITING, 20, [31], False, id="the mark is behind"),
-        pytest.param("6.0.28", RolloutPhase.WAITING, 25, [28, 23], False, id="more would not help"),
-        pytest.param("6.0.28", RolloutPhase.PAUSED, None, [], False, id="paused"),
-        pytest.param("6.0.20", RolloutPhase.WAITING, None, [], False, id="none of that version would do"),
+        pytest.param("6.0.28", RolloutPhase.WAITING, None, {}, True, id="none so far"),
+        pytest.param("6.0.28", RolloutPhase.WAITING, 66, {}, False, id="scrubbing has yet to find it"),
+        pytest.param("6.0.28", RolloutPhase.WAITING, 61, {}, True, id="the proposal was dropped"),
+        pytest.param("6.0.28", RolloutPhase.WAITING, 61, {"unproven_snapshots": [23]}, True, id="its file is open"),
+        pytest.param("6.0.28", RolloutPhase.WAITING, 61, {"unproven_snapshots": [23, 9, 5]}, False, id="in vain"),
+        pytest.param("6.0.28", RolloutPhase.WAITING, 61, {"problem": "no pod"}, False, id="nothing was read"),
+        pytest.param("6.0.28", RolloutPhase.PAUSED, None, {}, False, id="paused"),
+        pytest.param("6.0.20", RolloutPhase.WAITING, None, {}, False, id="none of that version would do"),
     ],
 )
 def test_they_are_proposed_for_an_upgrade_to_7_0_however_short_the_ledger(
-    runs: str, phase: RolloutPhase, proposed: int | None, unproven: list[int], due: bool
+    runs: str, phase: RolloutPhase, proposed_after: int | None, found: dict[str, Any], due: bool
 ) -> None:
-    last = ProposedSnapshot(at=at(61), committed=f"2.{proposed}") if proposed is not None else None
+    """It began after 60 seconds, and the primary's volume was scrubbed after 65."""
+    last = ProposedSnapshot(at=at(proposed_after), committed="2.20") if proposed_after is not None else None
     old, new = Revision(image="old"), Revision(image="new")
     of = status(
         record("a", image=old.image, ccf_version=runs),
-        volumes=[volume("v-a", check=LedgerCheck(at=at(65), generation=0, unproven_snapshots=unproven))],
+        volumes=[volume("v-a", check=LedgerCheck(at=at(65), generation=0, **found))],
         operator_member=OperatorMemberStatus(usable=True, snapshot=last),
         high_water_mark=HighWaterMark(tx_id="2.30", service=OLD, seen_at=START),
         rollout=RolloutStatus(previous=old, to=new, total=3, phase=phase, started_at=at(60)),

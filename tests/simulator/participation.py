@@ -143,7 +143,9 @@ class Participation:
         """Time passes until cancelled."""
         next_check = self._now() + self._config.signature_delay
         while True:
-            await asyncio.sleep(self._config.tick)
+            # Ticks in which nothing is due would take nearly half of a node's processor time.
+            due = min(next_check, self._raft.next_tick(self._now()))
+            await asyncio.sleep(max(self._config.tick, due - self._now()))
             self._raft.tick(self._now())
             if self._now() >= next_check:
                 self._sign_if_due()

@@ -153,7 +153,7 @@ class _Peer:
 
 
 class Raft:
-    """Call `tick` every few milliseconds, `receive` for each message, `replicate` for each new entry of a leader; then
+    """Call `tick` by `next_tick`, `receive` for each message, `replicate` for each new entry of a leader; then
     handle `take_events()`.
 
     `send` must not block, fail or call back. `log` may hold entries already; they count as committed.
@@ -347,11 +347,21 @@ class Raft:
                 self._send_to_all()
             if not all(self._hears_quorum(one) for one in self._configurations):
                 self._become_follower()
-        elif self._ticking and self._phase is not RetirementPhase.RETIRED_COMMITTED and now >= self._election_at:
+        elif self._may_stand_for_election() and now >= self._election_at:
             if self._pre_votes:
                 self._become_pre_vote_candidate()
             else:
                 self._become_candidate()
+
+    def next_tick(self, now: float) -> float:
+        """When the next heartbeat or election is due; no later than if a message made this node the leader at once."""
+        if self.is_leader:
+            return self._heartbeat_at
+        heartbeat = now + self._message_timeout
+        return min(heartbeat, self._election_at) if self._may_stand_for_election() else heartbeat
+
+    def _may_stand_for_election(self) -> bool:
+        return self._ticking and self._phase is not RetirementPhase.RETIRED_COMMITTED
 
     def nominate_successor(self) -> None:
         """Let the fittest other node lead from now on, if this one does."""

@@ -22,7 +22,7 @@ MEMORY_LIMIT = 100 * 1024 * 1024
 STACK_LIMIT = 1024 * 1024
 
 _BINARY = "latin-1"
-"""Bytes pass to and from scripts as strings of one character each: QuickJS is slow to convert them to anything else."""
+"""Bytes pass to and from scripts as strings of one character each."""
 
 HostCall = Callable[..., Any]
 
@@ -71,17 +71,9 @@ _PRELUDE = r"""
 (() => {
   const host = globalThis.__host;
   delete globalThis.__host;
-  const toBinary = (buffer) => {
-    const bytes = new Uint8Array(buffer);
-    let text = "";
-    for (let i = 0; i < bytes.length; i += 4096) text += String.fromCharCode.apply(null, bytes.subarray(i, i + 4096));
-    return text;
-  };
-  const fromBinary = (text) => {
-    const length = text.length, bytes = new Uint8Array(length);
-    for (let i = 0; i < length; i++) bytes[i] = text.charCodeAt(i);
-    return bytes.buffer;
-  };
+  // By way of base64 QuickJS converts natively, many times as fast as a loop does.
+  const toBinary = (buffer) => atob(new Uint8Array(buffer).toBase64());
+  const fromBinary = (text) => Uint8Array.fromBase64(btoa(text)).buffer;
   const decode = (binary) => decodeURIComponent(escape(binary));
   const call = (name, ...args) => {
     const answer = JSON.parse(host(name, JSON.stringify(args)));

@@ -24,6 +24,9 @@ TX_ID_HEADER = "x-ms-ccf-transaction-id"
 
 KEYS, AT_ONCE = 100, 16
 """Of long ledgers: keys that are written over and over, and entries that are on their way at the same time."""
+BYTES_AT_ONCE = 320_000
+"""Of large entries fewer are: a primary on a busy machine that executes them all before it hears its backups again
+takes these for lost, and steps down."""
 
 
 @dataclass(frozen=True)
@@ -149,7 +152,7 @@ def lengthen_ledger(interface: NodeInterface, entries: int, size: int) -> None:
 
     The last is waited for by whoever writes after them. Raises aiohttp.ClientError.
     """
-    left = iter(range(entries))
+    left, at_once = iter(range(entries)), max(1, min(AT_ONCE, BYTES_AT_ONCE // size))
 
     async def one_after_the_other(http: aiohttp.ClientSession) -> None:
         for number in left:
@@ -161,7 +164,7 @@ def lengthen_ledger(interface: NodeInterface, entries: int, size: int) -> None:
         # With httpx the client takes more processor time than the primary.
         trusted = aiohttp.TCPConnector(ssl=ssl.create_default_context(cadata=interface.service_certificate))
         async with aiohttp.ClientSession(f"https://{address}", connector=trusted, raise_for_status=True) as http:
-            await asyncio.gather(*(one_after_the_other(http) for _ in range(AT_ONCE)))
+            await asyncio.gather(*(one_after_the_other(http) for _ in range(at_once)))
 
     with interface.connectivity.to(interface.kubectl, interface.pod, CLIENT_PORT) as address:
         asyncio.run(write(address))

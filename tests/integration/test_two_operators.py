@@ -56,6 +56,8 @@ async def test_a_request_that_arrives_a_recovery_late_makes_no_second_node(world
             names.append(call.json["metadata"]["name"])
             held.set()
             await arrive.wait()
+        elif held.is_set():  # once it has stopped waiting for the answer, it tidies up as the second does
+            await keep_its_configuration(call)
 
     async def keep_its_configuration(call: Call) -> None:
         if configured and call.method == "DELETE" and call.path.endswith(f"/configmaps/{names[0]}"):

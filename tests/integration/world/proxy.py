@@ -160,7 +160,8 @@ class ApiProxy:
         except asyncio.CancelledError:
             self._under_way.add(serving)
             serving.add_done_callback(self._under_way.discard)
-            self._abandoned += 1
+            if not call.watches:  # kopf ends one that has been quiet for long, and begins another
+                self._abandoned += 1
             async with self._heard:
                 self._heard.notify_all()
             raise

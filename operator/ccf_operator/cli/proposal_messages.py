@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import json
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.governance import gov_api, messages
 from ccf_operator.ccf.governance.action_descriptions import describe_actions
 from ccf_operator.ccf.governance.actions import ActionName
@@ -123,14 +124,20 @@ def renewal(session: Session, days: int | None) -> list[Action]:
 
 
 async def replacements(session: Session) -> list[Action]:
+    """The `node_changes` of the service as it is now. Raises Failure."""
+    rows = {row["node_id"]: row["status"] for row in (await session.get("/node/network/nodes"))["nodes"]}
+    return node_changes(session.network.status, rows, gov_api.since_yesterday(session.now()))
+
+
+def node_changes(status: NetworkStatus, rows: Mapping[str, str], since: str) -> list[Action]:
     """Trust the operator's nodes that wait for it, and remove those that have provably ended.
 
-    With those that a rollout replaces now; a new node whose turn has not come is not trusted yet.
+    With those that a rollout replaces now; a new node whose turn has not come is not trusted yet. Nor is one that joins
+    through a node that has ended: it would never hear of it (CCF facts §7.1). `rows` are the states of the service's
+    nodes by id; `since` is the `valid_from` of new certificates.
     """
-    rows = {row["node_id"]: row["status"] for row in (await session.get("/node/network/nodes"))["nodes"]}
-    status = session.network.status
     records = {r.node_id: r for r in status.nodes if r.node_id is not None}
-    since = gov_api.since_yesterday(session.now())
+    ended = {r.name for r in status.nodes if r.ended is not None}
     replaced = status.rollout.remove if status.rollout is not None else []
     too_early = status.rollout.waiting if status.rollout is not None else []
     trust = [
@@ -141,6 +148,7 @@ async def replacements(session: Session) -> list[Action]:
         and node not in too_early
         and records[node].ended is None
         and records[node].stop is None
+        and records[node].join_target not in ended
     ]
     counted = set(status.configuration.nodes) if status.configuration is not None else set()
     remove = [

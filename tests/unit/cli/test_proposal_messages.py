@@ -24,6 +24,7 @@ from ccf_operator.model.identity import key_fingerprint
 from members import generate_operator_member
 from unit.cli import phases
 from unit.cli.phases import observe
+from unit.domain import given
 
 OURS, FORK, BEFORE = (generate_operator_member(name).certificate_pem for name in ("ours", "fork", "before"))
 RIGHT = gov_api.transition_service_to_open(OURS, BEFORE)
@@ -245,3 +246,10 @@ def test_a_proposal_that_would_open_a_fork_is_marked() -> None:
     ballots = Ballots(proposed(WRONG), ())
     assert "a fork" in text(proposal_section(ballots, PEOPLE, {}, session().expected))
     assert "a fork" not in text(proposal_section(Ballots(proposed(RIGHT), ()), PEOPLE, {}, session().expected))
+
+
+@pytest.mark.parametrize(("through", "trusted"), [("living", True), ("dead", False)])
+def test_no_joiner_is_trusted_that_would_never_hear_of_it(through: str, trusted: bool) -> None:
+    nodes = given.record("living"), given.record("dead", ended=given.end()), given.record("j", join_target=through)
+    actions = proposal_messages.node_changes(given.status(*nodes), {given.node_id("j"): "Pending"}, "260101000000Z")
+    assert [action["name"] for action in actions] == (["transition_node_to_trusted"] if trusted else [])

@@ -209,6 +209,12 @@ def _has_target_ended(context: ReadOnlyContext, record: NodeRecord) -> bool:
     return target is not None and target.ended is not None
 
 
+def can_never_join(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Whether a joiner that is not given up yet has ended, or the only node it asks has (CCF facts §7.1)."""
+    is_coming = record.joined_at is None and record.stop is None
+    return is_coming and (record.ended is not None or _has_target_ended(context, record))
+
+
 def waits_for_ended_target(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Whether a joiner says in this pass that it still waits, and the only node it asks has ended (CCF facts §7.1)."""
     return is_pending(context, record) and _has_target_ended(context, record)

@@ -6,13 +6,15 @@ from datetime import datetime
 from typing import TypedDict
 
 from ccf_operator.api.attempt_status import Attempt
-from ccf_operator.api.required_action import RequiredAction
+from ccf_operator.api.required_action import Actor, RequiredAction
 from ccf_operator.api.status import CCFStatus, Condition, Phase
 from ccf_operator.api.volume_status import UnusedClaims
 from ccf_operator.domain.changes import Update
 from ccf_operator.domain.cluster.deletions import Deletion
 from ccf_operator.domain.cluster.unused_claims import find_unused_claims
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.membership.joiner_planning import service_joiners
+from ccf_operator.domain.membership.joiner_state import can_never_join
 from ccf_operator.domain.nodes.records import (
     receives_traffic,
 )
@@ -66,10 +68,33 @@ def summarize_for_people(
 ) -> Update[Summary] | None:
     """Phase, reason and next step; those of the last pass stay where nothing can be said anew."""
     if stands_by_last_summary(context):
-        return None
+        return _without_outdated_request(context)
     summary = summarize(context, service, outcome.recovering, outcome.decisions)
     summary = add_fallback(context, add_image_refusal(context, summary))
     return updated_summary(context, add_deletion_advice(summary, deletion))
+
+
+def _without_outdated_request(context: ReadOnlyContext) -> Update[Summary] | None:
+    """The last summary without what it asks of members, once a joiner can never join; None: it stays whole.
+
+    The next primary would let them trust that joiner, which would then count in the quorum and never vote.
+    """
+    status = context.status
+    if status.required_action is None or status.required_action.actor is not Actor.MEMBERS:
+        return None
+    if not any(can_never_join(context, record) for record in service_joiners(context)):
+        return None
+    return Update(
+        Summary(
+            phase=status.phase,
+            phase_since=status.phase_since,
+            reason=status.reason,
+            message=status.message,
+            next_step="",
+            required_action=None,
+            attempt=status.attempt,
+        )
+    )
 
 
 def updated_summary(context: ReadOnlyContext, summary: PhaseSummary) -> Update[Summary]:

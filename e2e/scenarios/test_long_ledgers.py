@@ -696,7 +696,10 @@ def test_a_primary_killed_while_a_new_volume_is_filled(network: NewNetwork) -> N
     """Its joiner has not been trusted, and makes way for another, which takes over what was received."""
     bank = network(spec={**LONG, "snapshots": {"txCount": 1000}})
     _grown_by_a_node(bank)
-    bank.kill(bank.primary())
+    primary = bank.primary()
+    bank.kill(primary)
+    # Until then the status asks for that joiner, and members who trusted it would leave two of four nodes.
+    bank.wait_for("its end is seen", lambda _: primary not in bank.trusted())
     bank.let_members_recover(0, within=180)
     bank.check_every_node_gives_receipts()
     bank.check_nothing_is_missing()

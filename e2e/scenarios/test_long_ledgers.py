@@ -698,7 +698,7 @@ def test_a_primary_killed_while_a_new_volume_is_filled(network: NewNetwork) -> N
     _grown_by_a_node(bank)
     primary = bank.primary()
     bank.kill(primary)
-    # Until then the status asks for that joiner, and members who trusted it would leave two of four nodes.
+    # Until then the status may ask for that joiner, and members who trusted it would leave two of four nodes.
     bank.wait_for("its end is seen", lambda _: primary not in bank.trusted())
     bank.let_members_recover(0, within=180)
     bank.check_every_node_gives_receipts()

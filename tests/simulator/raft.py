@@ -406,11 +406,7 @@ class Raft:
             case RequestPreVoteResponse():
                 self._on_request_pre_vote_response(sender, message)
             case ProposeRequestVote():
-                if (
-                    message.view == self._view
-                    and self._ticking
-                    and self._phase is not RetirementPhase.RETIRED_COMMITTED
-                ):
+                if message.view == self._view and self._may_stand_for_election():
                     self._become_candidate()
             case _:
                 assert_never(message)

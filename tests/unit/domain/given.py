@@ -10,7 +10,14 @@ from typing import Any
 from ccf_operator.api.attempt_status import Attempt, AttemptPhase, Candidate, CandidateResult, Start, Survey, Winner
 from ccf_operator.api.decision import DecisionState
 from ccf_operator.api.node_status import Command, Ended, EndEvidence, Machine, NodeRecord
-from ccf_operator.api.service_status import Configuration, ServiceStatus
+from ccf_operator.api.service_status import (
+    Configuration,
+    Participation,
+    QuorumEvidence,
+    QuorumStatus,
+    ServiceStatus,
+    Verdict,
+)
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import Counters, DecisionRecord, NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
@@ -403,3 +410,8 @@ def context(of: NetworkStatus, *, after: float = 0, **fields: Any) -> Context:
 def view(of: Context, key: str = OLD) -> ServiceView:
     """What the nodes of a service say together in this pass."""
     return view_service(of, key, of.status.nodes)
+
+
+def quorum_without(node: str, state: Participation = Participation.SILENT) -> QuorumStatus:
+    """The verdict on a service that has a primary, and one node that does not follow it."""
+    return QuorumStatus(verdict=Verdict.DEGRADED, evidence=[QuorumEvidence(node=node, state=state, at=START)])

@@ -105,20 +105,19 @@ def test_a_lost_majority_is_recovered() -> None:
     assert world.status.history[0].result is AttemptResult.SUCCEEDED
 
 
-@pytest.mark.parametrize("ends", [None, "name", "join_target"], ids=["nobody", "the joiner", "whom it asks"])
-def test_in_an_election_members_are_not_left_asked_to_trust_a_joiner_that_can_never_join(ends: str | None) -> None:
-    """It would count in the quorum: beside a dead primary, two of four nodes are none."""
+@pytest.mark.parametrize(("nodes", "action"), [(4, "transition_node_to_trusted"), (2, "remove_node")])
+def test_members_are_asked_for_no_change_while_no_quorum_is_seen(nodes: int, action: str) -> None:
+    """If the primary has died, two of four nodes would be left, or one of two."""
     world = World().running()
-    world.spec = world.spec.model_copy(update={"nodes": 4})
+    world.spec = world.spec.model_copy(update={"nodes": nodes})
     world.settle()
-    [joiner] = [record for record in world.status.nodes if record.joined_at is None]
-    if ends is not None:
-        world.kill(getattr(joiner, ends))
+    assert action in world.status.next_step
     world.silence(*world.living())
     world.step()
-    assert world.phase() is Phase.RUNNING
-    assert (joiner.name in world.status.next_step) is (ends is None)
-    assert (world.status.required_action is not None) is (ends is None)
+    assert (world.phase(), world.status.next_step, world.status.required_action) == (Phase.RUNNING, "", None)
+    world.speak(*world.living())
+    world.step()
+    assert action in world.status.next_step
 
 
 def test_a_pending_joiner_of_the_lost_service_makes_room() -> None:

@@ -45,6 +45,7 @@ from ccf_operator.domain.governance.snapshots import (
 )
 from ccf_operator.domain.membership.reconfiguration import Membership, NodeChange, next_change, next_replacement
 from ccf_operator.domain.membership.scaling import MembershipChanges, current_membership
+from ccf_operator.domain.membership.trust_objections import trust_objection, trust_objections
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.recovery.awaited_steps import AwaitedStep, awaited_step
@@ -156,7 +157,7 @@ def _awaited(context: ReadOnlyContext, said: GovernanceState, due: _Due, member:
     whole = (one for one in said.proposals if _does_just(one, due, context.now))
     part = (one for one in _own(said, member) if not _is_outdated(one, due, context.now))
     found = next(whole, None) or next(part, None)
-    if found is None:
+    if found is None or any(trust_objections(context.status, found.actions)):
         return None
     return AwaitedProposal(
         id=found.proposal_id, what=describe_actions(found.actions, context.node_names()), ballots=len(found.ballots)
@@ -277,7 +278,8 @@ def _node_change(context: ReadOnlyContext, observed: ServiceView, asked: Members
     now = current_membership(context, observed)
     if now is None:
         return None
-    waiting = [record.node_id for record in asked.waiting if record.node_id is not None and _is_alive(context, record)]
+    able = (record for record in asked.waiting if trust_objection(context.status, record) is None)
+    waiting = [record.node_id for record in able if record.node_id is not None and _is_alive(context, record)]
     due = _actions(context, leader, _next_step(context, now, waiting, asked))
     fair = _actions(context, leader, _fair(context, now, asked))
     if not due and not fair:

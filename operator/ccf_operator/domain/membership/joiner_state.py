@@ -21,6 +21,7 @@ from ccf_operator.domain.membership.joiner_planning import (
     is_machine_available,
 )
 from ccf_operator.domain.membership.known_to_primary import is_rolled_back
+from ccf_operator.domain.membership.trust_objections import is_target_gone
 from ccf_operator.domain.nodes.outdated_pods import has_outdated_spec, is_claim_unbound
 from ccf_operator.domain.nodes.pod_progress import (
     UNTIL_IT_RUNS,
@@ -61,7 +62,7 @@ class JoinerState(Enum):
     ENDED = auto()
     """It has ended, and was no part of the service."""
     TARGET_GONE = auto()
-    """The node it joins through has ended; it asks no other (CCF facts §7.1)."""
+    """The node it joins through has ended or was removed; it asks no other (CCF facts §7.1)."""
     ROLLED_BACK = auto()
     """It says that it has joined, and the service knows nothing of it: see `known_to_primary`."""
     VOLUME_GONE = auto()
@@ -184,7 +185,7 @@ def _judge_overdue(context: ReadOnlyContext, record: NodeRecord) -> JoinerState:
 def _judge_hopeless(context: ReadOnlyContext, record: NodeRecord) -> tuple[JoinerState, str] | None:
     """What keeps a joiner from ever joining, whether it has started or not; None if nothing does."""
     pod, claim, volume = context.pod(record), context.claim(record.volume), context.status.volume(record.volume)
-    if context.status.node(record.join_target or "") is None or _has_target_ended(context, record):
+    if context.status.node(record.join_target or "") is None or is_target_gone(context.status, record):
         return JoinerState.TARGET_GONE, _TARGET_ENDED
     if is_rolled_back(context, record):
         return JoinerState.ROLLED_BACK, ""
@@ -201,18 +202,12 @@ def _judge_hopeless(context: ReadOnlyContext, record: NodeRecord) -> tuple[Joine
     return (JoinerState.POD_OVER, over) if over is not None else None
 
 
-_TARGET_ENDED = "the node it joins through has ended"
+_TARGET_ENDED = "the node it joins through has ended or was removed"
 
 
 def _has_target_ended(context: ReadOnlyContext, record: NodeRecord) -> bool:
     target = context.status.node(record.join_target or "")
     return target is not None and target.ended is not None
-
-
-def can_never_join(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Whether a joiner that is not given up yet has ended, or the only node it asks has (CCF facts §7.1)."""
-    is_coming = record.joined_at is None and record.stop is None
-    return is_coming and (record.ended is not None or _has_target_ended(context, record))
 
 
 def waits_for_ended_target(context: ReadOnlyContext, record: NodeRecord) -> bool:

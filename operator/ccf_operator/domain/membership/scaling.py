@@ -21,6 +21,7 @@ from ccf_operator.domain.effects import DeleteRetiredNode
 from ccf_operator.domain.membership.joiner_planning import WantedJoiners, service_joiners
 from ccf_operator.domain.membership.ledger_history import copying_joiners
 from ccf_operator.domain.membership.reconfiguration import Membership, Replacement, joiners_in_turn
+from ccf_operator.domain.membership.trust_objections import trust_objection
 from ccf_operator.domain.nodes.disruptions import disruption_of
 from ccf_operator.domain.nodes.scrubbing import damaged_volumes
 from ccf_operator.domain.pending_events import Event
@@ -135,7 +136,8 @@ def membership_changes(
     waiting = tuple(
         r for r in joiners if r.stop is None and r.node_id is not None and status.get(r.node_id) == NodeStatus.PENDING
     )
-    heard_first = [r.node_id or "" for r in sorted(waiting, key=lambda r: context.answers(r) is None)]
+    able = (r for r in waiting if trust_objection(context.status, r) is None)
+    heard_first = [r.node_id or "" for r in sorted(able, key=lambda r: context.answers(r) is None)]
     in_turn = joiners_in_turn(heard_first, trusted, copying_joiners(context, leader, trusted))
     trust = tuple(r for r in waiting if r.node_id in in_turn)
     dead = [node for node in sorted(trusted) if (r := context.by_node_id(node)) is not None and r.ended is not None]

@@ -18,6 +18,7 @@ from ccf_operator.domain.cluster.pod_release import pods_holding_claims
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.first_node import first_node, is_tried_again, may_have_served
 from ccf_operator.domain.membership.scaling import MembershipChanges
+from ccf_operator.domain.membership.trust_objections import trust_objection
 from ccf_operator.domain.nodes import unreported
 from ccf_operator.domain.nodes.liveness import is_reported_running
 from ccf_operator.domain.presentation.commands import decision_command
@@ -283,12 +284,13 @@ def _open(context: ReadOnlyContext, observed: ServiceView, governance: Membershi
         )
     ended = _ended_members(context)
     if ended:
+        is_held_up = any(trust_objection(status, joiner) for joiner in governance.waiting)
         return PhaseSummary(
             Phase.DEGRADED,
             Reason.NODES_ENDED,
             "; ".join(filter(None, (f"{', '.join(ended)} ended; quorum holds", describe_backfills(context))))
             + describe_join_failures(context),
-            ask_members(context, governance),
+            ask_members(context, governance) or (advise_on_degraded_service(context, observed) if is_held_up else None),
         )
     if verdict is Verdict.DEGRADED:
         silent = advise_on_degraded_service(context, observed)

@@ -6,15 +6,13 @@ from datetime import datetime
 from typing import TypedDict
 
 from ccf_operator.api.attempt_status import Attempt
-from ccf_operator.api.required_action import Actor, RequiredAction
+from ccf_operator.api.required_action import ActionKind, RequiredAction
 from ccf_operator.api.status import CCFStatus, Condition, Phase
 from ccf_operator.api.volume_status import UnusedClaims
 from ccf_operator.domain.changes import Update
 from ccf_operator.domain.cluster.deletions import Deletion
 from ccf_operator.domain.cluster.unused_claims import find_unused_claims
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.membership.joiner_planning import service_joiners
-from ccf_operator.domain.membership.joiner_state import can_never_join
 from ccf_operator.domain.nodes.records import (
     receives_traffic,
 )
@@ -68,21 +66,20 @@ def summarize_for_people(
 ) -> Update[Summary] | None:
     """Phase, reason and next step; those of the last pass stay where nothing can be said anew."""
     if stands_by_last_summary(context):
-        return _without_outdated_request(context)
+        return _without_node_change(context)
     summary = summarize(context, service, outcome.recovering, outcome.decisions)
     summary = add_fallback(context, add_image_refusal(context, summary))
     return updated_summary(context, add_deletion_advice(summary, deletion))
 
 
-def _without_outdated_request(context: ReadOnlyContext) -> Update[Summary] | None:
-    """The last summary without what it asks of members, once a joiner can never join; None: it stays whole.
+def _without_node_change(context: ReadOnlyContext) -> Update[Summary] | None:
+    """The last summary without the change of nodes that it may ask of members; None: it stays whole.
 
-    The next primary would let them trust that joiner, which would then count in the quorum and never vote.
+    It counted on a primary that may have died. The next one would carry out a change that leaves no quorum without it.
     """
     status = context.status
-    if status.required_action is None or status.required_action.actor is not Actor.MEMBERS:
-        return None
-    if not any(can_never_join(context, record) for record in service_joiners(context)):
+    asked = status.required_action
+    if asked is None or asked.kind not in (ActionKind.TRUST_OR_REMOVE_NODES, ActionKind.VOTE_ON_PROPOSAL):
         return None
     return Update(
         Summary(

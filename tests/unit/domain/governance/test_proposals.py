@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.attempt_status import AttemptPhase, Start
-from ccf_operator.api.node_status import Command, NodeRecord
+from ccf_operator.api.node_status import Command, NodeRecord, StopReason
 from ccf_operator.api.reasons import MemberReason, Reason
 from ccf_operator.api.service_status import Configuration, QuorumStatus, Verdict
 from ccf_operator.api.status import NetworkStatus
@@ -28,6 +28,7 @@ from ccf_operator.domain.governance.operator_member import member_standing
 from ccf_operator.domain.governance.proposals import member_with_refusal, sign_what_is_due, updated_operator_member
 from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.observation import OperatorMemberView
+from ccf_operator.domain.presentation.phase_summary import summarize
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.recovery.recovered_network import recovering_view
 from ccf_operator.domain.steps.scaling import ensure_nodes
@@ -131,6 +132,47 @@ def test_a_lost_minority_is_replaced_in_one_proposal() -> None:
     assert proposed(ctx) == REPLACED
     [message] = signed(ctx)
     assert (message.through, message.member_id) == ("a", MEMBER)
+
+
+def joining_through_silent_node(*proposals: ProposalState) -> Context:
+    """Five nodes that are to be six. The machine of `e`, which led when `j` was made, does not answer."""
+    nodes = [*ABC, record("d"), record("e"), record("j", join_target="e")]
+    rows = {**dict.fromkeys("abcde", "Trusted"), "j": "Pending"}
+    said = {**quorum(*"abcd", members="abcde", rows=rows), "j": pending("j")}
+    before = status(*nodes, configuration=configuration(*"abcde"), quorum=given.quorum_without("e"))
+    return context_with(nodes, said, consortium(*proposals), before=before, wanted=6)
+
+
+def test_nobody_is_to_propose_a_joiner_whose_target_is_silent() -> None:
+    ctx = joining_through_silent_node()
+    assert not signed(ctx)
+    assert not ensure_nodes(ctx, view(ctx)).trust
+
+
+def test_a_proposal_for_such_a_joiner_keeps_its_ballots_and_no_more_are_asked_for() -> None:
+    ctx = joining_through_silent_node(is_open(TRUSTED, votes=[OTHER]))
+    assert not signed(ctx)
+    assert ctx.status.operator_member is not None
+    assert ctx.status.operator_member.proposal is None
+
+
+def test_a_silent_target_that_holds_up_the_replacement_of_an_ended_node_is_pointed_out() -> None:
+    nodes = [*ABC, record("d", ended=end()), record("e"), record("j", join_target="e")]
+    rows = {**dict.fromkeys("abcde", "Trusted"), "j": "Pending"}
+    said = {**quorum(*"abc", members="abcde", rows=rows), "j": pending("j")}
+    before = status(*nodes, configuration=configuration(*"abcde"), quorum=given.quorum_without("e"))
+    ctx = context_with(nodes, said, consortium(is_open(remove_node(node_id("d")), TRUSTED)), before=before, wanted=5)
+    summary = summarize(ctx, view(ctx), None, ensure_nodes(ctx, view(ctx)))
+    assert summary.reason is Reason.NODES_ENDED
+    assert summary.step is not None
+    assert "deleted for e " in summary.step.words
+
+
+def test_a_joiner_makes_way_once_its_silent_target_is_removed() -> None:
+    nodes = [*ABC, record("e", stop=StopReason.RETIRED), record("j", join_target="e")]
+    ctx = context_with(nodes, {**quorum(*"abc", rows=ROWS), "j": pending("j")}, wanted=4)
+    assert not signed(ctx)
+    assert [one.stop for one in ctx.status.nodes if one.name == "j"] == [StopReason.TARGET_GONE]
 
 
 SOON = given.START + timedelta(days=2)

@@ -74,22 +74,27 @@ class Workstation:
     async def as_member(self, name: str, command: str, *words: str) -> str:
         return await self.done(command, "bank", *words, *self.keys(name), "--yes")
 
-    async def elsewhere(self, name: str, kind: str, *words: str) -> str:
-        """A member whose key no command gets: prepare, sign, finish, until no more signature is asked for."""
-        person = next(one for one in self.people if one.name == name)
-        key = load_pem_private_key(person.key_pem.encode(), None)
-        assert isinstance(key, ec.EllipticCurvePrivateKey)
-        file = self.directory / f"{name}-{kind}"
+    async def prepare(self, name: str, kind: str, *words: str) -> str:
+        """What `prepare` says, in JSON."""
         for stale in self.directory.glob(f"{name}-{kind}*"):
             stale.unlink()
-        cert = self.file(f"{name}_cert.pem")
-        said = await self.done("prepare", kind, "bank", *words, "--cert", cert, "--out", str(file), "-o", "json")
+        cert, file = self.file(f"{name}_cert.pem"), self.file(f"{name}-{kind}")
+        return await self.done("prepare", kind, "bank", *words, "--cert", cert, "--out", file, "-o", "json")
+
+    def sign(self, name: str, step: dict[str, str]) -> tuple[str, ...]:
+        """Sign what was prepared; the command that sends it."""
+        key = load_pem_private_key(self.given[name].key_pem.encode(), None)
+        assert isinstance(key, ec.EllipticCurvePrivateKey)
+        signature = self.directory / f"{name}.sig"
+        signature.write_bytes(key.sign((self.directory / step["toBeSigned"]).read_bytes(), ec.ECDSA(hashes.SHA384())))
+        return ("finish", "bank", step["file"], "--signature", str(signature), "-o", "json")
+
+    async def elsewhere(self, name: str, kind: str, *words: str) -> str:
+        """A member whose key no command gets: prepare, sign, finish, until no more signature is asked for."""
+        said = await self.prepare(name, kind, *words)
         step = json.loads(said)
         while "toBeSigned" in step:
-            signature = file.with_suffix(".sig")
-            to_be_signed = (self.directory / step["toBeSigned"]).read_bytes()
-            signature.write_bytes(key.sign(to_be_signed, ec.ECDSA(hashes.SHA384())))
-            finished = await self.done("finish", "bank", step["file"], "--signature", str(signature), "-o", "json")
+            finished = await self.done(*self.sign(name, step))
             said, step = said + finished, json.loads(finished).get("next", {})
         return said
 
@@ -343,6 +348,40 @@ async def test_members_replace_a_dead_node_with_one_command_each(at: Workstation
     await at.elsewhere("bob", "trust")
     await at.world.running()
     assert victim not in [one["name"] for one in at.world.watch.nodes(serving=True)]
+
+
+class _Keyboard(io.StringIO):
+    """The terminal of somebody who says yes when the test does."""
+
+    def __init__(self) -> None:
+        super().__init__("y\n")
+        self.asked, self.decided = threading.Event(), threading.Event()
+
+    def isatty(self) -> bool:
+        self.asked.set()
+        return self.decided.wait(timeout=120)
+
+
+async def test_a_vote_under_way_does_not_trust_a_joiner_whose_primary_has_died(
+    at: Workstation, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Two of four nodes would be left. One ballot waits at the prompt, one for its signature."""
+    watch, keyboard = at.world.watch, _Keyboard()
+    await at.started_and_open("alice", "bob")
+    await at.world.api.patch(at.world.path, {"spec": {"nodes": 4}})
+    await watch.until("a new node waits", lambda s: "transition_node_to_trusted" in s.status.get("nextStep", ""))
+    [target] = [one["joinTarget"] for one in watch.nodes() if one["name"] in watch.status["nextStep"]]
+    survivor = next(one["name"] for one in watch.nodes(serving=True) if one["name"] != target)
+    await at.as_member("alice", "trust")
+    finish = at.sign("bob", json.loads(await at.prepare("bob", "trust")))
+    monkeypatch.setattr(sys, "stdin", keyboard)
+    prompted = asyncio.create_task(at.ccf("trust", "bank", *at.keys("bob"), "--node", survivor))
+    assert await asyncio.to_thread(keyboard.asked.wait, 60)
+    at.world.kubelet.kill(target)
+    await watch.until("another node leads", lambda s: "remove_node" in s.status.get("nextStep", ""))
+    keyboard.decided.set()
+    for refused in (await prompted, await at.ccf(*finish)):
+        assert refused.code == Exit.UNSAFE, refused.err
 
 
 async def offer_a_fork(world: World) -> None:

@@ -75,7 +75,7 @@ async def build_trust(at: Session, member: str) -> SigningRequest | str:
     if not actions and (rollout := at.network.status.rollout) is not None and rollout.waiting:
         return f"nothing is signed: the new node's turn has not come ({rollout.message}); run this again once it has"
     if not actions:
-        return "no node waits to be trusted, and none that has ended is still part of the service"
+        return "no node waits that could join now, and none that has ended is still part of the service"
     return await proposal_messages.propose_or_vote(at, actions, member)
 
 

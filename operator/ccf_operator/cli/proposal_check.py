@@ -1,4 +1,4 @@
-"""Whether a proposal opens the service that the operator offers, and lets in no nodes but the operator's."""
+"""Whether a proposal opens the service that the operator offers, and lets in only its nodes, and such as can join."""
 
 from __future__ import annotations
 
@@ -7,8 +7,19 @@ from collections.abc import Container, Iterable
 from ccf_operator.ccf.governance.action_descriptions import key_in
 from ccf_operator.ccf.governance.actions import ActionName
 from ccf_operator.ccf.governance.messages import Action
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.network import Network
 from ccf_operator.cli.service import Expected
+from ccf_operator.domain.membership.trust_objections import TrustObjection, trust_objections
 from ccf_operator.model.identity import shorten
+
+_OBJECTIONS = {
+    TrustObjection.ENDED: "has ended",
+    TrustObjection.STOPPING: "is being stopped",
+    TrustObjection.TARGET_GONE: "joins through {target}, which has ended or was removed",
+    TrustObjection.TARGET_SILENT: "joins through {target}, which does not answer or knows no primary",
+    TrustObjection.NO_QUORUM: "would join a service of which no quorum is seen",
+}
 
 
 def proposal_problem(actions: Iterable[Action], expected: Expected, nodes: Container[str]) -> str:
@@ -38,3 +49,13 @@ def opening_problem(actions: Iterable[Action], expected: Expected) -> str:
         if expected.recovered_from is not None and key_in(previous) != expected.recovered_from:
             return "it names another service than the known one as the one that was recovered"
     return ""
+
+
+def insist_on_able_joiners(network: Network, actions: Iterable[Action]) -> None:
+    """Raises Failure if the actions would trust a node that cannot join."""
+    for joiner, objection in trust_objections(network.status, actions):
+        why = f"{joiner.name} {_OBJECTIONS[objection].format(target=joiner.join_target)}"
+        problem = f"{why}: it could count in the quorum without taking part"
+        if objection in (TrustObjection.TARGET_SILENT, TrustObjection.NO_QUORUM):
+            raise Failure(Exit.NOT_NOW, problem, f"wait until kubectl ccf status {network.name} asks for it again")
+        raise Failure(Exit.UNSAFE, problem, f"tell the others; kubectl ccf trust {network.name} proposes what is due")

@@ -17,10 +17,11 @@ from ccf_operator.ccf.governance.parsing import parse_actions, parse_members, pa
 from ccf_operator.ccf.governance.state import MemberState, ProposalRow
 from ccf_operator.ccf.states import MemberStatus, NodeStatus, ServiceState, VotingState
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.proposal_check import opening_problem, proposal_problem
+from ccf_operator.cli.proposal_check import insist_on_able_joiners, opening_problem, proposal_problem
 from ccf_operator.cli.service import insist_on_asked
 from ccf_operator.cli.session import Session
 from ccf_operator.cli.signing import SigningRequest, Then
+from ccf_operator.domain.membership.trust_objections import trust_objection
 from ccf_operator.model.plurals import counted
 
 
@@ -132,12 +133,11 @@ async def replacements(session: Session) -> list[Action]:
 def node_changes(status: NetworkStatus, rows: Mapping[str, str], since: str) -> list[Action]:
     """Trust the operator's nodes that wait for it, and remove those that have provably ended.
 
-    With those that a rollout replaces now; a new node whose turn has not come is not trusted yet. Nor is one that joins
-    through a node that has ended: it would never hear of it (CCF facts §7.1). `rows` are the states of the service's
-    nodes by id; `since` is the `valid_from` of new certificates.
+    With those that a rollout replaces now; a new node whose turn has not come is not trusted yet. Nor is one that has a
+    `trust_objection`. `rows` are the states of the service's nodes by id; `since` is the `valid_from` of new
+    certificates.
     """
     records = {r.node_id: r for r in status.nodes if r.node_id is not None}
-    ended = {r.name for r in status.nodes if r.ended is not None}
     replaced = status.rollout.remove if status.rollout is not None else []
     too_early = status.rollout.waiting if status.rollout is not None else []
     trust = [
@@ -146,9 +146,7 @@ def node_changes(status: NetworkStatus, rows: Mapping[str, str], since: str) -> 
         if state == NodeStatus.PENDING
         and node in records
         and node not in too_early
-        and records[node].ended is None
-        and records[node].stop is None
-        and records[node].join_target not in ended
+        and trust_objection(status, records[node]) is None
     ]
     counted = set(status.configuration.nodes) if status.configuration is not None else set()
     remove = [
@@ -215,19 +213,27 @@ def vote(session: Session, one: Proposed, member: str, source: str, words: str) 
     return SigningRequest("You would sign", lines, messages.ballot(member, one.proposal_id, source, session.now()))
 
 
-def insist_on_the_same(session: Session, request: Request) -> None:
-    """Of a proposal that was prepared earlier: the service that is offered may be another by now. Raises Failure."""
-    if request.type is not MessageType.PROPOSAL:
-        return
-    actions = json.loads(request.payload)["actions"]
+async def supported_actions(session: Session, request: Request) -> Sequence[Action]:
+    """What a message proposes, or may vote for; empty for a vote against and for other messages. Raises Failure."""
+    if request.type is MessageType.PROPOSAL:
+        return list(json.loads(request.payload)["actions"])
+    if request.type is MessageType.BALLOT and json.loads(request.payload)["ballot"] != messages.NO:
+        return (await proposal(session, request.proposal_id or "")).actions
+    return []
+
+
+def insist_on_the_same(session: Session, actions: Sequence[Action]) -> None:
+    """Of the `supported_actions` of a message that was prepared earlier: the service that is offered may be another by
+    now, and a joiner may have ended. Raises Failure."""
     _insist_on_offer(session, actions)
     if problem := proposal_problem(actions, session.expected, names(session)):
-        raise Failure(Exit.UNSAFE, problem, "prepare the message anew")
+        raise Failure(Exit.UNSAFE, problem, "begin anew: the network has changed since the message was prepared")
 
 
 def _insist_on_offer(session: Session, actions: Sequence[Action]) -> None:
     if any(action["name"] == ActionName.TRANSITION_SERVICE_TO_OPEN for action in actions):
         insist_on_asked(session.network)
+    insist_on_able_joiners(session.network, actions)
 
 
 def withdraw(session: Session, one: Proposed, member: str) -> SigningRequest:

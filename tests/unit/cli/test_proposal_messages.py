@@ -2,7 +2,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
-from typing import cast
+from typing import Any, cast
 
 import pytest
 
@@ -86,7 +86,7 @@ async def test_nobody_goes_on_with_a_service_that_the_operator_does_not_offer_no
     signing: list[Callable[[], object]] = [
         lambda: proposal_messages.propose_actions(at, [RIGHT]),
         lambda: proposal_messages.vote(at, proposed(RIGHT), "b" * 64, messages.YES, "a vote for"),
-        lambda: proposal_messages.insist_on_the_same(at, messages.proposal([RIGHT], 7)),
+        lambda: proposal_messages.insist_on_the_same(at, [RIGHT]),
     ]
     for sign in signing:
         with pytest.raises(Failure, match="not asked") as refused:
@@ -98,14 +98,14 @@ async def test_nobody_goes_on_with_a_service_that_the_operator_does_not_offer_no
     assert proposal_messages.propose_actions(at, [gov_api.trigger_snapshot()])
 
 
-def test_a_proposal_prepared_for_the_service_of_an_earlier_attempt_is_not_sent() -> None:
-    prepared = messages.proposal([RIGHT], 7)
+async def test_a_proposal_prepared_for_the_service_of_an_earlier_attempt_is_not_sent() -> None:
+    prepared = await proposal_messages.supported_actions(session(), messages.proposal([RIGHT], 7))
     proposal_messages.insist_on_the_same(session(), prepared)
     later = replace(session(), expected=Expected(FORK, key_fingerprint(FORK), key_fingerprint(BEFORE)))
     with pytest.raises(Failure, match="another service") as refused:
         proposal_messages.insist_on_the_same(later, prepared)
     assert code(refused) is Exit.UNSAFE
-    proposal_messages.insist_on_the_same(later, messages.ballot("b" * 64, "1234" * 16, messages.YES, 7))
+    assert not await proposal_messages.supported_actions(later, messages.ballot("b" * 64, "1234" * 16, messages.NO, 7))
 
 
 def test_a_stranger_is_not_let_in() -> None:
@@ -248,8 +248,42 @@ def test_a_proposal_that_would_open_a_fork_is_marked() -> None:
     assert "a fork" not in text(proposal_section(Ballots(proposed(RIGHT), ()), PEOPLE, {}, session().expected))
 
 
-@pytest.mark.parametrize(("through", "trusted"), [("living", True), ("dead", False)])
-def test_no_joiner_is_trusted_that_would_never_hear_of_it(through: str, trusted: bool) -> None:
-    nodes = given.record("living"), given.record("dead", ended=given.end()), given.record("j", join_target=through)
-    actions = proposal_messages.node_changes(given.status(*nodes), {given.node_id("j"): "Pending"}, "260101000000Z")
-    assert [action["name"] for action in actions] == (["transition_node_to_trusted"] if trusted else [])
+TRUST = gov_api.transition_node_to_trusted(given.node_id("j"), "260101000000Z")
+PENDING = {given.node_id("j"): "Pending"}
+
+
+def session_with_joiner(**fields: Any) -> Session:
+    at = session()
+    targets = given.record("living"), given.record("silent"), given.record("dead", ended=given.end())
+    at.network.status.nodes = [*targets, given.record("j", **{"join_target": "living", **fields})]
+    at.network.status.quorum = given.quorum_without("silent")
+    return at
+
+
+def test_a_joiner_whose_target_answers_is_trusted() -> None:
+    at = session_with_joiner()
+    assert proposal_messages.node_changes(at.network.status, PENDING, "260101000000Z") == [TRUST]
+    assert proposal_messages.vote(at, proposed(TRUST), "b" * 64, messages.YES, "a vote for")
+
+
+@pytest.mark.parametrize(
+    ("fields", "why", "exit_code"),
+    [
+        ({"ended": given.end()}, "j has ended", Exit.UNSAFE),
+        ({"join_target": "dead"}, "j joins through dead, which has ended", Exit.UNSAFE),
+        ({"join_target": "silent"}, "j joins through silent, which does not answer", Exit.NOT_NOW),
+    ],
+)
+def test_no_joiner_is_trusted_that_would_not_hear_of_it(fields: dict[str, Any], why: str, exit_code: Exit) -> None:
+    at = session_with_joiner(**fields)
+    signing: list[Callable[[], object]] = [
+        lambda: proposal_messages.propose_actions(at, [TRUST]),
+        lambda: proposal_messages.vote(at, proposed(TRUST), "b" * 64, messages.YES, "a vote for"),
+        lambda: proposal_messages.insist_on_the_same(at, [TRUST]),
+    ]
+    for sign in signing:
+        with pytest.raises(Failure, match=why) as refused:
+            sign()
+        assert code(refused) is exit_code
+    assert proposal_messages.vote(at, proposed(TRUST), "b" * 64, messages.NO, "a vote against")
+    assert not proposal_messages.node_changes(at.network.status, PENDING, "260101000000Z")

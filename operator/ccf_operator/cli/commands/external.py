@@ -202,7 +202,7 @@ async def finish(
     async with members.session_of(kubectl, name, service) as at:
         confirmation.show_in_short(out, at)
         at.insist()
-        proposal_messages.insist_on_the_same(at, unsigned.request)
+        proposal_messages.insist_on_the_same(at, await proposal_messages.supported_actions(at, unsigned.request))
         done = await confirmation.deliver(out, at, unsigned.request, message)
         await report_share(out, kubectl, at, unsigned.request, done.answer.body, member)
         following = follow_up(unsigned.then, member, done.answer.body, at.now())

@@ -5,6 +5,7 @@ from __future__ import annotations
 import base64
 from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager
+from dataclasses import replace
 from pathlib import Path
 from typing import Annotated
 
@@ -17,6 +18,7 @@ from ccf_operator.cli import confirmation, consortium, governance_view, member_a
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.identity import load_certificate, load_member, read
 from ccf_operator.cli.kubectl import Kubectl
+from ccf_operator.cli.network import load
 from ccf_operator.cli.offline_signing import write_new
 from ccf_operator.cli.options import (
     Certificate,
@@ -32,7 +34,7 @@ from ccf_operator.cli.options import (
 )
 from ccf_operator.cli.output import Rows, for_people, say, titled, write
 from ccf_operator.cli.recoverability import recoverability
-from ccf_operator.cli.service import KnownService
+from ccf_operator.cli.service import KnownService, expected_service
 from ccf_operator.cli.session import Session, open_session
 from ccf_operator.cli.share_report import report_share
 from ccf_operator.cli.signing import document
@@ -218,6 +220,11 @@ async def _sign(
         else:
             confirmation.show_request(out, made, member.member_id)
             confirmation.confirm("Sign and send this?", "nothing was signed", assured=signing.yes)
+            # A person may have taken any time to answer.
+            if not signing.yes and (actions := await proposal_messages.supported_actions(at, made.request)):
+                network = await load(kubectl, name)
+                now = replace(at, network=network, expected=expected_service(network))
+                proposal_messages.insist_on_the_same(now, actions)
             nothing, done = "", await confirmation.sign_and_send(out, at, member, made)
             await report_share(out, kubectl, at, made.request, done[-1].answer.body, member.member_id)
     if signing.output is not Format.TEXT:

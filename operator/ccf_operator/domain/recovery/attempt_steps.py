@@ -16,6 +16,7 @@ from ccf_operator.domain.changes import Stop
 from ccf_operator.domain.context import Context
 from ccf_operator.domain.membership.joiner_records import plan_joiners, stop_failed_joiners, update_joined
 from ccf_operator.domain.membership.known_to_primary import update_unknown_joiner
+from ccf_operator.domain.membership.trust_objections import is_target_gone
 from ccf_operator.domain.nodes.active_writers import active_writers, found_active_writer, revoke_termination
 from ccf_operator.domain.nodes.image_refusals import may_start_candidate
 from ccf_operator.domain.pending_events import Event
@@ -252,6 +253,10 @@ def reconcile_joiners(context: Context, observed: ServiceView, base: ServiceView
         if leader.network is not None and (target := admitting_primary(context, observed)) is not None:
             stop_failed_joiners(context, joiners(context), observed, named_nodes(attempt))
             plan_joiners(context, missing_joiners(context, target, leader.network))
+    else:
+        # One that has not started would keep the loss of this network from being proven, and could never join it.
+        without_target = (record for record in joiners(context) if is_target_gone(context.status, record))
+        stop_failed_joiners(context, without_target, observed, named_nodes(attempt))
     if not is_alone:
         return
     attempt.timeline.losers_gone_at = attempt.timeline.losers_gone_at or context.now

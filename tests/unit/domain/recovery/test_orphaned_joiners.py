@@ -8,10 +8,13 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.attempt_status import AttemptPhase
-from ccf_operator.api.node_status import Command
+from ccf_operator.api.node_status import Command, PodState, StopReason
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.observation import ContainerView
+from ccf_operator.domain.quorum.loss import QuorumLoss
+from ccf_operator.domain.recovery.attempt_steps import reconcile_recovered_network
 from ccf_operator.domain.recovery.orphaned_joiners import are_joiners_orphaned, is_opening_excluded
+from ccf_operator.domain.recovery.recovered_network import find_hopeless, recovering_view
 from unit.domain.given import (
     NEW,
     OLD,
@@ -26,6 +29,7 @@ from unit.domain.given import (
     record,
     recovered,
     status,
+    view,
 )
 
 WINNER = record("r-a", volume="v-a", generation=1, command=Command.RECOVER, attempt=1, ended=end())
@@ -88,3 +92,21 @@ def test_one_that_never_started_says_nothing_and_is_not_waited_for() -> None:
 )
 def test_those_that_have_ended_can_have_opened_it_only_as_a_majority(joined: int, ended: int, excluded: bool) -> None:
     assert is_opening_excluded(joined, ended) is excluded
+
+
+@pytest.mark.parametrize("has_ended", [True, False], ids=["the winner has ended", "it is silent"])
+def test_a_joiner_that_is_being_staged_does_not_hold_up_an_attempt_that_nobody_has_joined(has_ended: bool) -> None:
+    """As long as it may run, it and the one that waits count as a majority that the winner may have trusted."""
+    of = status(
+        WINNER if has_ended else WINNER.model_copy(update={"ended": None}),
+        record("j1", attempt=1, join_target="r-a"),
+        record("j2", attempt=1, join_target="r-a", node_id=None, state=PodState.STAGING),
+        attempt=attempt(recovered("a", "2.20"), winner=chosen_node("r-a"), phase=AttemptPhase.JOINING),
+    )
+    pods = {"j1": pod("j1"), "j2": pod("j2", stage=ContainerView(running=True), ccf=ContainerView())}
+    ctx = context(of, answers={"j1": pending("j1")}, pods=pods)
+    reconcile_recovered_network(ctx, view(ctx), QuorumLoss(True, "all have ended"))
+    assert ctx.status.attempt is not None
+    assert [one.stop for one in ctx.status.nodes] == [None, None, StopReason.TARGET_GONE if has_ended else None]
+    ctx.status.nodes[-1].ended = end()
+    assert (find_hopeless(ctx, recovering_view(ctx)) is not None) is has_ended

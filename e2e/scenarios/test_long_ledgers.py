@@ -742,6 +742,36 @@ def test_a_winner_killed_while_an_empty_volume_is_filled(network: NewNetwork, op
     bank.check_nothing_is_missing()
 
 
+@pytest.mark.extended
+@pytest.mark.alone
+def test_a_winner_killed_while_one_joiner_waits_and_one_is_staged(network: NewNetwork, operator: Operator) -> None:
+    """Neither can join any more, and the second cannot say so."""
+    bank = network(spec={**LONG, "snapshots": {"txCount": 1000}, "storage": {"scrubInterval": "5s"}})
+    _open_with_long_ledger(bank, 1000)
+    _wait_for_snapshots_on_every_volume(bank)
+    volume, faults = min(bank.volumes()), bank.setting.faults
+    with operator.away():
+        bank.kill(*bank.trusted())
+        faults.wipe(bank.kubectl, volume)
+    winner = bank.wait_for_winner()["winner"]["node"]
+    faults.freeze(bank.kubectl, winner)
+
+    def joiners() -> list[dict[str, Any]]:
+        return [one for one in bank.status()["nodes"] if one.get("joinTarget") == winner]
+
+    [staged] = eventually(
+        "the empty volume is staged",
+        lambda: [one["name"] for one in joiners() if (one["volume"], one.get("state")) == (volume, "Staging")],
+        within=60,
+        every=0.1,
+    )
+    faults.freeze(bank.kubectl, staged, "stage")
+    eventually("the other joiner runs", lambda: any(one.get("nodeId") for one in joiners()), within=60)
+    bank.kill(winner)
+    bank.let_members_recover(within=180)
+    bank.check_nothing_is_missing()
+
+
 def _lost_with_a_volume(bank: Network, operator: Operator) -> tuple[str, str]:
     """Write a ledger, end all nodes and wipe a volume; that, and the joiner that stands still while it is filled."""
     _open_with_long_ledger(bank, LARGE)

@@ -18,13 +18,13 @@ from ccf_operator.api.attempt_status import (
     Start,
 )
 from ccf_operator.api.decision import Action, DecisionState
-from ccf_operator.api.node_status import Command, EndEvidence, StopReason
+from ccf_operator.api.node_status import Command, EndEvidence, NodeRecord, StopReason
 from ccf_operator.api.service_status import Configuration, QuorumStatus, ServiceStatus
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.states import ServiceState
 from ccf_operator.domain.changes import Mutable, Stop
 from ccf_operator.domain.context import Context, ReadOnlyContext
-from ccf_operator.domain.nodes.termination import describe_ccf_failure
+from ccf_operator.domain.nodes.termination import describe_ccf_failure, may_have_run_unseen
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.recovery.next_attempt import new_attempt
 from ccf_operator.domain.recovery.recovered_network import snapshot_that_joiners_lack
@@ -59,8 +59,15 @@ def record_prior_network(context: Context, opening: Opening) -> None:
     for record in context.status.nodes:
         volume = context.status.volume(record.volume)
         part = record.name == winner.node or record.command is Command.JOIN
-        if volume is not None and record.attempt == attempt.number and part and record.pod_uid is not None:
+        if volume is not None and record.attempt == attempt.number and part and _may_have_written(record):
             volume.possibly_opened = sorted({*volume.possibly_opened, record.generation})
+
+
+def _may_have_written(record: NodeRecord) -> bool:
+    """Whether a node has had a pod, and nothing proves that it never started."""
+    ended = record.ended
+    never_started = ended is not None and ended.evidence is EndEvidence.NEVER_STARTED and not may_have_run_unseen(ended)
+    return record.pod_uid is not None and not never_started
 
 
 def forget_prior_network(status: Mutable[NetworkStatus], opening: Opening) -> None:

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.attempt_status import AttemptPhase
-from ccf_operator.api.node_status import Command, PodState, StopReason
+from ccf_operator.api.node_status import Command, EndEvidence, PodState, StopReason
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.observation import ContainerView
 from ccf_operator.domain.quorum.loss import QuorumLoss
@@ -30,6 +30,7 @@ from unit.domain.given import (
     recovered,
     status,
     view,
+    volume,
 )
 
 WINNER = record("r-a", volume="v-a", generation=1, command=Command.RECOVER, attempt=1, ended=end())
@@ -110,3 +111,27 @@ def test_a_joiner_that_is_being_staged_does_not_hold_up_an_attempt_that_nobody_h
     assert [one.stop for one in ctx.status.nodes] == [None, None, StopReason.TARGET_GONE if has_ended else None]
     ctx.status.nodes[-1].ended = end()
     assert (find_hopeless(ctx, recovering_view(ctx)) is not None) is has_ended
+
+
+@pytest.mark.parametrize(
+    ("evidence", "unseen", "doubted"),
+    [
+        (EndEvidence.NEVER_STARTED, False, []),
+        (EndEvidence.NEVER_STARTED, True, [2]),
+        (EndEvidence.CONTAINER_TERMINATED, False, [2]),
+    ],
+)
+def test_only_a_joiner_that_may_have_run_may_have_written_an_opening(
+    evidence: EndEvidence, unseen: bool, doubted: list[int]
+) -> None:
+    """Where a volume that may show one cannot be read, a person has to approve the next attempt."""
+    ended = end().model_copy(update={"evidence": evidence, "unseen": unseen})
+    of = status(
+        WINNER,
+        record("j", attempt=1, generation=2, join_target="r-a", node_id=None, ended=ended),
+        volumes=[volume("v-a"), volume("v-j")],
+        attempt=attempt(recovered("a", "2.20"), winner=chosen_node("r-a"), phase=AttemptPhase.JOINING),
+    )
+    ctx = context(of)
+    reconcile_recovered_network(ctx, view(ctx), QuorumLoss(True, "all have ended"))
+    assert [one.possibly_opened for one in ctx.status.volumes] == [[1], doubted]

@@ -24,7 +24,7 @@ from ccf_operator.domain.backups.incremental import EarlierBackup, trusted_manif
 from ccf_operator.domain.backups.lifecycle import backup_events, decide_backup, due_at, record_refusal
 from ccf_operator.domain.backups.plan import BackupEffect, BackupView, StartCopier, StartVerifier, TakeSnapshot
 from ccf_operator.domain.backups.schedules import verified_backup
-from ccf_operator.domain.backups.sources import primary_of
+from ccf_operator.domain.backups.sources import primary_of, recovery_seqno
 from ccf_operator.domain.backups.verification import is_verification_pending
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.volume_user import with_volume_user
@@ -190,7 +190,7 @@ class Backups:
                 if backup.spec.verify is Verification.INCREMENTAL:
                     earlier = map(_earlier_backup, await self.gateway.list_backups(network.namespace))
                     backup = replace(backup, base=trusted_manifest(backup.spec, earlier))
-                awaited = await _seqno_to_await(status)
+                awaited = await _seqno_to_await(status) or recovery_seqno(status)
                 return copier_pod(spec, network, self.image, node, backup, awaited, status.service.versions)
             case TakeSnapshot(volume):
                 return backup_snapshot(network, volume, backup)

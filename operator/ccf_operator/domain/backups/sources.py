@@ -56,6 +56,16 @@ def choose_node(network: NetworkStatus, failed: str | None = None) -> NodeRecord
     return min((it for it in staying if it.serves_whole_ledger), key=burden, default=None)
 
 
+def recovery_seqno(network: NetworkStatus) -> int | None:
+    """Where the service that was recovered last begins; None of one that never was.
+
+    CCF closes that chunk as the service opens (CCF facts §5, §8.2), but its backups do so some time after the primary:
+    a copy that has waited for the recovery would hold nothing but the service of before.
+    """
+    service = network.service
+    return service.create_tx_id.seqno if service.recovery_count and service.create_tx_id is not None else None
+
+
 def primary_of(network: NetworkStatus) -> NodeRecord | None:
     """The node that was last seen to lead."""
     return next((network.node(it.node) for it in network.quorum.evidence if it.state is Participation.PRIMARY), None)

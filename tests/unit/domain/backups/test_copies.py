@@ -6,12 +6,14 @@ import pytest
 
 from ccf_operator.api.backup import BackupCondition, CCFBackupStatus
 from ccf_operator.api.node_status import Ended, EndEvidence
+from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.api.status import Phase
 from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.contract.backup_report import BackupReport, Failure, dump_report
 from ccf_operator.domain.backups.conditions import FAILURES, is_finished
 from ccf_operator.domain.backups.lifecycle import backup_events, record_refusal
 from ccf_operator.domain.backups.plan import BackupPlan, StartCopier
+from ccf_operator.domain.backups.sources import recovery_seqno
 from ccf_operator.domain.observation import ContainerView
 from ccf_operator.model.txid import TxID
 from unit.domain.backups.given import backup_pod, condition, decide, network, serving
@@ -32,6 +34,15 @@ def test_the_primary_has_to_do_if_no_other_is_whole() -> None:
     plan = decide(network=status)
     assert isinstance(plan.create, StartCopier)
     assert plan.create.node.name == "n0"
+
+
+@pytest.mark.parametrize(
+    ("recoveries", "created", "awaited"), [(0, TxID(2, 1), None), (1, TxID(4, 79), 79), (1, None, None)]
+)
+def test_a_copy_waits_for_the_chunk_in_which_a_recovered_service_begins(
+    recoveries: int, created: TxID | None, awaited: int | None
+) -> None:
+    assert recovery_seqno(network(service=ServiceStatus(recovery_count=recoveries, create_tx_id=created))) == awaited
 
 
 def test_a_recovery_comes_first_and_costs_the_backup_no_attempt() -> None:

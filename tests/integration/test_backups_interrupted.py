@@ -106,6 +106,15 @@ class Backups:
         reached: Raw = await until(f"a backup that is {reason}", probe)
         return reached
 
+    async def pods_are_gone(self) -> None:
+        """Until nothing is left of any copier."""
+        pods = f"/api/v1/namespaces/{self._world.namespace}/pods?labelSelector={labels.BACKUP_UID}"
+
+        async def none() -> bool:
+            return not (await self._world.api.get(pods))["items"]
+
+        await until("the copiers to be gone", none)
+
     def stored(self, credentials: Path) -> BackupStore:
         """What is in the bucket."""
         credentials.mkdir()
@@ -157,8 +166,10 @@ async def test_a_schedule_goes_on_across_a_recovery(
     world.kubelet.kill(*world.majority())
     await backups.reaches("Complete", "False", "Waiting", after=first)
     hold.break_off()
-    await world.recovered()
+    # No signal ends a copier here: as long as it tries again, a store that is well would let it finish.
+    await backups.pods_are_gone()
     store.before = lambda _method, _path: None
+    await world.recovered()
 
     # The first goes as soon as this one is whole.
     second = await backups.reaches("Verified", "True", "Whole", after=first)

@@ -55,6 +55,23 @@ async def test_only_accepted_endpoints_are_served(sandbox: Sandbox) -> None:
     assert (await first.ask("/node/network", interface="primary")).status_code == 503
 
 
+@pytest.mark.parametrize(
+    ("method", "path", "status"),
+    [
+        ("GET", "/node/network/nodes/self", 200),
+        ("GET", "/node/network/nodes/abc", 503),
+        ("DELETE", "/node/network/nodes/abc", 503),
+        ("DELETE", "/node/network/nodes/self", 503),
+        ("GET", "/node/nothing", 404),
+    ],
+)
+async def test_endpoints_are_accepted_by_their_declared_paths(
+    sandbox: Sandbox, method: str, path: str, status: int
+) -> None:
+    first, _ = await pair(sandbox, accepted_endpoints=["/node/join", "/node/network/nodes/(self|abc)"])
+    assert (await first.ask(path, interface="primary", method=method)).status_code == status
+
+
 async def test_an_unsecured_interface_needs_no_tls(sandbox: Sandbox) -> None:
     import httpx
 

@@ -40,7 +40,18 @@ class Frontend:
         self._view: int | None = None  # the session is bound to it from its first request on
 
     async def answer(self, request: Request) -> Response:
+        if not self._accepts(request):
+            return Response(503, b"", {})
         return await _answer(self._node, self._interface, request, self._check_session)
+
+    def _accepts(self, request: Request) -> bool:
+        """CCF goes by the path as its endpoint declares it (CCF facts §3), which is played under `/node` alone. It
+        checks nothing that a backup has forwarded, nor before there is a consensus."""
+        accepted = self._interface.accepted_endpoints
+        if accepted is None or self._node.consensus is None:
+            return True
+        path = node_api.declared_path(self._node, request) if request.path.startswith("/node/") else request.path
+        return path is None or any(re.fullmatch(one, path) for one in accepted)
 
     def _check_session(self) -> Response | None:
         consensus = self._node.consensus
@@ -67,9 +78,6 @@ async def _answer(
     node: Host, interface: Interface, request: Request, check_session: Callable[[], Response | None]
 ) -> Response:
     path = request.path
-    accepted = interface.accepted_endpoints
-    if accepted is not None and not any(re.fullmatch(one, path) for one in accepted):
-        return Response.error(503, "InterfaceNotAcceptingEndpoint", "Request for this endpoint is not accepted here.")
     refused = _closed(node, path) or check_session()
     if refused is not None:
         return refused

@@ -6,7 +6,7 @@ import json
 import re
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from typing import Any
+from typing import Any, NamedTuple
 
 from simulator import file_serving, joining, nodes_table, quote, receipts
 from simulator.gov_tables import (
@@ -19,7 +19,7 @@ from simulator.gov_tables import (
 from simulator.http1 import Request, Response
 from simulator.kv import TxID
 from simulator.ledger import LedgerError
-from simulator.node_call import Call, Refused, redirect_to_primary, with_txid
+from simulator.node_call import Call, NodeView, Refused, redirect_to_primary, with_txid
 from simulator.versions import Behaviour
 
 
@@ -345,7 +345,7 @@ def _join(call: Call) -> Response:
 
 def _api(call: Call) -> Response:
     hidden = ("/node/snapshot", "/node/ledger")
-    paths = (path for (method, path) in _endpoints(call) if method == "GET" and not path.startswith(hidden))
+    paths = (path for (method, path) in _endpoints(call.node) if method == "GET" and not path.startswith(hidden))
     return Response.json({"paths": sorted(paths)})
 
 
@@ -401,9 +401,9 @@ _OF_SOME_VERSIONS: dict[Behaviour, dict[tuple[str, str], Endpoint]] = {
 }
 
 
-def _endpoints(call: Call) -> dict[tuple[str, str], Endpoint]:
+def _endpoints(node: NodeView) -> dict[tuple[str, str], Endpoint]:
     """Those of the version that is asked."""
-    build = call.node.config.build
+    build = node.config.build
     known = dict(_ENDPOINTS)
     for behaviour, endpoints in _OF_SOME_VERSIONS.items():
         if build.has(behaviour):
@@ -428,17 +428,34 @@ def handle(call: Call) -> Response:
         return refusal.response
 
 
+def declared_path(node: NodeView, request: Request) -> str | None:
+    """The path of the endpoint that would answer, with the names of its parameters; None if there is none."""
+    route = _routes(node, request.path).get(request.method)
+    return route.declared if route is not None else None
+
+
+class _Route(NamedTuple):
+    declared: str
+    endpoint: Endpoint
+    parameters: dict[str, str]
+
+
+def _routes(node: NodeView, path: str) -> dict[str, _Route]:
+    """By method; a literal path comes before one with a parameter."""
+    fitting: dict[str, _Route] = {}
+    for (verb, declared), endpoint in sorted(_endpoints(node).items(), key=lambda one: "{" in one[0][1]):
+        match = re.fullmatch(re.sub(r"\{(\w+)\}", r"(?P<\1>[^/]+)", declared), path)
+        if match is not None:
+            fitting.setdefault(verb, _Route(declared, endpoint, match.groupdict()))
+    return fitting
+
+
 def _find(call: Call) -> Endpoint:
-    method, path = call.request.method, call.request.path
-    fitting: dict[str, Endpoint] = {}  # by method; a literal path comes before one with a parameter
-    for (verb, known), endpoint in sorted(_endpoints(call).items(), key=lambda one: "{" in one[0][1]):
-        match = re.fullmatch(re.sub(r"\{(\w+)\}", r"(?P<\1>[^/]+)", known), path)
-        if match is not None and verb not in fitting:
-            fitting[verb] = endpoint
-            if verb == method:
-                call.path_parameters = match.groupdict()
-    if method in fitting:
-        return fitting[method]
+    path = call.request.path
+    fitting = _routes(call.node, path)
+    if (route := fitting.get(call.request.method)) is not None:
+        call.path_parameters = route.parameters
+        return route.endpoint
     allowed = ", ".join(sorted(fitting))
     refusal = (
         Refused(405, "UnsupportedHttpVerb", f"Allowed methods for '{path}' are: {allowed}.")

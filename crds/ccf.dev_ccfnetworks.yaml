@@ -796,6 +796,7 @@ spec:
                 type: object
                 default:
                   paused: false
+                  allowDowngrade: false
                   evictions: OneAtATime
                 properties:
                   paused:
@@ -820,6 +821,11 @@ spec:
                     description: A rollout that has stopped by itself tries again when this changes; a time, by convention.
                     type: string
                     maxLength: 64
+                  allowDowngrade:
+                    description: Whether nodes may join, or recover the ledger, with an older release of CCF than has written
+                      it. Never with an older major version. A rollout that is not complete can be taken back without this.
+                    type: boolean
+                    default: false
                   evictions:
                     description: 'What evictions may take away. OneAtATime: one node while all are well, as tools need that
                       refuse to begin under a budget that allows nothing; but none once a machine with a node is seen to be

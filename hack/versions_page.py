@@ -62,11 +62,19 @@ The newest of its line. CCF's own faults that an operator cannot make up for are
 
 ## Upgrades
 
-An older release of the ledger's major version is not refused. CCF's release policy ("Operations compatibility") has all
-releases of one major version run side by side and read each other's ledgers, whichever is newer; and a rollout that has
-failed could not be taken back otherwise. Refused are an older major version, and an older build before a release, of
-which CCF promises nothing. A candidate is compared with the newest version that has written the ledger, a joiner with
-the nodes that run: while these are all of 6.0, one of 6.0 may join, though one of 7.0 has come and gone.
+An image that is older than the ledger is refused. A candidate is compared with the newest version that has written the
+ledger, a joiner with the nodes that run: while these are all of 6.0, one of 6.0 may join, though one of 7.0 has come
+and gone.
+
+Within a major version there is a way back, for CCF's release policy ("Operations compatibility") has its releases run
+side by side and read each other's ledgers, whichever is newer. An older release is taken:
+
+- while one as old runs still, or ran until the quorum was lost;
+- where it is the image with which a rollout began, until that rollout is complete;
+- where the tag of the nodes' own image has been moved to it, for there is no other image to replace them by;
+- with `spec.rollout.allowDowngrade: true`. The network then has the faults again that were mended since.
+
+There is none to an older major version, nor to an older build before a release, of which CCF promises nothing.
 
 From 6.0 to 7.0 (CCF's own guide):
 
@@ -95,6 +103,10 @@ _REFUSALS = {
         "A newer major version has written the ledger, or runs beside it. CCF reads what older ones have written, not "
         "what newer ones have. Builds before a release (`dev`, `rc`) do not go on after any newer version.",
         "Use an image of that newer version, or of a later one.",
+    ),
+    Refusal.DOWNGRADE: (
+        "A newer release of the same major version has written the ledger.",
+        "Use an image of that release, or of a later one; or set `spec.rollout.allowDowngrade`.",
     ),
     Refusal.SKIPS_MAJOR: (
         "A major version lies between: CCF reads snapshots of the one before alone.",

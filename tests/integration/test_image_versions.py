@@ -51,6 +51,24 @@ async def test_a_field_of_7_0_does_not_keep_a_network_of_6_0_from_being_recovere
     await world.nothing_is_missing()
 
 
+async def test_an_older_release_recovers_no_ledger_until_somebody_allows_it(world: World) -> None:
+    await world.operator()
+    await world.open(ccfVersion=None, image="registry.example/ccf-simulator:7.0.22")
+    await world.write()
+    await world.watch.until("what the nodes are made of is on record", lambda s: "currentRevision" in s.status)
+    await world.api.patch(world.path, {"spec": {"image": "registry.example/ccf-simulator:7.0.0"}})
+    await world.watch.until("it is refused", lambda s: "allowDowngrade" in s.status.get("nextStep", ""))
+    world.kubelet.kill(*world.majority())
+    await world.recovered()
+    await world.nothing_is_missing()
+    assert {node["imageVersion"] for node in world.watch.status["nodes"]} == {"7.0.22"}
+
+    await world.api.patch(world.path, {"spec": {"rollout": {"allowDowngrade": True}}})
+    await world.watch.until(
+        "a node is made of it", lambda s: any(one["imageVersion"] == "7.0.0" for one in s.status["nodes"])
+    )
+
+
 def _probes(world: World) -> int:
     """How many pods have ever asked an image."""
     runs = world.kubelet.runs.values()

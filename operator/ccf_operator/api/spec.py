@@ -326,6 +326,11 @@ class Rollout(ApiModel):
         default=None,
         description="A rollout that has stopped by itself tries again when this changes; a time, by convention.",
     )
+    allow_downgrade: bool = Field(
+        default=False,
+        description="Whether nodes may join, or recover the ledger, with an older release of CCF than has written it. "
+        "Never with an older major version. A rollout that is not complete can be taken back without this.",
+    )
     evictions: Evictions = Field(
         default=Evictions.ONE_AT_A_TIME,
         description="What evictions may take away. OneAtATime: one node while all are well, as tools need that refuse "

@@ -1,9 +1,9 @@
 """Which version of CCF may go on with what others have written and run: the steps of an upgrade that are legal.
 
 Any releases of one major version work together, whichever is newer: they run side by side and read each other's ledgers
-(CCF's release policy, "Operations compatibility"). So one can go back to the release before. The next major version
-takes over from the last releases of the one before it, through a snapshot that those have made (the same, and CCF's
-guide from 6 to 7).
+(CCF's release policy, "Operations compatibility"). So one can go back to the release before, though not by mistake:
+that is `refused_downgrade`. The next major version takes over from the last releases of the one before it, through a
+snapshot that those have made (the same, and CCF's guide from 6 to 7).
 """
 
 from __future__ import annotations
@@ -30,6 +30,8 @@ class Refusal(StrEnum):
     """The operator does not run nodes of that version."""
     OLDER_THAN_LEDGER = "OlderThanLedger"
     """A newer major version has written the ledger, or runs beside it; of a development build, any newer version."""
+    DOWNGRADE = "Downgrade"
+    """A newer release of the same major version has written the ledger, and nobody has asked to go back."""
     SKIPS_MAJOR = "SkipsMajor"
     """A major version lies between."""
     TOO_OLD_TO_UPGRADE = "TooOldToUpgrade"
@@ -45,6 +47,8 @@ class Action(StrEnum):
     """Write the image's version in `spec.ccfVersion`."""
     USE_VERSION = "UseVersion"
     """Use an image of the step's version, or a later one of the same major version."""
+    ALLOW_DOWNGRADE = "AllowDowngrade"
+    """The same, or else set `spec.rollout.allowDowngrade`."""
     MAKE_SNAPSHOT = "MakeSnapshot"
     """Have the nodes that run make a snapshot: the governance action `trigger_snapshot`, or wait for the next one."""
 
@@ -55,7 +59,7 @@ class Step:
 
     action: Action
     version: CCFVersion | None = None
-    """Of `UseVersion`."""
+    """Of `UseVersion` and `AllowDowngrade`."""
 
 
 @dataclass(frozen=True)
@@ -97,6 +101,17 @@ def refused_joiner(
     if snapshot is None or not _is_upgradable(snapshot, image):
         return Refused(Refusal.NEEDS_SNAPSHOT, Step(Action.MAKE_SNAPSHOT))
     return None
+
+
+def refused_downgrade(image: CCFVersion, newest: CCFVersion, running: CCFVersion) -> Refused | None:
+    """Why nodes of an image that CCF would take are not started unless somebody asks for it; None if they are.
+
+    An older release lacks what has been mended since, in recoveries too (CCF facts §12). `newest` has written the
+    ledger; `running` is the oldest that runs, or ran last: while that is as old as the image, nothing goes back.
+    """
+    if image >= newest or (running.major == image.major and running <= image):
+        return None
+    return Refused(Refusal.DOWNGRADE, Step(Action.ALLOW_DOWNGRADE, newest))
 
 
 def least_snapshot(image: CCFVersion, oldest: CCFVersion, running: CCFVersion, running_since: int) -> int:

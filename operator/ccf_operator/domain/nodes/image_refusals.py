@@ -8,6 +8,7 @@ from __future__ import annotations
 from ccf_operator.ccf.versions.upgrades import (
     Refused,
     refused_candidate,
+    refused_downgrade,
     refused_first_node,
     refused_joiner,
 )
@@ -43,9 +44,12 @@ def candidate_refusal(context: ReadOnlyContext) -> Refused | None:
         return None
     version, written = context.version_of(context.spec), context.status.service.versions
     newest = version_or_none(written.newest) if written is not None else None
-    if newest is None:
+    if written is None or newest is None:
         return None if has_run(context) else refused_first_node(version)
-    return refused_candidate(version, newest) if version != newest else None
+    if version == newest:
+        return None
+    running = version_or_none(written.running) or newest
+    return refused_candidate(version, newest) or _downgrade_refusal(context, newest, running)
 
 
 def joiner_refusal(context: ReadOnlyContext) -> Refused | None:
@@ -62,7 +66,18 @@ def joiner_refusal(context: ReadOnlyContext) -> Refused | None:
         return None if has_run(context) else refused_first_node(version)
     if running == {version}:
         return None
-    return refused_joiner(version, running, _snapshot_version(context))
+    refused = refused_joiner(version, running, _snapshot_version(context))
+    return refused or _downgrade_refusal(context, max(running), min(running))
+
+
+def _downgrade_refusal(context: ReadOnlyContext, newest: CCFVersion, running: CCFVersion) -> Refused | None:
+    """The image that all nodes were last made of is none: a rollout can be taken back until it is complete, and a
+    tag that is moved back leaves no other image to replace nodes by."""
+    spec, current = context.spec, context.status.current_revision
+    version = context.version_of(spec)
+    if version is None or spec.rollout.allow_downgrade or (current is not None and current.image == spec.image):
+        return None
+    return refused_downgrade(version, newest, running)
 
 
 def _is_not_judged(context: ReadOnlyContext) -> bool:

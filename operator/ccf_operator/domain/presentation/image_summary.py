@@ -25,6 +25,7 @@ from ccf_operator.domain.rollout.fallback import describe_fallback
 _WORDS = {
     Refusal.UNSUPPORTED_VERSION: "this operator does not run nodes of that version",
     Refusal.OLDER_THAN_LEDGER: "a newer version, of which it knows nothing, has written the ledger or runs beside it",
+    Refusal.DOWNGRADE: "a newer release has written the ledger",
     Refusal.SKIPS_MAJOR: "a major version lies between that and the nodes of the network",
     Refusal.TOO_OLD_TO_UPGRADE: "it does not take over from versions as old as those of the network",
     Refusal.NEEDS_SNAPSHOT: "it needs a snapshot that nodes of the last version before have made",
@@ -109,4 +110,7 @@ def _step(context: ReadOnlyContext, step: Step | None) -> NextStep:
             "then, nodes of the image before can join",
             ActionKind.FIX_INPUTS,
         )
-    return for_person(f"use an image of CCF {step.version}, or a later one of its major version", ActionKind.FIX_INPUTS)
+    words = f"use an image of CCF {step.version}, or a later one of its major version"
+    if step.action is Action.ALLOW_DOWNGRADE:
+        words += "; to go back on purpose, set spec.rollout.allowDowngrade"
+    return for_person(words, ActionKind.FIX_INPUTS)

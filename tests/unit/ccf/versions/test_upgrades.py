@@ -11,6 +11,7 @@ from ccf_operator.ccf.versions.upgrades import (
     Step,
     least_snapshot,
     refused_candidate,
+    refused_downgrade,
     refused_joiner,
 )
 from ccf_operator.ccf.versions.version import CCFVersion
@@ -76,6 +77,28 @@ NEEDS_SNAPSHOT = refused(Refusal.NEEDS_SNAPSHOT, Action.MAKE_SNAPSHOT)
 def test_who_may_join(image: str | None, nodes: list[str], snapshot: str | None, expected: Refused | None) -> None:
     running = [CCFVersion.parse(node) for node in nodes]
     assert refused_joiner(version(image), running, version(snapshot)) == expected
+
+
+DOWNGRADE = refused(Refusal.DOWNGRADE, Action.ALLOW_DOWNGRADE, "7.0.22")
+
+
+@pytest.mark.parametrize(
+    ("image", "running", "expected"),
+    [
+        ("7.0.22", "7.0.22", None),
+        ("7.0.23", "7.0.22", None),
+        ("7.0.21", "7.0.22", DOWNGRADE),
+        ("7.0.5", "7.0.5", None),
+        ("7.0.9", "7.0.5", None),
+        ("7.0.4", "7.0.5", DOWNGRADE),
+        ("7.0.5", "6.0.28", DOWNGRADE),
+    ],
+)
+def test_an_older_release_is_a_downgrade_unless_one_as_old_runs_still(
+    image: str, running: str, expected: Refused | None
+) -> None:
+    newest = CCFVersion.parse("7.0.22")
+    assert refused_downgrade(CCFVersion.parse(image), newest, CCFVersion.parse(running)) == expected
 
 
 @pytest.mark.parametrize(

@@ -6,6 +6,7 @@ import pytest
 
 from ccf_operator.api.image_status import ImageProblem, ImageRecord
 from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.rollout_status import CurrentRevision
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import Context
 from ccf_operator.domain.effects import DeletePod, ProbeImage
@@ -248,6 +249,7 @@ def test_joiners_wait_for_a_new_answer_where_a_pod_shows_an_unknown_digest(
 def test_joiners_are_made_for_what_a_moved_tag_holds_though_older_nodes_tell_otherwise() -> None:
     ctx = moved_to("ccf-7.0.3")
     assert [event.reason for event in ctx.status.pending_events] == ["ImageChanged"]
+    ctx.status.current_revision = CurrentRevision(image=ASKS.image, settings="{}")
     later = showing("sha256:new", ctx.status, 20)
     assert (str(later.version_of(ASKS)), may_start_joiner(later), list(probe_changes(later))) == ("7.0.3", True, [])
     later.status.nodes[1].ccf_version = "ccf-7.0.3"

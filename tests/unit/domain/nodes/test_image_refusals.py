@@ -6,6 +6,7 @@ import pytest
 
 from ccf_operator.api.image_status import ImageRecord
 from ccf_operator.api.node_status import Command
+from ccf_operator.api.rollout_status import CurrentRevision
 from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.ccf.versions.upgrades import Refusal, Refused
@@ -63,7 +64,8 @@ def test_who_may_make_a_service(image: str | None, expected: Refusal | None) -> 
     ("image", "ledger", "expected"),
     [
         ("7.0.22", written("7.0.1", "7.0.3"), None),
-        ("7.0.1", written("7.0.1", "7.0.3"), None),
+        ("7.0.1", written("7.0.1", "7.0.3"), Refusal.DOWNGRADE),
+        ("7.0.1", written("7.0.1", "7.0.3", running="7.0.1"), None),
         ("6.0.28", written("6.0.28", "7.0.3"), Refusal.OLDER_THAN_LEDGER),
         ("7.0.1", None, None),
         ("7.0.1", written("6.0.21", "6.0.28"), None),
@@ -82,6 +84,7 @@ def test_who_may_recover_a_ledger(image: str | None, ledger: LedgerVersions | No
     [
         ("7.0.22", ["7.0.1", "7.0.3"], None, None, None),
         ("7.0.2", ["7.0.1", "7.0.3"], None, None, None),
+        ("7.0.2", ["7.0.3"], None, None, Refusal.DOWNGRADE),
         ("6.0.28", ["6.0.28", "7.0.3"], None, None, Refusal.OLDER_THAN_LEDGER),
         ("7.0.2", [None], None, None, None),
         (None, ["7.0.1"], None, None, Refusal.UNKNOWN_VERSION),
@@ -103,6 +106,38 @@ def test_who_may_join(
     volumes = [volume(one.volume, check=check) for one in records]
     known = status(*records, service=service(versions=ledger), volumes=volumes, images=[HIDES])
     assert why(joiner_refusal(context(known, **asking(image)))) == expected
+
+
+@pytest.mark.parametrize(
+    ("image", "allowed", "current", "expected"),
+    [
+        ("7.0.1", False, "old", Refusal.DOWNGRADE),
+        ("7.0.1", True, "old", None),
+        ("7.0.1", False, "new", None),
+        ("6.0.28", True, "new", Refusal.OLDER_THAN_LEDGER),
+    ],
+    ids=["by mistake", "on purpose", "a rollout is taken back after its last node", "what CCF cannot do"],
+)
+def test_who_may_go_back_to_an_older_release(image: str, allowed: bool, current: str, expected: Refusal | None) -> None:
+    known = status(
+        record("a", image="old", ccf_version="7.0.3"),
+        service=service(versions=written("7.0.1", "7.0.3")),
+        current_revision=CurrentRevision(image=current, digest="before", settings="{}"),
+    )
+    ctx = context(known, spec=spec(image="new", ccfVersion=image, rollout={"allowDowngrade": allowed}))
+    assert (why(candidate_refusal(ctx)), why(joiner_refusal(ctx))) == (expected, expected)
+
+
+def test_whoever_names_an_older_release_is_told_both_ways_on() -> None:
+    known = status(
+        *(record(name, image="old", ccf_version="7.0.3", joined_at=START) for name in "ab"),
+        configuration=configuration("a", "b"),
+    )
+    older = decide(observation(known, answers=quorum("a", "b"), **asking("7.0.1"))).status
+    assert [one.image for one in older.nodes[2:]] == ["old"]
+    assert "new holds CCF 7.0.1" in older.message
+    assert "CCF 7.0.3" in older.next_step
+    assert "spec.rollout.allowDowngrade" in older.next_step
 
 
 def test_an_image_that_the_network_has_run_is_not_refused_for_hiding_its_version() -> None:

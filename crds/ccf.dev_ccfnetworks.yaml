@@ -2329,6 +2329,13 @@ spec:
                         Absent: it has none, for an earlier operator has planned it.'
                       type: integer
                       format: int64
+                    closedEndpoints:
+                      description: 'Paths that it refuses at the clients'' port, fixed when it was planned. Absent: not known,
+                        or none, for an earlier operator has planned it.'
+                      type: array
+                      items:
+                        type: string
+                      x-kubernetes-list-type: atomic
                     serviceCertificate:
                       description: 'PEM: of a joiner, the service it joins; of a candidate, the service it recovers.'
                       type: string

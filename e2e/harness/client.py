@@ -48,25 +48,25 @@ class Journal:
 
     async def write(self, key: str, value: str) -> Written:
         """Write an entry; it may or may not come to be committed."""
-        answer = await self._ask("POST", "/app/journal", {"key": key, "value": value})
+        answer = await self.ask("POST", "/app/journal", {"key": key, "value": value})
         answer.raise_for_status()
         return Written(key, value, answer.headers[TX_ID_HEADER])
 
     async def status(self, tx_id: str) -> str:
         """What the node says of a transaction: Unknown, Pending, Committed or Invalid."""
-        answer = await self._ask("GET", f"/node/tx?transaction_id={tx_id}")
+        answer = await self.ask("GET", f"/node/tx?transaction_id={tx_id}")
         answer.raise_for_status()
         return str(answer.json()["status"])
 
     async def has_receipt(self, tx_id: str) -> bool:
         """Whether the node proves a transaction; not as long as it has to read its ledger for that."""
-        answer = await self._ask("GET", f"/node/receipt?transaction_id={tx_id}")
+        answer = await self.ask("GET", f"/node/receipt?transaction_id={tx_id}")
         answer.raise_for_status()
         return answer.status_code == 200
 
     async def read(self, key: str) -> str | None:
         """The value of a journal entry, None if there is none."""
-        answer = await self._ask("GET", f"/app/journal?key={key}")
+        answer = await self.ask("GET", f"/app/journal?key={key}")
         if answer.status_code == 404:
             return None
         answer.raise_for_status()
@@ -78,7 +78,8 @@ class Journal:
             await self.status(entry.tx_id) == TransactionStatus.COMMITTED and await self.read(entry.key) == entry.value
         )
 
-    async def _ask(self, method: str, path: str, body: object = None) -> httpx.Response:
+    async def ask(self, method: str, path: str, body: object = None) -> httpx.Response:
+        """The answer to any request, whatever its status; `body` is sent as JSON."""
         extensions = {"sni_hostname": self.server_name}
         if body is None:
             return await self.http.request(method, self.base + path, extensions=extensions)
@@ -145,6 +146,11 @@ class Client:
     def missing(self, interface: NodeInterface) -> list[Written]:
         """Entries once committed that the service no longer knows as committed, or does not read back."""
         return missing(interface, self.committed)
+
+
+def status_code(interface: NodeInterface, method: str, path: str) -> int:
+    """What a node answers a stranger who sends a request without a body."""
+    return _converse(interface, lambda journal: journal.ask(method, path)).status_code
 
 
 def lengthen_ledger(interface: NodeInterface, entries: int, size: int) -> None:

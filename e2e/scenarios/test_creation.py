@@ -8,6 +8,7 @@ from collections.abc import Callable
 
 import pytest
 
+from e2e.harness.client import status_code
 from e2e.harness.consortium import patiently
 from e2e.harness.environment import Environment, install
 from e2e.harness.kubectl import KubectlFailed
@@ -23,6 +24,10 @@ def test_a_manifest_becomes_an_open_service(network: NewNetwork) -> None:
     awaiting = bank.wait_for_phase("AwaitingOpen")
     assert "transition_service_to_open" in awaiting["nextStep"]
     assert bank.serving() == []
+    # A service that is not open yet would trust whoever joins it.
+    assert status_code(bank.interface(), "POST", "/node/join") == 503
+    assert status_code(bank.interface(), "DELETE", "/node/network/nodes/self") == 503
+    assert status_code(bank.interface(), "GET", "/node/network/nodes/self") == 200
     patiently("the members open it", lambda: bank.consortium.open(bank.interface()))
     status = bank.wait_for("every node serves", lambda s: s["phase"] == "Running" and s["readyNodes"] == "3/3")
     patiently("the journal is installed", lambda: bank.consortium.install_app(bank.interface()))

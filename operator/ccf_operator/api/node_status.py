@@ -274,6 +274,11 @@ class NodeRecord(RenamedStatusModel):
         description="Port of its own interface for nodes that join and for snapshots, fixed when it was planned. "
         "Absent: it has none, for an earlier operator has planned it.",
     )
+    closed_endpoints: list[str] | None = Field(
+        default=None,
+        description="Paths that it refuses at the clients' port, fixed when it was planned. Absent: not known, or "
+        "none, for an earlier operator has planned it.",
+    )
     service_certificate: str | None = Field(
         default=None, description="PEM: of a joiner, the service it joins; of a candidate, the service it recovers."
     )

@@ -52,6 +52,7 @@ _PLANNED = {
     "command",
     "join_address",
     "join_port",
+    "closed_endpoints",
     "service_certificate",
     "spec_digest",
     "started_from",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Collection
 from functools import cache
 from typing import Any
@@ -113,7 +114,7 @@ def _variables(order: NodeOrder) -> dict[str, Any]:
         "snapshot_interval_ms": order.record.snapshot_interval_ms,
         "signature_tx_count": spec.ledger_signatures.tx_count,
         "signature_delay_ms": milliseconds(spec.ledger_signatures.delay),
-        "client_interface": _given(spec.client_interface),
+        "client_interface": {**_given(spec.client_interface), **_accepted_endpoints(record.closed_endpoints)},
         "service_subject_name": spec.service_subject_name,
         "cose_signatures": _given(spec.cose_signatures),
         "attestation": _given(spec.attestation, "host_data_transparent_statement_path"),
@@ -132,6 +133,11 @@ def _variables(order: NodeOrder) -> dict[str, Any]:
         "memory": _given(spec.memory),
         "historical_cache_soft_limit": spec.historical_cache_soft_limit,
     }
+
+
+def _accepted_endpoints(closed: list[str] | None) -> dict[str, list[str]]:
+    """All but these paths: CCF is told only what to accept, by ECMAScript's regular expressions."""
+    return {"accepted_endpoints": [f"(?!({'|'.join(map(re.escape, closed))})$).*"]} if closed else {}
 
 
 def _identity_history_fetch(order: NodeOrder) -> dict[str, Any]:

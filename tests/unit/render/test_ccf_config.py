@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -73,8 +74,28 @@ def test_snapshots_are_had_where_nodes_join_and_nowhere_else(command: Command) -
     interfaces = rendered(command)["network"]["rpc_interfaces"]
 
     assert interfaces["join"]["endorsement"] == {"authority": "Service"}
-    offering = {name: one["enabled_operator_features"] for name, one in interfaces.items() if len(one) > 3}
-    assert offering == {"join": ["SnapshotRead"]}
+    offering = {name: one.get("enabled_operator_features") for name, one in interfaces.items()}
+    assert offering == {"client": None, "operator": None, "join": ["SnapshotRead"]}
+
+
+@pytest.mark.parametrize("closed", [{"/node/join", "/node/network/nodes/{node_id}"}, {"/node/network/nodes/{node_id}"}])
+def test_clients_are_served_all_but_what_is_closed_to_them(closed: set[str]) -> None:
+    wanted = order_of(Command.JOIN)
+    wanted.record.closed_endpoints = sorted(closed)
+    interfaces = json.loads(config_json(wanted))["network"]["rpc_interfaces"]
+    accepted = interfaces["client"]["accepted_endpoints"]
+    declared = {
+        "/node/join",
+        "/node/network/nodes/{node_id}",
+        "/node/network/nodes",
+        "/node/network/nodes/self",
+        "/gov/service/nodes/{nodeId}",
+        "/app/node/join",
+        "/entries/{txid}",
+    }
+
+    assert {path for path in declared if not any(re.fullmatch(one, path) for one in accepted)} == closed
+    assert [name for name, one in interfaces.items() if "accepted_endpoints" in one] == ["client"]
 
 
 @pytest.mark.parametrize(
@@ -110,6 +131,7 @@ def test_a_node_that_an_earlier_operator_has_planned_is_made_as_it_was_planned()
     interfaces = json.loads(config_json(wanted))["network"]["rpc_interfaces"]
 
     assert set(interfaces) == {"client", "operator"}
+    assert "accepted_endpoints" not in interfaces["client"]
     assert interfaces["operator"]["enabled_operator_features"] == ["SnapshotRead"]
     assert "join" not in {port["name"] for port in ccf_container(wanted)["ports"]}
 

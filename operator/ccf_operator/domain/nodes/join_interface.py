@@ -10,6 +10,10 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import ApplyNetworkPolicy
 from ccf_operator.model import names
 
+JOIN, NODE_ROW = "/node/join", "/node/network/nodes/{node_id}"
+"""Endpoints that change the service and ask nobody who they are, as `accepted_endpoints` knows them: by the path as it
+is declared, whatever the method (CCF facts §1, §3)."""
+
 
 def port_to_join_through(context: ReadOnlyContext, target: NodeRecord) -> int:
     """The port at which a joiner asks: that of the clients while any node runs that has no interface for joiners.
@@ -20,6 +24,20 @@ def port_to_join_through(context: ReadOnlyContext, target: NodeRecord) -> int:
     if target.join_port is None or any(record.join_port is None for record in context.live_nodes()):
         return names.CLIENT_PORT
     return target.join_port
+
+
+def endpoints_to_close(context: ReadOnlyContext) -> list[str]:
+    """What a node that is planned now refuses at its clients' port, from which no NetworkPolicy could keep them.
+
+    It takes joins there while a node runs that has no interface for joiners, or a joiner that was planned beside one
+    waits: that would be sent on to this node, should it come to lead.
+    """
+    is_joined_there = any(
+        record.join_port is None
+        or (record.joined_at is None and (record.join_address or "").endswith(f":{names.CLIENT_PORT}"))
+        for record in context.live_nodes()
+    )
+    return [NODE_ROW] if is_joined_there else [JOIN, NODE_ROW]
 
 
 def wanted_network_policy(context: ReadOnlyContext) -> ApplyNetworkPolicy:

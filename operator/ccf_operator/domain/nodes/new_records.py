@@ -9,6 +9,7 @@ from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.releases import ASSUMED
 from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.nodes.join_interface import endpoints_to_close
 from ccf_operator.domain.spec_digests import pod_spec_digest, revision_digest, storage_digest
 from ccf_operator.model import names
 from ccf_operator.model.durations import milliseconds
@@ -32,6 +33,7 @@ def new_node(context: ReadOnlyContext, volume: VolumeRecord, command: Command, s
         generation=volume.next_generation,
         command=command,
         join_port=names.JOIN_PORT,
+        closed_endpoints=endpoints_to_close(context),
         planned_at=context.now,
         image=spec.image,
         entrypoint=spec.command,

@@ -8,9 +8,9 @@ import pytest
 
 from ccf_operator.api.node_status import EndEvidence, NodeRecord
 from ccf_operator.domain.effects import ApplyNetworkPolicy
-from ccf_operator.domain.nodes.join_interface import port_to_join_through, wanted_network_policy
+from ccf_operator.domain.nodes.join_interface import endpoints_to_close, port_to_join_through, wanted_network_policy
 from ccf_operator.domain.pipeline import decide
-from unit.domain.given import configuration, context, end, observation, pod, quorum, record, status
+from unit.domain.given import START, configuration, context, end, observation, pod, quorum, record, status
 
 NEW = record("new", join_port=8444)
 
@@ -28,6 +28,22 @@ def test_a_joiner_asks_where_every_node_that_may_lead_can_be_asked(
     target: NodeRecord, other: NodeRecord, port: int
 ) -> None:
     assert port_to_join_through(context(status(target, other)), target) == port
+
+
+@pytest.mark.parametrize(
+    ("other", "joins"),
+    [
+        (record("joiner", join_port=8444, join_address="new:8444"), ["/node/join"]),
+        (record("old"), []),
+        (record("old", ended=end()), ["/node/join"]),
+        (record("joiner", join_port=8444, join_address="old:8080"), []),
+        (record("joiner", join_port=8444, join_address="old:8080", joined_at=START), ["/node/join"]),
+    ],
+)
+def test_new_nodes_take_no_joins_at_the_clients_port_unless_a_joiner_may_ask_there(
+    other: NodeRecord, joins: list[str]
+) -> None:
+    assert endpoints_to_close(context(status(NEW, other))) == [*joins, "/node/network/nodes/{node_id}"]
 
 
 @pytest.mark.parametrize(

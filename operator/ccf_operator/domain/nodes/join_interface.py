@@ -19,11 +19,14 @@ def port_to_join_through(context: ReadOnlyContext, target: NodeRecord) -> int:
     """The port at which a joiner asks: that of the clients while any node runs that has no interface for joiners.
 
     Whoever is asked and does not lead names the primary's interface of the same name, and the primary may change for as
-    long as the joiner waits to be trusted (CCF facts §1).
+    long as the joiner waits to be trusted (CCF facts §1). A target that has closed it was made while none ran: one
+    that was wrongly declared gone may come back after that.
     """
-    if target.join_port is None or any(record.join_port is None for record in context.live_nodes()):
+    if target.join_port is None:
         return names.CLIENT_PORT
-    return target.join_port
+    takes_joins_there = JOIN not in (target.closed_endpoints or ())
+    is_beside_older = any(record.join_port is None for record in context.live_nodes())
+    return names.CLIENT_PORT if takes_joins_there and is_beside_older else target.join_port
 
 
 def endpoints_to_close(context: ReadOnlyContext) -> list[str]:

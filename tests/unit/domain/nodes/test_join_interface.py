@@ -22,6 +22,7 @@ NEW = record("new", join_port=8444)
         (record("old"), NEW, 8080),
         (NEW, record("old"), 8080),
         (NEW, record("old", ended=end()), 8444),
+        (record("new", join_port=8444, closed_endpoints=["/node/join"]), record("old"), 8444),
     ],
 )
 def test_a_joiner_asks_where_every_node_that_may_lead_can_be_asked(

@@ -62,9 +62,9 @@ The newest of its line. CCF's own faults that an operator cannot make up for are
 
 ## Upgrades
 
-An image that is older than the ledger is refused. A candidate is compared with the newest version that has written the
-ledger, a joiner with the nodes that run: while these are all of 6.0, one of 6.0 may join, though one of 7.0 has come
-and gone.
+An image that is older than the ledger is refused. It is compared with the newest version that has written the ledger,
+which is that of any node that was ever trusted. But while all nodes that run are of 6.0, one of their release may join,
+though one of 7.0 has come and gone.
 
 Within a major version there is a way back, for CCF's release policy ("Operations compatibility") has its releases run
 side by side and read each other's ledgers, whichever is newer. An older release is taken:

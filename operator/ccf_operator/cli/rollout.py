@@ -33,7 +33,7 @@ def abort_patch(network: Network) -> Patch:
         raise Failure(
             Exit.REFUSED,
             f"no rollout of {network.name} is in progress",
-            "to go back, change the spec: kubectl edit ccf",
+            "to go back, change the spec (to an older release of CCF with rollout.allowDowngrade): kubectl edit ccf",
         )
     if rollout.rollback and rollout.failure is None:
         raise _goes_back_already(network, rollout.to.image)

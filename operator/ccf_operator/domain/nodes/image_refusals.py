@@ -44,12 +44,9 @@ def candidate_refusal(context: ReadOnlyContext) -> Refused | None:
         return None
     version, written = context.version_of(context.spec), context.status.service.versions
     newest = version_or_none(written.newest) if written is not None else None
-    if written is None or newest is None:
+    if newest is None:
         return None if has_run(context) else refused_first_node(version)
-    if version == newest:
-        return None
-    running = version_or_none(written.running) or newest
-    return refused_candidate(version, newest) or _downgrade_refusal(context, newest, running)
+    return (refused_candidate(version, newest) or _downgrade_refusal(context)) if version != newest else None
 
 
 def joiner_refusal(context: ReadOnlyContext) -> Refused | None:
@@ -66,18 +63,27 @@ def joiner_refusal(context: ReadOnlyContext) -> Refused | None:
         return None if has_run(context) else refused_first_node(version)
     if running == {version}:
         return None
-    refused = refused_joiner(version, running, _snapshot_version(context))
-    return refused or _downgrade_refusal(context, max(running), min(running))
+    return refused_joiner(version, running, _snapshot_version(context)) or _downgrade_refusal(context)
 
 
-def _downgrade_refusal(context: ReadOnlyContext, newest: CCFVersion, running: CCFVersion) -> Refused | None:
-    """The image that all nodes were last made of is none: a rollout can be taken back until it is complete, and a
-    tag that is moved back leaves no other image to replace nodes by."""
-    spec, current = context.spec, context.status.current_revision
-    version = context.version_of(spec)
-    if version is None or spec.rollout.allow_downgrade or (current is not None and current.image == spec.image):
+def _downgrade_refusal(context: ReadOnlyContext) -> Refused | None:
+    """By the nodes that were trusted: a joiner that waits has written nothing."""
+    version, written = context.version_of(context.spec), context.status.service.versions
+    if version is None or written is None or _may_go_back(context):
         return None
-    return refused_downgrade(version, newest, running)
+    newest, running = version_or_none(written.newest), version_or_none(written.running)
+    return refused_downgrade(version, newest, running) if newest and running else None
+
+
+def _may_go_back(context: ReadOnlyContext) -> bool:
+    """Whether a person says so, a rollout is taken back, or the image is the one that all nodes were last made of: a
+    tag that is moved back leaves no other to replace them by."""
+    spec, current, rollout = context.spec, context.status.current_revision, context.status.rollout
+    return (
+        spec.rollout.allow_downgrade
+        or (rollout is not None and rollout.rollback and rollout.to.image == spec.image)
+        or (current is not None and current.image == spec.image)
+    )
 
 
 def _is_not_judged(context: ReadOnlyContext) -> bool:

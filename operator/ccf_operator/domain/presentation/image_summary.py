@@ -90,7 +90,13 @@ def describe_refusal(context: ReadOnlyContext, refused: Refused) -> str:
         known = record_of(context.status.images, image)
         why = f" ({known.problem}: {known.detail})" if known is not None and known.problem is not None else ""
         return f"{image} does not tell which version of CCF it holds{why}"
-    return f"{image} holds CCF {version}, and {_WORDS[refused.why]}"
+    by_word = " (says spec.ccfVersion)" if _goes_by_spec(context) else ""
+    return f"{image} holds CCF {version}{by_word}, and {_WORDS[refused.why]}"
+
+
+def _goes_by_spec(context: ReadOnlyContext) -> bool:
+    """Whether the image is judged by `spec.ccfVersion`, which may have been left there from an earlier one."""
+    return context.spec.ccf_version is not None and context.spec.image not in context.newest_with_version()
 
 
 def _step(context: ReadOnlyContext, step: Step | None) -> NextStep:
@@ -113,4 +119,6 @@ def _step(context: ReadOnlyContext, step: Step | None) -> NextStep:
     words = f"use an image of CCF {step.version}, or a later one of its major version"
     if step.action is Action.ALLOW_DOWNGRADE:
         words += "; to go back on purpose, set spec.rollout.allowDowngrade"
+    if _goes_by_spec(context):
+        words = f"if spec.ccfVersion is not the version in spec.image, correct or remove it; else {words}"
     return for_person(words, ActionKind.FIX_INPUTS)

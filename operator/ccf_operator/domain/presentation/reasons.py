@@ -69,7 +69,8 @@ MEANINGS: tuple[Meaning, ...] = (
         Health.PERSON,
         "No node of `spec.image` is started: nobody knows which version of CCF it holds, or that version cannot go on "
         "with the ledger.",
-        "set `spec.ccfVersion` where the image does not tell it; else use the version that `nextStep` names",
+        "set `spec.ccfVersion` where the image does not tell it; else use the version that `nextStep` names, or set "
+        "`spec.rollout.allowDowngrade` to go back to an older release on purpose",
     ),
     Meaning(
         Reason.RESTORING,

@@ -24,7 +24,7 @@ def reset_status(context: Context, why: str) -> None:
     status.nodes, status.volumes = [], []
     status.service, status.configuration, status.high_water_mark = ServiceStatus(), None, None
     status.quorum, status.run_as_user = QuorumStatus(), None
-    status.prior_networks, status.fallback = [], None
+    status.prior_networks, status.fallback, status.current_revision = [], None, None
     status.paused, status.join_failures, status.adopted = None, None, None
     status.outdated = None
 

@@ -6,13 +6,15 @@ import pytest
 
 from ccf_operator.api.image_status import ImageRecord
 from ccf_operator.api.node_status import Command
-from ccf_operator.api.rollout_status import CurrentRevision
+from ccf_operator.api.rollout_status import CurrentRevision, Revision, RolloutStatus
 from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.ccf.versions.upgrades import Refusal, Refused
+from ccf_operator.domain.context import Context
 from ccf_operator.domain.nodes.image_refusals import candidate_refusal, first_node_refusal, joiner_refusal
 from ccf_operator.domain.nodes.new_records import new_node
 from ccf_operator.domain.pipeline import decide
+from ccf_operator.domain.restore.reset_status import reset_status
 from unit.domain.given import (
     START,
     attempt,
@@ -84,7 +86,9 @@ def test_who_may_recover_a_ledger(image: str | None, ledger: LedgerVersions | No
     [
         ("7.0.22", ["7.0.1", "7.0.3"], None, None, None),
         ("7.0.2", ["7.0.1", "7.0.3"], None, None, None),
-        ("7.0.2", ["7.0.3"], None, None, Refusal.DOWNGRADE),
+        ("7.0.2", ["7.0.3"], written("7.0.3", "7.0.3"), None, Refusal.DOWNGRADE),
+        ("7.0.2", ["7.0.3", "7.0.2"], written("7.0.3", "7.0.3"), None, Refusal.DOWNGRADE),  # the second is Pending
+        ("7.0.2", ["6.0.28", "7.0.3"], written("6.0.28", "6.0.28"), 5, None),  # here, too
         ("6.0.28", ["6.0.28", "7.0.3"], None, None, Refusal.OLDER_THAN_LEDGER),
         ("7.0.2", [None], None, None, None),
         (None, ["7.0.1"], None, None, Refusal.UNKNOWN_VERSION),
@@ -128,14 +132,39 @@ def test_who_may_go_back_to_an_older_release(image: str, allowed: bool, current:
     assert (why(candidate_refusal(ctx)), why(joiner_refusal(ctx))) == (expected, expected)
 
 
-def test_whoever_names_an_older_release_is_told_both_ways_on() -> None:
+def upgraded(**fields: Any) -> Context:
+    """A network whose nodes are all of 7.0.3, and whose spec names the image of before."""
+    node = record("a", image="old", ccf_version="7.0.3")
+    return context(status(node, service=service(versions=written("7.0.1", "7.0.3")), **fields), **asking("7.0.1"))
+
+
+@pytest.mark.parametrize(("rollback", "expected"), [(True, None), (False, Refusal.DOWNGRADE)])
+def test_a_rollout_is_taken_back_though_the_status_has_lost_what_was_before(
+    rollback: bool, expected: Refusal | None
+) -> None:
+    between = {"previous": Revision(image="old"), "to": Revision(image="new")}
+    rollout = RolloutStatus(**between, generation=2, total=1, phase="Waiting", rollback=rollback, started_at=START)
+    assert why(joiner_refusal(upgraded(rollout=rollout))) == expected
+
+
+def test_a_status_of_before_an_upgrade_allows_no_downgrade() -> None:
+    ctx = upgraded(current_revision=CurrentRevision(image="new", settings="{}"))
+    on_volumes = ctx.status.service
+    reset_status(ctx, "it is out of date")
+    ctx.status.service = on_volumes
+    assert why(candidate_refusal(ctx)) is Refusal.DOWNGRADE
+
+
+def test_whoever_names_an_older_release_is_told_each_way_on() -> None:
     known = status(
         *(record(name, image="old", ccf_version="7.0.3", joined_at=START) for name in "ab"),
         configuration=configuration("a", "b"),
+        service=service(versions=written("7.0.3", "7.0.3")),
     )
     older = decide(observation(known, answers=quorum("a", "b"), **asking("7.0.1"))).status
     assert [one.image for one in older.nodes[2:]] == ["old"]
-    assert "new holds CCF 7.0.1" in older.message
+    assert "new holds CCF 7.0.1 (says spec.ccfVersion)" in older.message
+    assert older.next_step.startswith("if spec.ccfVersion is not the version in spec.image, correct or remove it")
     assert "CCF 7.0.3" in older.next_step
     assert "spec.rollout.allowDowngrade" in older.next_step
 

@@ -8,12 +8,17 @@ from __future__ import annotations
 import logging
 import shutil
 import stat
+import time
+from base64 import b64encode
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from ccf_operator.ccf.governance import gov_api
+from ccf_operator.controller.operator_member import NotSigned, OperatorMember, Recipient
+from ccf_operator.domain.effects import AcknowledgeState
+from ccf_operator.model import names
 from contract.sandbox import RunningNode, Sandbox, until
 from contract.services import give_snapshots, newest_snapshot, open_service, snapshots_of, write
 from contract.versions import DEV5, DEV7, FIRST, LATEST, LTS, interfaces
@@ -280,6 +285,54 @@ async def test_which_damaged_snapshots_are_passed_over(sandbox: Sandbox) -> None
         version: {one for one in directories if passes_over(version, one)} for version in (LTS, DEV5, FIRST, LATEST)
     }
     assert observed == {LTS: set(), DEV5: set(), FIRST: {"unproven"}, LATEST: {"unproven", "broken"}}
+
+
+class TestGovernance:
+    @pytest.mark.parametrize(("version", "status"), [(FIRST, 200), (LATEST, 404)])
+    async def test_members_become_active_with_or_without_a_digest_at_first(
+        self, sandbox: Sandbox, version: str, status: int
+    ) -> None:
+        sandbox.build = Build.of(version)
+        node = await sandbox.start()
+        await sandbox.serving(node)
+        digest = f"/gov/members/state-digests/{sandbox.members[0].member_id}?api-version=2024-07-01"
+        assert await node.status(digest) == status
+        await sandbox.activate(node)
+        assert await node.status(digest) == 200
+
+    async def test_too_large_a_proposal_is_refused_and_the_node_goes_on(self, sandbox: Sandbox) -> None:
+        sandbox.build = Build.of(LATEST)
+        node = await open_service(sandbox, ledger={"max_transaction_size": "20KB"})
+        large = {"name": "set_member_data", "args": {"member_id": "x", "member_data": "x" * 30_000}}
+        with pytest.raises(gov_api.GovernanceError, match="413 TransactionTooLarge") as refused:
+            await sandbox.propose(node, large)
+        assert not refused.value.may_have_been_done
+        await write(sandbox, node, 1)
+
+    async def test_the_operators_member_takes_back_pressure_for_no_refusal(self, sandbox: Sandbox) -> None:
+        sandbox.build, host, member = Build.of(LATEST), sandbox.new_host(), sandbox.members[0]
+        network = interfaces(host)
+        network["rpc_interfaces"]["operator"]["bind_address"] = f"{host}:{names.OPERATOR_PORT}"
+        node = await open_service(sandbox, host=host, network=network, consensus={"max_uncommitted_tx_count": 30})
+        to = Recipient(host, node.node.node_id, await node.service_certificate())
+        message = AcknowledgeState("n0", member.member_id, "token")
+        keys = {"tls.crt": member.certificate_pem, "tls.key": member.key_pem}
+
+        async def secret(_namespace: str, _name: str) -> dict[str, Any]:
+            return {"data": {name: b64encode(text.encode()).decode() for name, text in keys.items()}}
+
+        async def still_wanted() -> None:
+            pass
+
+        signer = OperatorMember(secret)
+        with node.without_signatures():
+            async with await sandbox.client(node) as client:
+                while not node.node.at_capacity():
+                    await client.send(gov_api.state_digest_update(member, created_at=int(time.time())))
+            assert await node.status("/gov/service/info?api-version=2024-07-01") == 503
+            with pytest.raises(NotSigned, match="503 TooManyPendingTransactions"):
+                await signer.sign(message, "money", "member", to, still_wanted)
+        assert (await signer.see("money", "member")).refused == {}
 
 
 class TestRecovery:

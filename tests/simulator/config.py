@@ -142,6 +142,7 @@ class Config:
     signature_tx_count: int = 5000
     signature_delay: float = 1.0
     max_uncommitted: int = 10000
+    max_transaction_size: int = 32 << 20
     tick: float = 0.01
     node_certificate_file: Path = Path("nodecert.pem")
     pid_file: Path = Path("node.pid")
@@ -210,6 +211,7 @@ def _config(raw: Mapping[str, Any], base: Path, build: Build) -> Config:
         ledger_directory=base / ledger.get("directory", "ledger"),
         read_only_ledgers=tuple(base / one for one in ledger.get("read_only_directories", ())),
         chunk_size=size(ledger.get("chunk_size", "5MB")),
+        max_transaction_size=size(ledger.get("max_transaction_size", "32MB")),
         snapshots_directory=base / snapshots.get("directory", "snapshots"),
         snapshot_tx_count=snapshots.get("tx_count", 10_000),
         snapshot_min_tx_count=snapshots.get("min_tx_count", 2),

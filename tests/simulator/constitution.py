@@ -11,6 +11,7 @@ from simulator.gov_tables import service_status
 from simulator.gov_types import NodeHooks
 from simulator.javascript import Access, Script, ScriptError
 from simulator.kv import Tx
+from simulator.versions import Behaviour
 
 _PARAMETERS = {"validate": (1, 1), "resolve": (3, 4), "apply": (2, 2)}
 
@@ -58,6 +59,12 @@ def apply(tx: Tx, source: str, proposal: str, proposal_id: str, hooks: NodeHooks
         shares.issue_recovery_shares(tx, hooks.ledger_secrets(tx), new_secret=secret)
         hooks.share_new_ledger_secret(tx, secret)
 
+    def refresh_shares() -> None:
+        recovers = service_status(tx) in ("Recovering", "WaitingForRecoveryShares")
+        if recovers and hooks.has(Behaviour.NO_NEW_SHARES_WHILE_RECOVERING):
+            raise RuntimeError("Could not refresh recovery shares")
+        shares.shuffle_recovery_shares(tx, hooks.ledger_secrets(tx))
+
     script = Script(tx, Access.GOVERNANCE_WRITE, hooks.log)
     script.enable("governance", {"validateConstitution": lambda text: _check_constitution(tx, text, hooks.log)})
     script.enable(
@@ -65,7 +72,7 @@ def apply(tx: Tx, source: str, proposal: str, proposal_id: str, hooks: NodeHooks
         {
             "transitionServiceToOpen": transition,
             "triggerLedgerRekey": rekey,
-            "triggerRecoverySharesRefresh": lambda: shares.shuffle_recovery_shares(tx, hooks.ledger_secrets(tx)),
+            "triggerRecoverySharesRefresh": refresh_shares,
             "triggerLedgerChunk": lambda: hooks.trigger_ledger_chunk(tx),
             "triggerSnapshot": lambda: hooks.trigger_snapshot(tx),
             "getLatestLedgerSecretSeqno": lambda: max(hooks.ledger_secrets(tx)),

@@ -122,7 +122,14 @@ def _finish(node: Host, tx: Tx, response: Response, *, keep: bool) -> Response:
     if not node.can_write():
         node.discard(tx)
         return _unknown_primary()
+    if node.has(Behaviour.LARGE_TRANSACTIONS_ARE_REFUSED) and _written_bytes(tx) > node.config.max_transaction_size:
+        node.discard(tx)
+        return Response.error(413, "TransactionTooLarge", "The transaction is larger than the ledger takes.")
     return response.with_header("x-ms-ccf-transaction-id", str(node.execute(tx)))
+
+
+def _written_bytes(tx: Tx) -> int:
+    return sum(len(key) + len(value or b"") for table in tx.writes.values() for key, value in table.items())
 
 
 def _closed(node: Host, path: str) -> Response | None:

@@ -16,12 +16,13 @@ from simulator.gov_tables import (
 )
 from simulator.gov_types import Call, GovError, Response
 from simulator.merkle import COSE_SIGNATURES
+from simulator.versions import Behaviour
 
 
 def state_digest(call: Call) -> Response:
     member = call.path["memberId"]
     ack = read_json(call.tx, MEMBER_ACKS, member.encode())
-    if ack is None:
+    if ack is None or (not ack["state_digest"] and call.hooks.has(Behaviour.NO_DIGEST_UNTIL_UPDATE)):
         raise GovError(404, "ResourceNotFound", f"No ACK record exists for member {member}.")
     return Response.of_json(200, {"memberId": member, "stateDigest": ack["state_digest"]})
 

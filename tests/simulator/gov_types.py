@@ -11,6 +11,7 @@ from urllib.parse import parse_qsl
 
 from simulator.cose import Message
 from simulator.kv import Tx
+from simulator.versions import Behaviour
 
 LedgerSecrets = Mapping[int, bytes]
 """Seqno from which a ledger secret is valid -> its 32 raw bytes."""
@@ -69,6 +70,10 @@ class NodeHooks(Protocol):
     Everything a hook does to the service goes through `tx`, so that it happens exactly if the transaction is applied
     (a transaction may be executed again after a conflict). Nothing here blocks.
     """
+
+    def has(self, behaviour: Behaviour) -> bool:
+        """Whether the version that it plays does so."""
+        ...
 
     def startup_state(self) -> str:
         """As in /node/state: "PartOfNetwork", "PartOfPublicNetwork", "ReadingPrivateLedger", ..."""

@@ -450,6 +450,9 @@ class SimulatedNode:
 
     # gov_types.NodeHooks
 
+    def has(self, behaviour: Behaviour) -> bool:
+        return self.config.build.has(behaviour)
+
     def startup_state(self) -> str:
         return self.state
 

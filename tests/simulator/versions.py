@@ -175,8 +175,15 @@ class Behaviour(enum.Enum):
     BACKUPS_PUSH_BACK = _row(
         "503 TooManyPendingTransactions also from backups, and to who reads", "#8405", since="7.0.19"
     )
+    LARGE_TRANSACTIONS_ARE_REFUSED = _row(
+        "413 TransactionTooLarge above `ledger.max_transaction_size`", "#7992", since="7.0.13"
+    )
+    NO_DIGEST_UNTIL_UPDATE = _row("a member has no state digest before it asks for one", "#8407", since="7.0.17")
 
     # Recovery.
+    NO_NEW_SHARES_WHILE_RECOVERING = _row(
+        "a refresh of the shares fails; before, it seems to work", "#7980", since="7.0.7"
+    )
     RECOVERY_DELETES_OLD_NODES = _row("the rows of the nodes before; until then, they retire", "#8177", since="7.0.13")
     NEXT_PRIMARY_OPENS = _row("an opening that an election rolls back is done again", "#8450", since="7.0.18")
 

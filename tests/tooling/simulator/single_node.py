@@ -30,6 +30,7 @@ from simulator.kv import Store, Tx
 from simulator.ledger_crypto import LedgerSecrets, new_key
 from simulator.merkle import Signer
 from simulator.shares import EncryptedSecretsHistory
+from simulator.versions import Behaviour, Build
 
 FIXTURES = Path(__file__).parents[2] / "fixtures/ccf"
 CONSTITUTION = "\n".join(
@@ -44,7 +45,7 @@ class SingleNode:
     """Answers requests and applies what they write, one entry each; signs when told to."""
 
     def __init__(self, members: list[GeneratedMember], *, threshold: int = 1, constitution: str = CONSTITUTION) -> None:
-        self.state = "PartOfNetwork"
+        self.state, self.build = "PartOfNetwork", Build()
         self.entries: list[bytes] = []
         self.logged: list[str] = []
         self.rekeyed: dict[int, bytes] = {}
@@ -167,6 +168,9 @@ class SingleNode:
         return self.store.begin().get(ENDORSED_CERTIFICATES, node_id.encode())
 
     # What governance asks of the node.
+
+    def has(self, behaviour: Behaviour) -> bool:
+        return self.build.has(behaviour)
 
     def startup_state(self) -> str:
         return self.state

@@ -9,9 +9,12 @@ import pytest
 
 from ccf_operator.ccf.governance import gov_api as messages
 from members import GeneratedMember, generate_member, generate_operator_member
+from simulator import constitution
 from simulator.gov_tables import MEMBER_ACKS, SERVICE_INFO, SIGNATURES
 from simulator.gov_types import Request
 from simulator.identity import KeyPair, signing_request
+from simulator.javascript import ScriptError
+from simulator.versions import Build
 from tooling.simulator.single_node import CONSTITUTION, FIXTURES, NOW, SingleNode, body, error
 
 MEMBERS = [generate_member(f"member{i}") for i in range(3)]
@@ -343,3 +346,16 @@ def test_opening_needs_the_right_identity_and_enough_active_members() -> None:
     assert body(node.vote(MEMBERS[1], early))["proposalState"] == "Accepted"
     shown = {share for share in node.read("public:ccf.internal.recovery_shares")["encrypted_shares"]}
     assert shown == _generated(MEMBERS)
+
+
+def test_from_7_0_7_on_shares_are_not_refreshed_while_the_service_recovers(open_node: SingleNode) -> None:
+    def refresh(version: str) -> None:
+        open_node.build = Build.of(version)
+        source = "export function apply(proposal, id) { ccf.node.triggerRecoverySharesRefresh(); }"
+        constitution.apply(open_node.store.begin(), source, "{}", "id", open_node)
+
+    refresh("7.0.7")
+    open_node.restart_in_recovery()
+    refresh("7.0.6")
+    with pytest.raises(ScriptError, match="Could not refresh"):
+        refresh("7.0.7")

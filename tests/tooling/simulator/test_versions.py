@@ -76,7 +76,11 @@ def accepts(version: str, changed: dict[str, Any]) -> bool:
     return True
 
 
-@pytest.mark.parametrize("key", KEYS)
+INFERRED = {"output_files.sealed_ledger_secret_location"}
+"""Nobody has seen that the versions which have dropped it refuse it."""
+
+
+@pytest.mark.parametrize("key", KEYS, ids=lambda key: f"inferred: {key}" if key in INFERRED else key)
 def test_a_node_takes_the_keys_of_its_version_alone(key: str) -> None:
     value, versions = KEYS[key]
     taken = []

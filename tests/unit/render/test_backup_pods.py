@@ -8,7 +8,9 @@ from typing import Any
 from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus
 from ccf_operator.api.node_status import Command, Machine, NodeRecord
 from ccf_operator.contract.backup_order import AUTHORITIES, copy_order
-from ccf_operator.render.backup_pods import BackupOrder, copier_pod, restorer_pod
+from ccf_operator.render.backup_pods import BackupOrder, copier_pod, restorer_pod, verifier_pod
+from ccf_operator.render.scrubber import spare_scrubber_pod
+from ccf_operator.render.volume_scanner import scanner_pod
 from unit.render import orders
 
 NODE = NodeRecord(
@@ -32,6 +34,21 @@ def test_only_the_copier_can_write_to_a_volume_with_backups() -> None:
     restorer = restorer_pod(orders.spec(restore={"source": kept}), orders.NETWORK, "operator:1", "restored")
     mounts = [mount for pod in (copier(kept), restorer) for mount in pod["spec"]["containers"][0]["volumeMounts"]]
     assert [mount["readOnly"] for mount in mounts if mount["name"] == "store"] == [False, True]
+
+
+def test_whatever_reads_a_volume_runs_as_the_user_of_the_nodes() -> None:
+    """From CCF 7.0.5 on no other can read it."""
+    kept = {"persistentVolumeClaim": {"claimName": "kept"}}
+    given = (orders.spec(pods={"runAsUser": 4711}, restore={"source": kept}), orders.NETWORK, "operator:1")
+    backup = BackupOrder("first", "uid", CCFBackupSpec(network="bank", destination=kept), CCFBackupStatus())
+    pods = (
+        copier_pod(*given, NODE, backup),
+        verifier_pod(*given, "verifier", backup, None),
+        restorer_pod(*given, "restored"),
+        scanner_pod(*given, "claim", "claim-uid"),
+        spare_scrubber_pod(*given, "claim", 3),
+    )
+    assert {pod["spec"]["securityContext"]["runAsUser"] for pod in pods} == {4711}
 
 
 def test_credentials_are_files_in_the_pod_and_nowhere_else() -> None:

@@ -122,7 +122,7 @@ def test_more_is_offered_once_every_node_knows_it(
         "operator": to_operator,
         "join": to_nodes,
     }
-    assert config["snapshots"]["backup_fetch"]["target_rpc_interface"] == "join"
+    assert config["snapshots"]["backup_fetch"] == {"enabled": True, "target_rpc_interface": "join", "max_size": "10GB"}
 
 
 def test_a_node_that_an_earlier_operator_has_planned_is_made_as_it_was_planned() -> None:

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import contextlib
+
 from ccf_operator.model import labels
-from integration.world.api import Raw
+from integration.world.api import ApiError, Raw
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import NETWORK, World
 
@@ -23,3 +25,14 @@ async def create_again(world: World) -> None:
     }
     world.watch.versions.clear()  # it is another object
     await world.api.ask("POST", world.path.rpartition("/")[0], manifest)
+
+
+async def collect_garbage(world: World) -> None:
+    """Remove what the network owned, as Kubernetes does; no controller runs here."""
+    for kind in ("api/v1/{}/services", "api/v1/{}/configmaps", "apis/policy/v1/{}/poddisruptionbudgets"):
+        path = "/" + kind.format(f"namespaces/{world.namespace}")
+        listed = await world.api.get(f"{path}?labelSelector={labels.selector_of(NETWORK)}")
+        for one in listed["items"]:
+            if one["metadata"].get("ownerReferences"):
+                with contextlib.suppress(ApiError):  # the operator may have been faster
+                    await world.api.ask("DELETE", f"{path}/{one['metadata']['name']}")

@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-import contextlib
-
 import pytest
 
-from ccf_operator.model import labels
-from integration.orphaned_volumes import create_again, decidable
-from integration.world.api import ApiError, Raw
+from integration.orphaned_volumes import collect_garbage, create_again, decidable
+from integration.world.api import Raw
 from integration.world.audit import pods_made_twice
 from integration.world.network_watch import NetworkWatch
-from integration.world.world import NETWORK, World
+from integration.world.world import World
 
 
 @pytest.mark.parametrize(
@@ -24,7 +21,7 @@ async def test_a_network_deleted_and_created_again_is_recovered_from_its_volumes
         await world.write()
     await world.delete()
     await world.watch.until("the end of the network and its pods", lambda s: s.gone and not s.pods)
-    await _collect_garbage(world)
+    await collect_garbage(world)
     before = world.files()
 
     await create_again(world)
@@ -100,14 +97,3 @@ async def _wipe_status(world: World) -> None:
 
     await world.watch.until("that it is wiped", lambda s: wiped in versions(s))
     del world.watch.versions[: versions(world.watch).index(wiped) + 1]  # what was before is forgotten
-
-
-async def _collect_garbage(world: World) -> None:
-    """Remove what the network owned, as Kubernetes does; no controller runs here."""
-    for kind in ("api/v1/{}/services", "api/v1/{}/configmaps", "apis/policy/v1/{}/poddisruptionbudgets"):
-        path = "/" + kind.format(f"namespaces/{world.namespace}")
-        listed = await world.api.get(f"{path}?labelSelector={labels.selector_of(NETWORK)}")
-        for one in listed["items"]:
-            if one["metadata"].get("ownerReferences"):
-                with contextlib.suppress(ApiError):  # the operator may have been faster
-                    await world.api.ask("DELETE", f"{path}/{one['metadata']['name']}")

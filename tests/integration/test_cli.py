@@ -26,6 +26,7 @@ from ccf_operator.ccf.node_client import ask
 from ccf_operator.cli.app import run
 from ccf_operator.cli.errors import Exit
 from integration.control_plane import ControlPlane
+from integration.orphaned_volumes import collect_garbage, create_again, decidable
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World, living
 from members import GeneratedMember, generate_member
@@ -103,7 +104,7 @@ class Workstation:
         for one in self.people[: len(self.people) // 2 + 1]:
             await self.as_member(one.name, "open")
 
-    async def start(self, *names: str, nodes: int = 3, threshold: int = 1) -> None:
+    async def start(self, *names: str, nodes: int = 3, threshold: int = 1, **spec: Any) -> None:
         """A network of these members, which waits to be opened."""
         self.people += [self.given[name] for name in names]
         for one in self.people:
@@ -111,12 +112,12 @@ class Workstation:
             (self.directory / f"{one.name}_privk.pem").write_text(one.key_pem)
             (self.directory / f"{one.name}_enc_privk.pem").write_text(one.encryption_key_pem or "")
         await self.world.operator()
-        await self.world.create(nodes, recoveryThreshold=threshold)
+        await self.world.create(nodes, recoveryThreshold=threshold, **spec)
         await self.world.watch.until("members are asked to open", lambda s: s.status.get("phase") == "AwaitingOpen")
 
-    async def started_and_open(self, *names: str, nodes: int = 3) -> None:
+    async def started_and_open(self, *names: str, nodes: int = 3, **spec: Any) -> None:
         """The same, opened."""
-        await self.start(*names, nodes=nodes)
+        await self.start(*names, nodes=nodes, **spec)
         for name in names:
             await self.as_member(name, "ack")
         await self.open()
@@ -427,3 +428,20 @@ def members_of(watch: NetworkWatch) -> dict[str, Any]:
 async def proposals(at: Workstation) -> list[dict[str, Any]]:
     found: list[dict[str, Any]] = json.loads(await at.done("proposals", "bank", "-o", "json"))
     return found
+
+
+async def test_volumes_whose_ledger_is_signed_with_cose_alone_are_adopted_and_opened(at: Workstation) -> None:
+    world = at.world
+    await at.started_and_open("alice", nodes=1, image="registry.example/ccf-simulator:7.0.22_CoseOnly", ccfVersion=None)
+    await world.delete()
+    await world.watch.until("the end of the network and its pods", lambda s: s.gone and not s.pods)
+    await collect_garbage(world)
+    await create_again(world)
+    await world.watch.until("it can be decided", decidable)
+
+    await at.done("recovery", "adopt", "bank", "--yes", "--reason", "they are ours")
+    await world.members_asked()
+    await at.open()
+    await at.as_member("alice", "submit-share", "--enc-key", at.file("alice_enc_privk.pem"))
+    await world.running(1)
+    assert world.watch.status["service"]["recoveryCount"] == 1

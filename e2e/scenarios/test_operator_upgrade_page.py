@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import subprocess
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
@@ -21,6 +22,23 @@ NewNetwork = Callable[..., Network]
 KNOWN_TO_EARLIER: dict[str, Any] = {"certificates": {}}
 """In place of the curve that scenarios choose: an earlier definition has no such field, and kubectl refuses it."""
 
+BEFORE_VERSIONS, ITS_CCF = "b9af94c4", "7.0.0-dev5"
+"""The commit of an operator that knows one version of CCF, and makes nodes without an interface for joiners."""
+
+
+@pytest.fixture
+def earlier(tmp_path: Path) -> Path:
+    """The checkout that `EARLIER_OPERATOR` names; else that of `BEFORE_VERSIONS`, and with any other CCF this one."""
+    if named := os.environ.get("EARLIER_OPERATOR"):
+        return Path(named)
+    if os.environ.get("CCF_IMAGE") or os.environ.get("CCF_VERSION") not in (None, "", ITS_CCF):
+        return ROOT
+    archive = subprocess.run(["git", "archive", "--prefix=earlier/", BEFORE_VERSIONS], cwd=ROOT, capture_output=True)
+    if archive.returncode != 0:
+        pytest.skip(f"this checkout lacks commit {BEFORE_VERSIONS}: fetch its history, or set EARLIER_OPERATOR")
+    subprocess.run(["tar", "--extract"], cwd=tmp_path, input=archive.stdout, check=True)
+    return tmp_path / "earlier"
+
 
 @pytest.fixture
 def terminal(environment: Environment, setting: Setting, tmp_path: Path) -> Iterator[Terminal]:
@@ -34,13 +52,12 @@ def terminal(environment: Environment, setting: Setting, tmp_path: Path) -> Iter
 @pytest.mark.extended
 @pytest.mark.alone
 def test_the_operator_is_upgraded_in_the_middle_of_a_recovery(
-    network: NewNetwork, environment: Environment, terminal: Terminal
+    network: NewNetwork, environment: Environment, terminal: Terminal, earlier: Path
 ) -> None:
-    """From the checkout that `EARLIER_OPERATOR` names; without one, from itself under another tag."""
     page = Reading("how-to/upgrade-the-operator.md", __file__)
     terminal.run(f"export TAG={environment.operator_image.rpartition(':')[2]}")
     try:
-        install_checkout(environment, Path(os.environ.get("EARLIER_OPERATOR", ROOT)))
+        install_checkout(environment, earlier)
         bank = network(spec=KNOWN_TO_EARLIER).busy()
         bank.kill(*bank.trusted()[:2])
         chosen = bank.wait_for_winner()
@@ -55,10 +72,12 @@ def test_the_operator_is_upgraded_in_the_middle_of_a_recovery(
 
 @pytest.mark.extended
 @pytest.mark.alone
-def test_a_network_of_an_earlier_operator_is_taken_over(network: NewNetwork, environment: Environment) -> None:
+def test_a_network_of_an_earlier_operator_is_taken_over(
+    network: NewNetwork, environment: Environment, earlier: Path
+) -> None:
     """Its nodes stay, a new one joins through them, and what both kinds have written is recovered."""
     try:
-        install_checkout(environment, Path(os.environ.get("EARLIER_OPERATOR", ROOT)))
+        install_checkout(environment, earlier)
         bank = network(spec=KNOWN_TO_EARLIER).busy()
     finally:
         install(environment)

@@ -185,10 +185,10 @@ spec:
                     - Virtual
                     default: Virtual
                   file:
-                    description: 'Refused: the operator owns it.'
+                    description: 'Refused: the application is an argument of `command`: `--enclave-file`.'
                     type: string
                   type:
-                    description: 'Refused: the operator owns it.'
+                    description: 'Refused: it is always Release.'
                     type: string
                 x-kubernetes-validations:
                 - rule: '!has(self.file)'
@@ -893,10 +893,10 @@ spec:
                     - rule: self.matches(r'^[1-9][0-9]*(B|KB|MB|GB)$')
                       message: write a whole number with its unit, B, KB, MB or GB, for example 5MB
                   directory:
-                    description: 'Refused: the operator owns it.'
+                    description: 'Refused: each node writes a generation of its own.'
                     type: string
                   readOnlyDirectories:
-                    description: 'Refused: the operator owns it.'
+                    description: 'Refused: each node writes a generation of its own.'
                     type: array
                     items:
                       type: string
@@ -942,16 +942,16 @@ spec:
                     format: int32
                     default: 3
                   directory:
-                    description: 'Refused: the operator owns it.'
+                    description: 'Refused: each node writes a generation of its own, and backups fetch the primary''s snapshots.'
                     type: string
                   readOnlyDirectory:
-                    description: 'Refused: the operator owns it.'
+                    description: 'Refused: each node writes a generation of its own, and backups fetch the primary''s snapshots.'
                     type: string
                   minTxCount:
-                    description: 'Refused: the operator owns it.'
+                    description: 'Refused: when snapshots are made is said by `snapshots.txCount` and `snapshots.timeInterval`.'
                     type: integer
                   backupFetch:
-                    description: 'Refused: the operator owns it.'
+                    description: 'Refused: each node writes a generation of its own, and backups fetch the primary''s snapshots.'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 x-kubernetes-validations:
@@ -1045,13 +1045,13 @@ spec:
                         - rule: self.matches(r'^[1-9][0-9]*(B|KB|MB|GB)$')
                           message: write a whole number with its unit, B, KB, MB or GB, for example 5MB
                       maxConcurrentStreamsCount:
-                        description: 'Refused: the operator owns it.'
+                        description: 'Refused: it is of HTTP/2, and the interfaces speak HTTP/1.1.'
                         type: integer
                       initialWindowSize:
-                        description: 'Refused: the operator owns it.'
+                        description: 'Refused: it is of HTTP/2, and the interfaces speak HTTP/1.1.'
                         type: string
                       maxFrameSize:
-                        description: 'Refused: the operator owns it.'
+                        description: 'Refused: it is of HTTP/2, and the interfaces speak HTTP/1.1.'
                         type: string
                     x-kubernetes-validations:
                     - rule: '!has(self.maxConcurrentStreamsCount)'
@@ -1061,35 +1061,36 @@ spec:
                     - rule: '!has(self.maxFrameSize)'
                       message: 'leave maxFrameSize out: it is of HTTP/2, and the interfaces speak HTTP/1.1'
                   bindAddress:
-                    description: 'Refused: the operator owns it.'
+                    description: 'Refused: clients, members, joiners and the operator all rely on them.'
                     type: string
                   publishedAddress:
-                    description: 'Refused: the operator owns it.'
+                    description: 'Refused: clients, members, joiners and the operator all rely on them.'
                     type: string
                   protocol:
-                    description: 'Refused: the operator owns it.'
+                    description: 'Refused: clients, members, joiners and the operator all rely on them.'
                     type: string
                   appProtocol:
-                    description: 'Refused: the operator owns it.'
+                    description: 'Refused: clients, members, joiners and the operator all rely on them.'
                     type: string
                   endorsement:
-                    description: 'Refused: the operator owns it.'
+                    description: 'Refused: clients, members, joiners and the operator all rely on them.'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   acceptedEndpoints:
-                    description: 'Refused: the operator owns it.'
+                    description: 'Refused: clients, members, joiners and the operator all rely on them.'
                     type: array
                     items:
                       type: string
                     x-kubernetes-list-type: atomic
                   enabledOperatorFeatures:
-                    description: 'Refused: the operator owns it.'
+                    description: 'Refused: clients, members, joiners and the operator all rely on them.'
                     type: array
                     items:
                       type: string
                     x-kubernetes-list-type: atomic
                   redirections:
-                    description: 'Refused: the operator owns it.'
+                    description: 'Refused: whoever asks any node gets an answer: backups pass on what only the primary can
+                      do.'
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 x-kubernetes-validations:
@@ -1663,32 +1664,39 @@ spec:
                 - Json
                 default: Text
               network:
-                description: 'Refused: the operator owns it.'
+                description: 'Refused: nodes find each other by names and ports that the operator makes; limits of the clients''
+                  interface are in `clientInterface`.'
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               sealingRecovery:
-                description: 'Refused: the operator owns it.'
+                description: 'Refused: the operator chooses what is recovered: nodes that choose by themselves can choose
+                  a ledger that lacks what others have committed.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+              nodeCertificate:
+                description: 'Refused: its keys are in `certificates`, beside those of the service''s.'
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               nodeDataJsonFile:
-                description: 'Refused: the operator owns it.'
+                description: 'Refused: it names the pod.'
                 type: string
               nodeClientInterface:
-                description: 'Refused: the operator owns it.'
+                description: 'Refused: a pod has one network interface.'
                 type: string
               pendingNodeTimeout:
-                description: 'Refused: the operator owns it.'
+                description: 'Refused: nodes that wait for the members ask on, which keeps their place.'
                 type: string
               filesCleanup:
-                description: 'Refused: the operator owns it.'
+                description: 'Refused: what no recovery needs is removed once the ledger is verified: `storage.retention`,
+                  `snapshots.keep`.'
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               outputFiles:
-                description: 'Refused: the operator owns it.'
+                description: 'Refused: they are on the volume, or not needed.'
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               logging:
-                description: 'Refused: the operator owns it.'
+                description: 'Refused: the level is an argument, `logLevel`; the format is `logFormat`.'
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
             required:
@@ -1719,6 +1727,8 @@ spec:
             - rule: '!has(self.sealingRecovery)'
               message: 'leave sealingRecovery out: the operator chooses what is recovered: nodes that choose by themselves
                 can choose a ledger that lacks what others have committed'
+            - rule: '!has(self.nodeCertificate)'
+              message: 'leave nodeCertificate out: its keys are in `certificates`, beside those of the service''s'
             - rule: '!has(self.nodeDataJsonFile)'
               message: 'leave nodeDataJsonFile out: it names the pod'
             - rule: '!has(self.nodeClientInterface)'

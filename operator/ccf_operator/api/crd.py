@@ -198,7 +198,7 @@ def _with_owned_keys(spec: Schema) -> Schema:
         parent = spec
         for outer in parents:
             parent = parent["properties"][outer]
-        field = {"description": "Refused: the operator owns it.", "type": kind, **deepcopy(contents.get(kind, {}))}
+        field = {"description": f"Refused: {why_owned(key)}.", "type": kind, **deepcopy(contents.get(kind, {}))}
         parent["properties"][name] = field
         rule = Rule(f"!has(self.{name})", f"leave {name} out: {why_owned(key)}")
         parent.setdefault("x-kubernetes-validations", []).append(rule.to_schema())

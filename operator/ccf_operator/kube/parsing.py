@@ -46,9 +46,13 @@ _EPOCH = datetime.fromtimestamp(0, UTC)
 _EXPANSION_FAILED = frozenset({"ControllerResizeError", "NodeResizeError"})
 """Conditions of a claim that say why its volume does not grow (Kubernetes 1.31 and later)."""
 
-_NOT_YET_AUTHORIZED = "no relationship found between node"
+_NOT_YET_AUTHORIZED = (
+    "no relationship found between node",
+    "failed to sync configmap cache",
+    "failed to sync secret cache",
+)
 """What a kubelet is told that has heard of a pod before the API server's node authorizer has. Seen in Kubernetes 1.34:
-it tries again after 12 s, and succeeds."""
+it tries again after 12 s, and succeeds. Of a ConfigMap or a Secret it says only that its watch has not begun."""
 
 
 def moment(text: str | None) -> datetime | None:
@@ -286,7 +290,7 @@ def event_view(raw: Mapping[str, Any]) -> EventView | None:
         message=message,
         first_at=first,
         last_at=max(first, last or first),
-        awaits_authorizer=_NOT_YET_AUTHORIZED in message,
+        awaits_authorizer=any(words in message for words in _NOT_YET_AUTHORIZED),
     )
 
 

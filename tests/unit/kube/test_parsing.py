@@ -130,8 +130,15 @@ def test_an_event_without_any_time_says_nothing_and_the_words_are_told_without_w
     assert view.message == "no disk"
 
 
-def test_the_event_of_a_kubelet_that_was_faster_than_its_authorizer_is_known_by_its_words() -> None:
-    said = "failed to fetch PVC from API server: no relationship found between node 'm1' and this object"
+@pytest.mark.parametrize(
+    "said",
+    [
+        "failed to fetch PVC from API server: no relationship found between node 'm1' and this object",
+        'MountVolume.SetUp failed for volume "config" : failed to sync configmap cache: timed out waiting',
+        'MountVolume.SetUp failed for volume "store" : failed to sync secret cache: timed out waiting',
+    ],
+)
+def test_the_event_of_a_kubelet_that_was_faster_than_its_authorizer_is_known_by_its_words(said: str) -> None:
     view = event_view({"metadata": {}, **KUBELET, "note": said})
     assert view is not None
     assert view.awaits_authorizer

@@ -9,7 +9,6 @@ import logging
 import shutil
 import stat
 import time
-from base64 import b64encode
 from pathlib import Path
 from typing import Any
 
@@ -22,6 +21,7 @@ from ccf_operator.model import names
 from contract.sandbox import RunningNode, Sandbox, until
 from contract.services import give_snapshots, newest_snapshot, open_service, snapshots_of, write
 from contract.versions import DEV5, DEV7, FIRST, LATEST, LTS, interfaces
+from integration.operator_member import secret_of
 from simulator import merkle, quote, snapshots
 from simulator.exits import ABORT, NodeExit
 from simulator.versions import Build, LedgerSignMode
@@ -316,10 +316,9 @@ class TestGovernance:
         node = await open_service(sandbox, host=host, network=network, consensus={"max_uncommitted_tx_count": 30})
         to = Recipient(host, node.node.node_id, await node.service_certificate())
         message = AcknowledgeState("n0", member.member_id, "token")
-        keys = {"tls.crt": member.certificate_pem, "tls.key": member.key_pem}
 
         async def secret(_namespace: str, _name: str) -> dict[str, Any]:
-            return {"data": {name: b64encode(text.encode()).decode() for name, text in keys.items()}}
+            return secret_of(member)
 
         async def still_wanted() -> None:
             pass

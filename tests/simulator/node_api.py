@@ -6,6 +6,7 @@ import json
 import re
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from functools import cache
 from typing import Any, NamedTuple
 
 from simulator import file_serving, joining, nodes_table, quote, receipts
@@ -444,10 +445,15 @@ def _routes(node: NodeView, path: str) -> dict[str, _Route]:
     """By method; a literal path comes before one with a parameter."""
     fitting: dict[str, _Route] = {}
     for (verb, declared), endpoint in sorted(_endpoints(node).items(), key=lambda one: "{" in one[0][1]):
-        match = re.fullmatch(re.sub(r"\{(\w+)\}", r"(?P<\1>[^/]+)", declared), path)
+        match = _pattern(declared).fullmatch(path)
         if match is not None:
             fitting.setdefault(verb, _Route(declared, endpoint, match.groupdict()))
     return fitting
+
+
+@cache
+def _pattern(declared: str) -> re.Pattern[str]:
+    return re.compile(re.sub(r"\{(\w+)\}", r"(?P<\1>[^/]+)", declared))
 
 
 def _find(call: Call) -> Endpoint:

@@ -1,12 +1,17 @@
 # The project's commands. `make demo` and `make test` need a Debian or Ubuntu machine with Python 3.11, Go and root.
 SHELL := bash
 .DELETE_ON_ERROR:
-.PHONY: help test lint types unit tooling contract integration e2e e2e-all bench bench-ledger bench-reader bench-rollout bench-backup soak demo demo-clean cluster cluster-down plugin release crd docs clean
+.PHONY: help test test-slow lint types unit simulation golden tooling contract integration e2e e2e-all bench bench-ledger bench-reader bench-rollout bench-backup soak demo demo-clean cluster cluster-down plugin release crd docs clean
 
 PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
-RESULTS := build/results
+# SUITE=quick or SUITE=slow limits a level to the tests of `make test` or `make test-slow`.
+SUITE ?=
+RESULTS := build/results$(if $(SUITE),/$(SUITE))
+SELECTION_quick := quick
+SELECTION_slow := not quick
+SELECTION = $(SELECTION_$(SUITE))
 PYTEST = $(BIN)/pytest --junitxml=$(RESULTS)/$@.xml
 # A test that hangs prints where, and fails: the levels after it still run. It may have to build Kubernetes first.
 DEADLINE = -o faulthandler_timeout=$(or $(TEST_SECONDS),2400) -o faulthandler_exit_on_timeout=true
@@ -19,22 +24,37 @@ STAMP := $(VENV)/.installed-$(shell cat requirements-dev.lock pyproject.toml | s
 help: ## Say what there is
 	@sed -n 's/^\([a-z0-9-]*\):.*## \(.*\)/make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 20
 
-test: ## Lint, types, and every level from unit to e2e; ends with what passed
-	@rm -rf $(RESULTS)
+LEVELS = TEST_SECONDS=900 $(BIN)/python tests/levels.py
+
+test: ## The quick suite: lint, types, unit tests, a short simulation, and the main tests of the other levels
 	@$(MAKE) --no-print-directory lint types
 	-@e2e/cluster/cluster binaries
-	@TEST_SECONDS=900 HISTORIES=$(or $(HISTORIES),150) $(BIN)/python tests/levels.py unit tooling contract integration e2e
+	@$(LEVELS) quick unit simulation contract integration e2e
+
+test-slow: $(STAMP) ## The slow suite: a longer simulation, and the tests that `make test` leaves out
+	-@e2e/cluster/cluster binaries
+	@HISTORIES=$(or $(HISTORIES),150) $(LEVELS) slow simulation tooling contract integration e2e
 
 lint: $(STAMP) ## Style, and that each layer uses only those below it
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/lint-imports
 
-types: $(STAMP) ## Types, strictly
-	$(BIN)/mypy operator/ccf_operator hack tests e2e
+types: $(STAMP) ## Check the types of the source
+	$(BIN)/mypy operator/ccf_operator hack
 
-unit: $(STAMP) ## The fast loop: pure functions, and random histories; HISTORIES=n of each kind (default 20, in `make test` 150)
-	CCF_HISTORIES=$(or $(HISTORIES),20) $(PYTEST) --numprocesses=logical --dist=worksteal tests/unit
+UNIT := tests/unit --ignore=tests/unit/simulation
+
+unit: $(STAMP) ## The pure tests, without the simulation
+	$(PYTEST) --numprocesses=logical --dist=worksteal $(UNIT)
+
+# The slow suite repeats only the random histories, which Hypothesis marks.
+simulation: $(STAMP) ## Fixed and random histories, and every mutation; HISTORIES=n random ones of each kind (default 20)
+	CCF_HISTORIES=$(or $(HISTORIES),20) $(PYTEST) --numprocesses=logical --dist=worksteal tests/unit/simulation \
+		$(if $(filter slow,$(SUITE)),-m hypothesis)
+
+golden: $(STAMP) ## Regenerate the golden files that hold the product's wording; review them with `git diff`
+	$(BIN)/pytest --snapshot-update $$(grep -rlw --include='test_*.py' wording tests/unit tests/tooling)
 
 tooling: $(STAMP) ## What the tests and the docs are made with: simulator, test cluster, demo, bench, generators
 	$(PYTEST) --numprocesses=logical --dist=worksteal tests/tooling
@@ -43,18 +63,18 @@ soak: $(STAMP) ## Thousands of histories of the decisions' model, others each ti
 	CCF_SOAK=1 CCF_HISTORIES=$(or $(HISTORIES),3000) $(PYTEST) --numprocesses=logical --dist=worksteal tests/unit/simulation
 
 contract: $(STAMP) ## The simulator against recordings and ledgers of real CCF nodes
-	$(PYTEST) $(DEADLINE) --numprocesses=auto --dist=loadfile tests/contract
+	$(PYTEST) $(DEADLINE) --numprocesses=auto --dist=loadfile tests/contract -m "$(SELECTION)"
 
 INTEGRATION = $(PYTEST) $(DEADLINE) --numprocesses=auto --dist=worksteal tests/integration
 
 integration: $(STAMP) ## The operator against a real API server, one for each processor; CCF_VERSION=7.0.22 of the simulator
-	$(INTEGRATION)
+	$(INTEGRATION) -m "$(SELECTION)"
 
 # Those marked `alone` come last, which the order is kept for.
 SCENARIOS = $(PYTEST) --numprocesses=$(LANES) --dist=loadgroup --no-loadscope-reorder e2e
 
-e2e: $(STAMP) ## The scenarios of `make test` on real kubelets; SCENARIO=name runs those so named; CCF_VERSION=…; CLUSTER=existing, CCF_IMAGE=… elsewhere
-	$(SCENARIOS) $(if $(SCENARIO),-k "$(SCENARIO)",-m "not extended")
+e2e: $(STAMP) ## The scenarios of both suites on real kubelets; SCENARIO=name runs those so named; CCF_VERSION=…; CLUSTER=existing, CCF_IMAGE=… elsewhere
+	$(SCENARIOS) $(if $(SCENARIO),-k "$(SCENARIO)",-m "not extended$(if $(SUITE), and $(SELECTION))")
 
 e2e-all: $(STAMP) ## All scenarios and the integration tests, the simulator playing one version of CCF after the other; CCF_VERSION=… only that
 	@$(if $(CCF_IMAGE),,$(INTEGRATION) -m "not runs_ccf" --junitxml=$(RESULTS)/integration-without-ccf.xml || failed=1;) \

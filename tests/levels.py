@@ -1,6 +1,7 @@
-"""Runs the levels of tests one after the other and says in one plain line what passed.
+"""Runs the test levels of one suite in order and prints a summary.
 
-Every level runs even if an earlier one failed, so that one run shows all there is to mend. Exit status 1 if any failed.
+Usage: levels.py SUITE LEVEL... Every level runs even if an earlier one failed, so that one run shows every failure.
+The exit status is 1 if any level failed.
 """
 
 from __future__ import annotations
@@ -40,14 +41,14 @@ class Level:
         return f"{self.name:12} {'BROKEN' if self.broken else counts} in {self.seconds:.0f} s{worked}"
 
 
-def run(name: str) -> Level:
-    """Run one level by its make target and read its results."""
-    for report in _reports(name):
+def run(suite: str, name: str) -> Level:
+    """Run the suite's part of one level by its make target, and read the results."""
+    for report in _reports(suite, name):
         report.unlink()
     started, before = time.monotonic(), processor_times(PROCESSORS.read_text())
-    done = subprocess.run(["make", "--no-print-directory", name], check=False)
+    done = subprocess.run(["make", "--no-print-directory", name, f"SUITE={suite}"], check=False)
     worked, idle = (now - then for now, then in zip(processor_times(PROCESSORS.read_text()), before, strict=True))
-    found = read(name, _reports(name), done.returncode, time.monotonic() - started)
+    found = read(name, _reports(suite, name), done.returncode, time.monotonic() - started)
     return replace(found, busy=worked / max(1, worked + idle))
 
 
@@ -57,14 +58,14 @@ def processor_times(stat: str) -> tuple[int, int]:
     return user + nice + system + sum(others[:3]), idle + waiting
 
 
-def _reports(name: str) -> list[Path]:
+def _reports(suite: str, name: str) -> list[Path]:
     """Of the level, and of what runs beside it: `<name>.xml`, `<name>.<part>.xml`."""
-    return [*RESULTS.glob(f"{name}.xml"), *RESULTS.glob(f"{name}.*.xml")]
+    return [*RESULTS.glob(f"{suite}/{name}.xml"), *RESULTS.glob(f"{suite}/{name}.*.xml")]
 
 
 def read(name: str, reports: list[Path], returncode: int, seconds: float) -> Level:
     """The level's counts from its JUnit reports; broken if there is none, or they disagree with the exit status."""
-    if RESULTS / f"{name}.xml" not in reports:
+    if not any(report.name == f"{name}.xml" for report in reports):
         return Level(name, broken=True, seconds=seconds)
     suites = [suite for report in reports for suite in ElementTree.parse(report).getroot().iter("testsuite")]
     count = {key: sum(int(suite.get(key, 0)) for suite in suites) for key in ("tests", "failures", "errors", "skipped")}
@@ -80,9 +81,9 @@ def slowest(suites: Iterable[ElementTree.Element]) -> tuple[tuple[str, float], .
     return tuple(sorted(times, key=lambda one: one[1], reverse=True)[:SLOWEST])
 
 
-def main(names: list[str]) -> int:
+def main(suite: str, names: list[str]) -> int:
     """Run the named levels; 0 if all passed."""
-    levels = [run(name) for name in names]
+    levels = [run(suite, name) for name in names]
     for level in levels:
         print(f"\nslowest of {level.name}:")
         for test, seconds in level.slowest:
@@ -98,4 +99,4 @@ def main(names: list[str]) -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    sys.exit(main(sys.argv[1], sys.argv[2:]))

@@ -21,6 +21,7 @@ STORE = {
 }
 
 
+@pytest.mark.quick
 def test_a_backup_holds_the_last_write_and_comes_back_under_another_name(
     governed: NewNetwork, network: NewNetwork, tmp_path: Path
 ) -> None:

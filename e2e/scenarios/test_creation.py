@@ -18,6 +18,7 @@ from e2e.harness.waiting import eventually, throughout
 NewNetwork = Callable[..., Network]
 
 
+@pytest.mark.quick
 def test_a_manifest_becomes_an_open_service(network: NewNetwork) -> None:
     bank = network()
     bank.create()

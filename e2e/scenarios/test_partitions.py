@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+import pytest
+
 from e2e.harness.consortium import NodeInterface
 from e2e.harness.network import Network
 from e2e.harness.waiting import eventually, throughout
@@ -43,6 +45,7 @@ def test_an_isolated_minority_is_waited_for(network: NewNetwork) -> None:
     _whole_again(bank, before)
 
 
+@pytest.mark.quick
 def test_a_majority_cut_into_pieces_is_suspected_and_never_recovered(network: NewNetwork) -> None:
     bank = network(spec=IMPATIENT).busy()
     before = bank.uids()

@@ -37,6 +37,7 @@ def test_a_dead_minority_destroys_nothing(network: NewNetwork) -> None:
     bank.check_nothing_is_missing()
 
 
+@pytest.mark.quick
 def test_a_majority_killed_in_its_containers_is_recovered(network: NewNetwork) -> None:
     bank = network().busy()
     lagging = next(name for name in bank.trusted() if name != bank.primary())
@@ -94,6 +95,7 @@ def _lose_and_recover(bank: Network, lose: Callable[[], Any], behind: str | None
     bank.check_nothing_is_missing()
 
 
+@pytest.mark.quick
 def test_the_greater_view_wins_though_its_seqno_is_smaller(network: NewNetwork) -> None:
     bank = network().busy()
     branches = kill_with_two_branches(bank)

@@ -18,6 +18,8 @@ from unit.backup.copies import copy, order, store_in
 from unit.ccf.written_service import WrittenService
 from unit.stage.volumes import silent, with_snapshots
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.fixture(scope="module")
 def reader(tmp_path_factory: pytest.TempPathFactory) -> Path:

@@ -11,6 +11,8 @@ import pytest
 from contract.sandbox import FIXTURES, Sandbox, until
 from simulator.exits import ABORT, NodeExit
 
+pytestmark = pytest.mark.quick
+
 LEDGERS = FIXTURES / "ledgers"
 FACTS = {
     f"{group}/{name}": expected

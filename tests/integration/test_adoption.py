@@ -38,6 +38,7 @@ async def test_a_network_deleted_and_created_again_is_recovered_from_its_volumes
     assert {name: after.get(name) for name in before} == before
 
 
+@pytest.mark.quick
 async def test_a_network_that_lost_its_status_while_it_runs_goes_on_by_itself(world: World) -> None:
     operator = await world.operator()
     await world.open()

@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
+import pytest
+
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.gov_api import GovernanceClient
 from integration.world.network_watch import PATIENCE, NetworkWatch
@@ -84,6 +86,7 @@ async def approve(world: World) -> None:
     await world.api.ask("POST", path, body)
 
 
+@pytest.mark.quick
 async def test_after_the_vote_the_shares_are_submitted_again_at_the_new_primary(world: World) -> None:
     winner = await asked(world)
     await vote(world, winner)

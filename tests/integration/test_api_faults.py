@@ -136,6 +136,7 @@ async def test_an_etcd_that_hangs_in_the_middle_is_waited_for(world: World, monk
     assert [past["number"] for past in world.watch.status["history"]] == [1]
 
 
+@pytest.mark.quick
 async def test_writes_that_are_refused_or_answered_into_the_void_happen_once(world: World) -> None:
     """Of every kind of write the first fails: it is refused, or it takes effect and the operator never hears of it."""
     refused: set[str] = set()

@@ -5,11 +5,14 @@ from __future__ import annotations
 import asyncio
 import shutil
 
+import pytest
+
 from integration.world.world import World
 from pages import Reading
 from terminal import Terminal
 
 
+@pytest.mark.quick
 async def test_the_page(world: World, terminal: Terminal) -> None:
     page = Reading("how-to/approve-a-loss.md", __file__)
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 import json
 from typing import Any
 
+import pytest
+
 from ccf_operator.model import labels
 from ccf_operator.model.txid import TxID
 from integration.backups import CHUNKS_OF_10, forget_volumes
@@ -41,6 +43,7 @@ async def verified(world: World, path: str) -> Raw:
     return found
 
 
+@pytest.mark.quick
 async def test_a_backup_is_made_beside_a_node_and_read_back(world: World) -> None:
     await world.operator()
     await world.open(snapshots=CHUNKS_OF_10)
@@ -77,6 +80,7 @@ async def read_again(world: World, path: str, request: str) -> Raw:
     return found
 
 
+@pytest.mark.quick
 async def test_a_tampered_chunk_and_a_tampered_manifest_are_found(world: World) -> None:
     """The chunk is sent again, though the next backup is an incremental one."""
     room = {"accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "1Gi"}}}
@@ -146,6 +150,7 @@ async def create_from_backup(world: World, **restore: Any) -> None:
     await world.api.ask("POST", world.path.rpartition("/")[0], manifest)
 
 
+@pytest.mark.quick
 async def test_a_network_of_which_nothing_is_left_goes_on_from_its_backup(world: World) -> None:
     await world.operator()
     await world.open(snapshots=CHUNKS_OF_10)

@@ -65,6 +65,7 @@ async def test_a_survivor_that_is_slow_is_heard(world: World) -> None:
     assert attempt["candidates"][volume].startswith(("Recovered", "Surpassed"))
 
 
+@pytest.mark.quick
 async def test_nodes_that_hang_are_not_lost(world: World) -> None:
     """A majority that does not answer is a suspicion: nobody may act on it, and it goes with the first answer."""
     await world.operator()
@@ -88,6 +89,7 @@ async def test_nodes_that_hang_are_not_lost(world: World) -> None:
     await world.nothing_is_missing()
 
 
+@pytest.mark.quick
 async def test_a_survivor_whose_address_another_has_taken_is_not_believed(world: World) -> None:
     await world.operator()
     await world.open()

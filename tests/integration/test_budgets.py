@@ -11,6 +11,7 @@ from integration.world.world import World
 pytestmark = pytest.mark.usefixtures("controllers")
 
 
+@pytest.mark.quick
 async def test_one_node_may_be_evicted_while_all_is_well_and_no_other_as_long_as_it_is_gone(world: World) -> None:
     await world.operator()
     await world.open()

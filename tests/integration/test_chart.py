@@ -40,10 +40,12 @@ def _one(documents: list[dict[str, Any]], kind: str) -> dict[str, Any]:
     return found
 
 
+@pytest.mark.quick
 def test_helm_finds_nothing_wrong(helm: Helm) -> None:
     assert "0 chart(s) failed" in helm("lint", "--strict", str(CHART))
 
 
+@pytest.mark.quick
 def test_the_charts_crds_are_the_models_and_are_kept(helm: Helm) -> None:
     rendered = [document for document in _render(helm) if document["kind"] == "CustomResourceDefinition"]
     assert all(one["metadata"]["annotations"]["helm.sh/resource-policy"] == "keep" for one in rendered)
@@ -55,6 +57,7 @@ def test_the_charts_crds_are_the_models_and_are_kept(helm: Helm) -> None:
     assert all(document["kind"] != "CustomResourceDefinition" for document in without)
 
 
+@pytest.mark.quick
 def test_pods_pass_the_restricted_standard(helm: Helm, control_plane: ControlPlane) -> None:
     """Admission by the API server itself, in a namespace that enforces `restricted`."""
     labels_of_namespace = {"pod-security.kubernetes.io/enforce": "restricted"}
@@ -103,6 +106,7 @@ def test_the_operator_is_told_by_what_network_policies_find_its_pods(helm: Helm)
     assert rendered("--set", "networkPolicies.enabled=false")[1:] == (None, ["get", "list", "watch", "delete"])
 
 
+@pytest.mark.quick
 def test_the_values_of_the_first_chart_are_enough(helm: Helm, tmp_path: Path) -> None:
     """`helm upgrade --reuse-values` has those of the chart before in place of a chart's own."""
     chart = shutil.copytree(CHART, tmp_path / "chart")
@@ -112,6 +116,7 @@ def test_the_values_of_the_first_chart_are_enough(helm: Helm, tmp_path: Path) ->
         assert helm(*arguments, str(chart), "--set", switch) == helm(*arguments, str(CHART), "--set", switch)
 
 
+@pytest.mark.quick
 def test_the_chart_installs_upgrades_and_leaves_the_crd_behind(
     helm: Helm, control_plane: ControlPlane, namespace: str
 ) -> None:
@@ -150,6 +155,7 @@ async def operator_gateway(control_plane: ControlPlane) -> AsyncIterator[Gateway
         yield connected
 
 
+@pytest.mark.quick
 async def test_the_operators_rights_suffice_for_all_it_does(
     operator_gateway: Gateway, namespaced_rights: str, create_network: Create
 ) -> None:
@@ -248,6 +254,7 @@ def test_the_operator_has_no_right_it_does_not_need(
     assert done.stdout.strip() == "no"
 
 
+@pytest.mark.quick
 async def test_the_operator_reads_the_secrets_of_its_members_and_no_other(
     operator_gateway: Gateway, namespaced_rights: str, control_plane: ControlPlane, helm: Helm
 ) -> None:
@@ -284,6 +291,7 @@ def test_a_member_without_a_name_is_refused(binaries: Path, tmp_path: Path) -> N
     assert "secret" in done.stderr
 
 
+@pytest.mark.quick
 async def test_rights_end_at_the_watched_namespaces(
     operator_gateway: Gateway, namespaced_rights: str, control_plane: ControlPlane
 ) -> None:

@@ -170,6 +170,7 @@ async def at(
         yield Workstation(world, control_plane, keys, people, given)
 
 
+@pytest.mark.quick
 async def test_from_nothing_to_open_through_a_loss_to_open_again(at: Workstation) -> None:
     await at.start(*NAMES, threshold=2)
     assert "kubectl ccf open bank" in await at.done("status", "bank")
@@ -334,6 +335,7 @@ async def test_a_fork_made_by_hand_is_unmasked(at: Workstation) -> None:
     assert "a fork is offered besides: pod bank-fork" in shown
 
 
+@pytest.mark.quick
 async def test_members_replace_a_dead_node_with_one_command_each(at: Workstation) -> None:
     await at.started_and_open("alice", "bob")
     assert "no node waits" in await at.as_member("alice", "trust")

@@ -29,6 +29,7 @@ def _apply(control_plane: ControlPlane, namespace: str, manifest: dict[str, Any]
     return done.returncode, done.stdout + done.stderr
 
 
+@pytest.mark.quick
 def test_what_a_user_leaves_out_is_filled_in_as_the_models_say(create_network: Create) -> None:
     given = minimal()["spec"]
     answered = create_network(minimal())["spec"]
@@ -173,6 +174,7 @@ def test_a_wrong_manifest_is_refused_with_what_to_write(
     assert says in done.stderr
 
 
+@pytest.mark.quick
 def test_every_key_that_the_operator_owns_is_refused_with_the_reason(control_plane: ControlPlane) -> None:
     values = {"object": {"some": {"thing": 1}}, "array": ["/old"], "string": "/new", "integer": 1}
     manifest, reasons = minimal(), []
@@ -268,6 +270,7 @@ def _say_that_there_is_a_service(control_plane: ControlPlane, namespace: str) ->
     assert done.returncode == 0, done.stderr
 
 
+@pytest.mark.quick
 def test_the_rest_can_be_changed(control_plane: ControlPlane, namespace: str) -> None:
     assert _apply(control_plane, namespace, minimal())[0] == 0
     changed = minimal(nodes=5, image="registry.example/ccf-app:7.0.1", storage={"size": "20Gi"}, logLevel="Debug")
@@ -311,6 +314,7 @@ async def test_applying_again_after_the_operator_has_written_changes_nothing(
     assert after["metadata"]["resourceVersion"] == written["metadata"]["resourceVersion"]
 
 
+@pytest.mark.quick
 async def test_scale_reads_and_sets_nodes(
     control_plane: ControlPlane, namespace: str, gateway: Gateway, create_network: Create
 ) -> None:
@@ -359,6 +363,7 @@ def _full(model: type[BaseModel]) -> dict[str, Any]:
     return full
 
 
+@pytest.mark.quick
 async def test_a_status_with_every_field_comes_back_as_written(
     namespace: str, gateway: Gateway, create_network: Create
 ) -> None:
@@ -384,6 +389,7 @@ async def test_a_fresh_status_with_its_nulls_is_taken_too(
     assert NetworkStatus.model_validate(answer["status"]) == NetworkStatus()
 
 
+@pytest.mark.quick
 async def test_the_columns_say_how_it_is(
     control_plane: ControlPlane, namespace: str, gateway: Gateway, create_network: Create
 ) -> None:
@@ -408,6 +414,7 @@ async def test_the_columns_say_how_it_is(
     assert wide[1].rstrip().endswith("One node ended.")
 
 
+@pytest.mark.quick
 async def test_who_deletes_all_of_a_namespace_keeps_the_networks(
     control_plane: ControlPlane, namespace: str, gateway: Gateway, create_network: Create
 ) -> None:
@@ -420,6 +427,7 @@ async def test_who_deletes_all_of_a_namespace_keeps_the_networks(
 
 
 @pytest.mark.parametrize("example", sorted((REPOSITORY / "examples").glob("*.yaml")), ids=lambda path: path.name)
+@pytest.mark.quick
 def test_the_examples_are_taken(control_plane: ControlPlane, namespace: str, example: Path) -> None:
     done = control_plane.kubectl("apply", "--namespace", namespace, "-o", "json", "-f", str(example))
     assert done.returncode == 0, done.stderr

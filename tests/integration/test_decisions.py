@@ -54,6 +54,7 @@ def test_what_makes_no_sense_is_refused(control_plane: ControlPlane, namespace: 
     assert said in done.stderr
 
 
+@pytest.mark.quick
 def test_a_decision_cannot_be_changed(control_plane: ControlPlane, namespace: str) -> None:
     assert _create(control_plane, namespace, decision()).returncode == 0
     patch = '{"spec":{"action":"Abort"}}'
@@ -62,6 +63,7 @@ def test_a_decision_cannot_be_changed(control_plane: ControlPlane, namespace: st
     assert "create another CCFRecoveryDecision" in done.stderr
 
 
+@pytest.mark.quick
 async def test_an_answer_goes_to_the_very_object_and_changes_nothing_else(
     gateway: Gateway, control_plane: ControlPlane, namespace: str
 ) -> None:

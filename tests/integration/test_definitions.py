@@ -167,6 +167,7 @@ async def test_definitions_that_come_late_are_taken_up(
     await first_pod(gateway, namespace)
 
 
+@pytest.mark.quick
 async def test_nothing_is_done_on_an_old_definition_and_the_field_is_named(
     all_kinds: None, plane: ControlPlane, gateway: Gateway, namespace: str, tmp_path: Path
 ) -> None:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 
+import pytest
+
 from ccf_operator.model import labels
 from integration.world.proxy import Call
 from integration.world.world import World
@@ -26,6 +28,7 @@ async def test_a_pod_whose_end_nobody_can_tell_holds_no_network(world: World) ->
     assert await _held(world) == []
 
 
+@pytest.mark.quick
 async def test_a_network_deleted_in_the_middle_of_a_recovery_goes(world: World) -> None:
     await world.operator()
     await world.open()

@@ -6,6 +6,8 @@ import asyncio
 from collections.abc import Callable
 from contextlib import aclosing
 
+import pytest
+
 from integration.world.api import Raw
 from integration.world.proxy import Call
 from integration.world.world import World
@@ -14,6 +16,7 @@ AT_ONCE = 30.0
 """Seconds: far less than until the next pass that nothing has woken."""
 
 
+@pytest.mark.quick
 async def test_what_others_change_or_delete_is_as_it_was(world: World) -> None:
     await world.operator()
     await world.open(nodes=1)

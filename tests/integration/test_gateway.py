@@ -76,6 +76,7 @@ async def _uid_of_pod(gateway: Gateway, namespace: str, name: str = "bank-11111-
     return uid
 
 
+@pytest.mark.quick
 async def test_create_makes_an_object_once_and_leaves_what_exists(gateway: Gateway, namespace: str) -> None:
     assert await gateway.create(_config_map(namespace, a="1")) == "created"
     assert await gateway.create(_config_map(namespace, a="2")) == "exists"
@@ -89,12 +90,14 @@ async def test_of_many_creates_at_once_one_makes_the_object(gateway: Gateway, na
     assert sorted(results) == ["created"] + ["exists"] * 7
 
 
+@pytest.mark.quick
 async def test_create_refuses_a_name_that_another_owner_has(gateway: Gateway, namespace: str) -> None:
     await gateway.create(_config_map(namespace, OTHER_UID, a="1"))
     with pytest.raises(NameTaken, match="ConfigMap bank-1 exists and does not belong to this network"):
         await gateway.create(_config_map(namespace, UID, a="1"))
 
 
+@pytest.mark.quick
 async def test_create_refuses_a_claim_of_an_earlier_network(gateway: Gateway, namespace: str) -> None:
     await gateway.create(_claim(namespace, OTHER_UID))
     with pytest.raises(NameTaken):
@@ -117,6 +120,7 @@ async def test_apply_again_keeps_the_resource_version(gateway: Gateway, namespac
     assert third["data"] == {"b": "2"}
 
 
+@pytest.mark.quick
 async def test_apply_takes_nothing_back_that_was_written_since_it_was_confirmed(
     gateway: Gateway, namespace: str
 ) -> None:
@@ -152,6 +156,7 @@ async def test_apply_refuses_a_name_that_another_owner_has(gateway: Gateway, nam
     assert found["data"] == {"a": "1"}
 
 
+@pytest.mark.quick
 async def test_a_pod_is_deleted_by_its_uid_only(gateway: Gateway, namespace: str) -> None:
     await gateway.create(_pod(namespace))
     assert await gateway.delete_pod(namespace, "bank-11111-0", OTHER_UID) is Outcome.REPLACED
@@ -160,6 +165,7 @@ async def test_a_pod_is_deleted_by_its_uid_only(gateway: Gateway, namespace: str
     assert await gateway.delete_pod(namespace, "bank-11111-0", uid) is Outcome.GONE
 
 
+@pytest.mark.quick
 async def test_a_finalizer_keeps_the_pod_until_it_is_removed_and_others_stay(gateway: Gateway, namespace: str) -> None:
     await gateway.create(_pod(namespace, finalizers=("example.com/first", labels.POD_FINALIZER)))
     uid = await _uid_of_pod(gateway, namespace)
@@ -190,6 +196,7 @@ async def test_labels_are_set_and_removed_by_uid(gateway: Gateway, namespace: st
     assert await gateway.patch_labels(namespace, "bank-none", uid, change) is Outcome.GONE
 
 
+@pytest.mark.quick
 async def test_a_claim_is_annotated_by_uid_and_at_the_version_that_was_seen(gateway: Gateway, namespace: str) -> None:
     await gateway.create(_claim(namespace))
     claim = await gateway.get_claim(namespace, "bank-ledger-0")
@@ -217,6 +224,7 @@ async def test_lists_hold_what_bears_the_networks_label(gateway: Gateway, namesp
     assert await gateway.list_pods(namespace, "mint") == []
 
 
+@pytest.mark.quick
 async def test_a_status_is_written_only_at_the_version_that_was_read(
     gateway: Gateway, namespace: str, create_network: Create
 ) -> None:
@@ -265,6 +273,7 @@ async def test_the_networks_finalizer_is_put_on_and_taken_off(
     assert await gateway.add_network_finalizer(namespace, "bank", uid) is Outcome.GONE
 
 
+@pytest.mark.quick
 async def test_an_event_with_a_key_is_published_once(
     gateway: Gateway, control_plane: ControlPlane, namespace: str, create_network: Create
 ) -> None:

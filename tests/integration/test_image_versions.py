@@ -51,6 +51,7 @@ async def test_a_field_of_7_0_does_not_keep_a_network_of_6_0_from_being_recovere
     await world.nothing_is_missing()
 
 
+@pytest.mark.quick
 async def test_an_older_release_recovers_no_ledger_until_somebody_allows_it(world: World) -> None:
     await world.operator()
     await world.open(ccfVersion=None, image="registry.example/ccf-simulator:7.0.22")

@@ -80,6 +80,7 @@ def service(certificate: str, nodes: list[str]) -> NetworkStatus:
     )
 
 
+@pytest.mark.quick
 async def test_what_is_published_of_the_service_is_never_taken_back(
     gateway: Gateway, namespace: str, create_network: Create
 ) -> None:
@@ -134,6 +135,7 @@ async def test_the_budget_of_a_recovery_goes_with_it(gateway: Gateway, namespace
     assert await gateway.find("policy/v1", "PodDisruptionBudget", namespace, "bank-recovery") is None
 
 
+@pytest.mark.quick
 async def test_what_a_claim_says_of_its_ledger_is_never_taken_back(
     gateway: Gateway, namespace: str, create_network: Create
 ) -> None:

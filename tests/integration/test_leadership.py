@@ -30,6 +30,7 @@ Start = Callable[[str], OperatorProcess]
     ("holder", "unchanged_for", "allowed"),
     [("", 0, True), ("me", 0, True), ("other", 0, False), ("other", DURATION - 0.1, False), ("other", DURATION, True)],
 )
+@pytest.mark.quick
 def test_who_may_take_the_lease(holder: str, unchanged_for: float, allowed: bool) -> None:
     assert may_take(holder, "me", unchanged_for) is allowed
 

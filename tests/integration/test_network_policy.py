@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+import pytest
+
 from ccf_operator.controller.executor import Executor, Failure
 from ccf_operator.controller.observer import Observer
 from ccf_operator.controller.operator_member import OperatorMember
@@ -32,6 +34,7 @@ async def found(gateway: Gateway, namespace: str) -> dict[str, Any] | None:
     return await gateway.find("networking.k8s.io/v1", "NetworkPolicy", namespace, "bank-access")
 
 
+@pytest.mark.quick
 async def test_it_is_made_with_the_network_as_its_owner_and_removed_where_it_is_switched_off(
     gateway: Gateway, namespace: str, create_network: Create
 ) -> None:

@@ -28,6 +28,7 @@ def running(operator_kubeconfig: Path, namespace: str, tmp_path: Path) -> Iterat
         yield started
 
 
+@pytest.mark.quick
 async def test_a_manifest_becomes_everything_a_network_needs(
     running: OperatorProcess, gateway: Gateway, namespace: str, create_network: Create
 ) -> None:
@@ -71,6 +72,7 @@ async def test_nothing_of_ours_is_on_the_object_but_one_finalizer(
     assert not network["metadata"].get("labels")
 
 
+@pytest.mark.quick
 async def test_the_same_manifest_again_changes_nothing(
     running: OperatorProcess, gateway: Gateway, namespace: str, create_network: Create, control_plane: ControlPlane
 ) -> None:
@@ -96,6 +98,7 @@ def _of_the_user(network: Raw) -> Raw:
     return {**network, "metadata": metadata, "status": None}
 
 
+@pytest.mark.quick
 async def test_what_is_missing_is_said_and_its_coming_is_noticed(
     running: OperatorProcess, gateway: Gateway, namespace: str, create_network: Create
 ) -> None:
@@ -115,6 +118,7 @@ async def test_what_is_missing_is_said_and_its_coming_is_noticed(
     assert await first_pod(gateway, namespace)
 
 
+@pytest.mark.quick
 async def test_a_killed_operator_goes_on_and_makes_nothing_twice(
     operator_kubeconfig: Path, gateway: Gateway, namespace: str, create_network: Create, tmp_path: Path
 ) -> None:
@@ -131,6 +135,7 @@ async def test_a_killed_operator_goes_on_and_makes_nothing_twice(
     assert len(claims) == 1
 
 
+@pytest.mark.quick
 async def test_deletion_takes_everything_but_the_volumes(
     running: OperatorProcess, gateway: Gateway, namespace: str, create_network: Create, control_plane: ControlPlane
 ) -> None:
@@ -194,6 +199,7 @@ async def test_a_name_that_is_taken_is_left_to_its_owner(
     await until("our Service once the name is free", ours)
 
 
+@pytest.mark.quick
 async def test_it_says_that_it_is_well_and_ends_when_asked(
     running: OperatorProcess, gateway: Gateway, namespace: str, create_network: Create
 ) -> None:

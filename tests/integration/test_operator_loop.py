@@ -70,6 +70,7 @@ async def adopted(gateway: Gateway, network: Raw) -> Raw:
     return found
 
 
+@pytest.mark.quick
 async def test_the_finalizer_comes_before_anything_else(
     gateway: Gateway, namespace: str, create_network: Create
 ) -> None:
@@ -84,6 +85,7 @@ async def test_the_finalizer_comes_before_anything_else(
     assert await claims(gateway, namespace) == []
 
 
+@pytest.mark.quick
 async def test_nothing_is_done_when_someone_else_has_written_meanwhile(
     gateway: Gateway, namespace: str, create_network: Create, control_plane: ControlPlane
 ) -> None:
@@ -146,6 +148,7 @@ async def test_what_has_not_changed_is_not_written(gateway: Gateway, namespace: 
     assert await gateway.get_network(namespace, "bank") == before
 
 
+@pytest.mark.quick
 async def test_an_effect_that_fails_does_not_stop_the_others_and_is_told_once(
     gateway: Gateway, namespace: str, create_network: Create, control_plane: ControlPlane
 ) -> None:
@@ -162,6 +165,7 @@ async def test_an_effect_that_fails_does_not_stop_the_others_and_is_told_once(
     assert sorted(event["note"].partition(":")[0] for event in told) == ["ApplyIdentity", "CreateNode"]
 
 
+@pytest.mark.quick
 async def test_a_status_that_is_changed_on_its_way_licenses_nothing_and_is_named(
     gateway: Gateway, namespace: str, create_network: Create, control_plane: ControlPlane
 ) -> None:
@@ -277,6 +281,7 @@ async def test_nodes_that_run_or_may_run_on_are_asked_and_as_whom_they_are_known
     assert set(observation.pods) == set(ids)
 
 
+@pytest.mark.quick
 async def test_what_may_not_be_read_is_unknown_not_absent(
     gateway: Gateway, namespace: str, create_network: Create, control_plane: ControlPlane
 ) -> None:

@@ -9,6 +9,8 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from ccf_operator.api.operator_member_status import OperatorMemberStatus
 from ccf_operator.api.required_action import Actor
 from ccf_operator.api.service_status import ServiceStatus
@@ -46,6 +48,7 @@ def has(nodes: int) -> Callable[[NetworkWatch], bool]:
     return lambda watch: len(watch.nodes()) == nodes
 
 
+@pytest.mark.quick
 async def test_a_lost_minority_is_replaced_without_a_person(governed: World) -> None:
     world = governed
     await world.operator()
@@ -64,6 +67,7 @@ async def test_a_lost_minority_is_replaced_without_a_person(governed: World) -> 
     assert "".join(key.splitlines()[1:3]) not in json.dumps(world.watch.versions)
 
 
+@pytest.mark.quick
 async def test_the_number_of_nodes_follows_the_spec_without_a_person(governed: World) -> None:
     world = governed
     await world.operator()
@@ -103,6 +107,7 @@ async def test_it_proposes_snapshots_when_it_is_time(governed: World) -> None:
     await until("the snapshot is made", is_made)
 
 
+@pytest.mark.quick
 async def test_it_proposes_the_opening_of_what_was_recovered_and_members_vote(governed: World) -> None:
     world = governed
     await world.operator()

@@ -5,12 +5,15 @@ from __future__ import annotations
 from functools import partial
 from typing import Any
 
+import pytest
+
 from ccf_operator.model import labels
 from integration.world.api import Raw
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import NETWORK, World
 
 
+@pytest.mark.quick
 async def test_an_old_status_put_back_after_a_recovery_loses_nothing(world: World) -> None:
     """Open, kill two, recover, write, put the status from before back, start a recovery."""
     await world.operator()

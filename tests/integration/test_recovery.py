@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import pytest
+
 from integration.world.audit import pods_made_twice
 from integration.world.world import World
 
 
+@pytest.mark.quick
 async def test_a_network_that_lost_its_majority_comes_back_with_all_that_was_committed(world: World) -> None:
     await world.operator()
     await world.open()
@@ -23,6 +26,7 @@ async def test_a_network_that_lost_its_majority_comes_back_with_all_that_was_com
     assert pods_made_twice(world.watch) == []
 
 
+@pytest.mark.quick
 async def test_the_ledgers_of_the_lost_service_are_not_touched(world: World) -> None:
     await world.operator()
     await world.open()

@@ -248,6 +248,7 @@ async def test_ready_counts_nodes_that_get_traffic_not_those_that_were_to_get_it
 
 
 @pytest.mark.usefixtures("controllers")
+@pytest.mark.quick
 async def test_a_quota_is_named_and_what_it_keeps_away_is_called_neither_gone_nor_lost(world: World) -> None:
     await limit(world, persistentvolumeclaims=1, pods=1)
     await world.operator()

@@ -47,6 +47,7 @@ async def replace_all(world: World, image: str) -> int:
     return written
 
 
+@pytest.mark.quick
 async def test_three_nodes_are_upgraded_under_writes_and_nobody_is_asked(governed: World) -> None:
     world = governed
     await world.open(

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
 from ccf_operator.model import names
 from integration.backups import CHUNKS_OF_10
 from integration.ledger_checks import verified
@@ -19,6 +21,7 @@ def ledgers_intact(watch: NetworkWatch) -> dict[str, Any]:
     return dict(found)
 
 
+@pytest.mark.quick
 async def test_every_volume_is_verified_and_what_rots_is_found(world: World) -> None:
     await world.operator()
     await world.open(snapshots=CHUNKS_OF_10, storage=OFTEN)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import shutil
 
+import pytest
+
 from ccf_operator.ccf.ledger.snapshots import complete_snapshots
 from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.version import CCFVersion
@@ -92,6 +94,7 @@ async def test_the_choice_waits_for_the_comparison_beside_the_replay(world: Worl
     await has_all(world)
 
 
+@pytest.mark.quick
 async def test_new_volumes_join_a_service_that_was_recovered_from_a_snapshot(world: World) -> None:
     """Its winner refuses whoever starts before that, so they are sent what came before."""
     await world.operator()

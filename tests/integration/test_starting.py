@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 
+import pytest
+
 from ccf_operator.model.cancellation import cancel_and_wait
 from integration.crashes import DiesAtSteps
 from integration.world.api import Raw
@@ -61,6 +63,7 @@ async def check_it_was_a_drill(world: World) -> None:
     assert not any(node.get("ended") for node in first["nodes"])
 
 
+@pytest.mark.quick
 async def test_a_drill_loses_nothing_and_its_token_is_used_up(world: World) -> None:
     await world.operator()
     await world.open()

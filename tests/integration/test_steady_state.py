@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from itertools import takewhile
 
+import pytest
+
 from integration.steady_state import rested
 from integration.world import impostors
 from integration.world.world import World
@@ -12,6 +14,7 @@ NOTICED = 30.0
 """Seconds within which a change is seen: far less than until the next pass that nothing has woken."""
 
 
+@pytest.mark.quick
 async def test_a_network_at_rest_costs_no_request_and_whatever_changes_is_noticed(world: World) -> None:
     operator = await world.operator()
     await world.open()

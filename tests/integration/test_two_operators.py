@@ -22,6 +22,7 @@ REFUSED_AS_CLAIMED = {ExitCode.CLAIMED, ExitCode.OUTDATED}
 """How `stage` ends on a generation that has its claim, by whether newer ones have followed on the volume."""
 
 
+@pytest.mark.quick
 async def test_whoever_loses_the_swap_stops(world: World) -> None:
     """Both want to write each status at the same moment, from the beginning to the end of a recovery."""
     together = Rendezvous()

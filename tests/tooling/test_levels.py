@@ -2,18 +2,11 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
-
 import levels
 
 REPORT = """<testsuites><testsuite name="pytest" tests="3" failures="{failures}" errors="0" skipped="1">
 <testcase name="quick" time="0.1"/><testcase name="slow" time="9.5"/><testcase name="middling" time="2"/>
 </testsuite></testsuites>"""
-
-
-@pytest.fixture(autouse=True)
-def _results(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(levels, "RESULTS", tmp_path)
 
 
 def report(directory: Path, failures: int = 0) -> list[Path]:

@@ -44,9 +44,9 @@ USE = Action.USE_VERSION
         ("7.0.22", "6.0.20", refused(Refusal.TOO_OLD_TO_UPGRADE, USE, "6.0.28")),
         ("6.0.28", "5.0.9", refused(Refusal.TOO_OLD_TO_UPGRADE)),
         ("7.0.22", "5.0.9", refused(Refusal.SKIPS_MAJOR)),
-        ("8.0.0", "7.0.5", refused(Refusal.UNSUPPORTED_VERSION, USE, "7.0.22")),
-        ("8.0.0", "7.0.22", refused(Refusal.UNSUPPORTED_VERSION)),
-        ("8.0.0", "6.0.28", refused(Refusal.UNSUPPORTED_VERSION, USE, "7.0.22")),
+        ("8.0.0", "7.0.5", refused(Refusal.UNSUPPORTED_VERSION, USE, "7.0.24")),
+        ("8.0.0", "7.0.24", refused(Refusal.UNSUPPORTED_VERSION)),
+        ("8.0.0", "6.0.28", refused(Refusal.UNSUPPORTED_VERSION, USE, "7.0.24")),
         ("8.0.0", "6.0.3", refused(Refusal.UNSUPPORTED_VERSION, USE, "6.0.28")),
     ],
 )
@@ -119,7 +119,7 @@ def test_from_which_snapshot_nodes_of_the_next_major_version_start(
 
 
 def test_the_steps_lead_from_the_oldest_release_to_the_newest() -> None:
-    at, wanted, passed = CCFVersion.parse("6.0.0"), CCFVersion.parse("7.0.22"), []
+    at, wanted, passed = CCFVersion.parse("6.0.0"), CCFVersion.parse("7.0.24"), []
     while (refusal := refused_candidate(wanted, at)) is not None:
         assert refusal.next is not None
         assert refusal.next.version is not None

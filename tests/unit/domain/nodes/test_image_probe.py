@@ -204,7 +204,7 @@ def test_a_pinned_image_is_known_under_each_of_its_names() -> None:
 
 def test_a_version_that_came_after_the_operator_is_said_to_be() -> None:
     ctx = after_pass(unborn(asked()), probe(ended_container(0)), ProbeOutput("ccf-7.9.0"))
-    assert [(e.reason, "treated as 7.0.22" in e.message) for e in ctx.status.pending_events] == [("NewerVersion", True)]
+    assert [(e.reason, "treated as 7.0.24" in e.message) for e in ctx.status.pending_events] == [("NewerVersion", True)]
 
 
 def with_joiner() -> NetworkStatus:

@@ -222,7 +222,11 @@ async def test_from_nothing_to_open_through_a_loss_to_open_again(at: Workstation
         "submit-share", "bank", *at.keys("alice"), "--enc-key", at.file("alice_enc_privk.pem"), "--yes"
     )
     assert (early.code, "kubectl ccf open bank" in early.err) == (Exit.NOT_NOW, True)
-    shown = await at.as_member("alice", "open", "--known-service", str(known))
+    recovered = at.world.watch.attempt["winner"]["txID"]
+    other_branch = f"1.{recovered.partition('.')[2]}"  # sorts before the recovered TxID
+    unsafe = await at.ccf("open", "bank", *at.keys("alice"), "--known-txid", other_branch, "--yes")
+    assert (unsafe.code, await proposals(at)) == (Exit.UNSAFE, [])
+    shown = await at.as_member("alice", "open", "--known-service", str(known), "--known-txid", recovered)
     assert at.world.watch.attempt["winner"]["txID"] in shown
     assert "your own file" in shown
     await at.elsewhere("carol", "open", "--known-service", str(known))
@@ -233,7 +237,7 @@ async def test_from_nothing_to_open_through_a_loss_to_open_again(at: Workstation
     shares = members_of(at.world.watch)["shares"]
     assert (shares["submitted"], shares["threshold"], shares["reportedBy"]) == (1, 2, ["carol"])
     assert "1 of 2 are in, as members' plugins reported: carol" in " ".join((await at.done("status", "bank")).split())
-    await at.elsewhere("alice", "submit-share", "--enc-key", at.file("alice_enc_privk.pem"))
+    await at.elsewhere("alice", "submit-share", "--enc-key", at.file("alice_enc_privk.pem"), "--known-txid", recovered)
     await at.world.running()
     assert "governance" not in at.world.watch.status, "nothing is awaited of members any more"
     document = json.loads(await at.done("status", "bank", "-o", "json"))

@@ -103,8 +103,8 @@ KnownTxID = Annotated[
     typer.Option(
         "--known-txid",
         metavar="TXID",
-        help="A TxID that you know was committed before the recovery (from a receipt, say): what is offered must reach "
-        "it.",
+        help="A TxID that you know was committed, for example from a receipt. The command fails unless the node shows "
+        "that its ledger contains this transaction.",
         rich_help_panel=_SERVICE,
     ),
 ]

@@ -107,15 +107,15 @@ def check(
     node_answers: Mapping[str, NodeAnswers],
     known: KnownService = NOTHING,
 ) -> list[Check]:
-    """Whether `node` offers what the operator says and what the member knows, and nothing else is offered."""
+    """Whether `node` offers what the operator says and what the member knows, and nothing else is offered.
+
+    The known TxID needs a query to the node, so `cli.known_transaction` checks it."""
     answers = node_answers[node]
     checks = [_is_the_operators(network, node, answers), _has_the_key(expected, answers)]
     if expected.recovered_from is not None:
         checks += _recovered(network, expected, answers)
     if known.service is not None:
         checks.append(_is_known(expected, answers, known.service))
-    if known.tx_id is not None and expected.recovered_from is not None:
-        checks.append(_reaches(answers, known.tx_id))
     checks.append(_its_nodes(network, answers))
     checks += _others(network, expected, node, node_answers)
     return checks
@@ -206,17 +206,6 @@ def _is_known(expected: Expected, answers: NodeAnswers, known: str) -> Check:
     return Check(
         ServiceFinding.BAD, f"your own file has another service: key {key[:8]}…, this one {what} {offered or 'none'}"
     )
-
-
-def _reaches(answers: NodeAnswers, known: TxID) -> Check:
-    created = answers.network.create_tx_id if answers.network is not None else None
-    try:
-        recovered = recovered_tx_id(created) if created is not None else None
-    except ValueError:
-        recovered = None
-    if recovered is not None and recovered >= known:
-        return Check(ServiceFinding.GOOD, f"it was recovered up to {recovered}, not below {known}, which you know of")
-    return Check(ServiceFinding.BAD, f"it was recovered up to {recovered or 'nothing'} only, and you know of {known}")
 
 
 def _its_nodes(network: Network, answers: NodeAnswers) -> Check:

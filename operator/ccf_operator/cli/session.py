@@ -17,6 +17,7 @@ from ccf_operator.ccf.pinned_tls import EndorsedPeer, NotEndorsed, NotTheNode, P
 from ccf_operator.ccf.response_parsing import Unreadable
 from ccf_operator.cli.connectivity import NoRoute, Route, Routes, routes
 from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.known_transaction import check_known_transaction
 from ccf_operator.cli.kubectl import Kubectl
 from ccf_operator.cli.network import Network, Pod, load, with_pod
 from ccf_operator.cli.node_queries import ask_nodes
@@ -145,6 +146,8 @@ async def connect_session(
     pod = _choose(network, node_answers, node)
     checks = tuple(check(network, expected, pod.name, node_answers, known))
     async with await _client(open_ways, pod, expected, node_answers[pod.name]) as client:
+        if known.tx_id is not None:
+            checks += (await check_known_transaction(client, expected, node_answers[pod.name], known.tx_id),)
         yield Session(network, expected, pod.name, node_answers, checks, client)
 
 

@@ -10,7 +10,6 @@ from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.service import Check, KnownService, ServiceFinding, check, expected_service
 from ccf_operator.model.identity import key_fingerprint
-from ccf_operator.model.txid import TxID
 from members import generate_operator_member
 from unit.cli import phases
 from unit.cli.phases import ObservedNetwork, observe
@@ -187,15 +186,3 @@ def test_members_are_shown_what_a_person_has_approved_to_be_missing() -> None:
     found = doubts(check(observed.network, expected_service(observed.network), node, observed.node_answers))
     assert loss
     assert found == [f"a person approved what may be missing: {one}" for one in loss]
-
-
-@pytest.mark.parametrize(("committed", "all_is_well"), [("2.1204", True), ("2.1205", False), ("3.1", False)])
-def test_a_ledger_that_ends_before_what_the_member_knows_of_is_refused(committed: str, all_is_well: bool) -> None:
-    observed = observe(phases.awaiting_members())
-    node, known = winner_of(observed), KnownService(tx_id=TxID.parse(committed))
-    found = check(observed.network, expected_service(observed.network), node, observed.node_answers, known)
-    [about] = [one for one in found if f"{committed}" in one.what and "you know of" in one.what]
-    assert about.finding is (ServiceFinding.GOOD if all_is_well else ServiceFinding.BAD)
-    silent = {node: forged(observed, create_tx_id=None)}
-    found = check(observed.network, expected_service(observed.network), node, silent, known)
-    assert "it was recovered up to nothing only" in " ".join(one.what for one in found)

@@ -43,6 +43,7 @@ from ccf_operator.ccf.governance.actions import (
 )
 from ccf_operator.ccf.governance.messages import NO, YES, Action, Message, Request
 from ccf_operator.ccf.governance.signing import sign1
+from ccf_operator.ccf.response_parsing import Unreadable, as_object, required
 from ccf_operator.ccf.states import TransactionStatus, VotingState
 from ccf_operator.ccf.versions import GOVERNANCE_API
 
@@ -318,12 +319,16 @@ class GovernanceClient:
         if status != TransactionStatus.COMMITTED:
             raise NotCommitted(f"transaction {transaction_id} is {status}")
 
+    async def transaction_status(self, transaction_id: str) -> str:
+        """Return the status that `/node/tx` reports. Raises GovernanceError and Unreadable."""
+        answer = await self._ask("GET", "/node/tx", params={"transaction_id": transaction_id})
+        return required(as_object(answer.body), "status", str)
+
     async def _transaction_status(self, transaction_id: str) -> str:
         try:
-            answer = await self._ask("GET", "/node/tx", params={"transaction_id": transaction_id})
-        except GovernanceError as error:
+            return await self.transaction_status(transaction_id)
+        except (GovernanceError, Unreadable) as error:
             return f"not known ({error})"
-        return str(answer.body["status"])
 
     def _created_at(self) -> int:
         return int(self._now())

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -155,18 +156,20 @@ async def _prepare(
         return
     confirmation.show_request(out, made, certificate.member_id)
     unsigned = UnsignedMessage(name, service.node, certificate, made.title, made.request, made.then)
-    files = _save(out, unsigned, preparing.out)
+    files = _save(out, unsigned, preparing.out, service)
     if form is not Format.TEXT:
         write({"network": name, "member": certificate.member_id, **files}, form)
 
 
-def _save(out: Console, unsigned: UnsignedMessage, file: Path) -> dict[str, Any]:
+def _save(out: Console, unsigned: UnsignedMessage, file: Path, service: ServiceOptions) -> dict[str, Any]:
     """Write what is to be signed, and say how; the same for programs."""
     to_be_signed = unsigned.save(file)
     out.print(Text.assemble("written: ", (str(file), "command"), ", to be signed: ", (str(to_be_signed), "command")))
     out.print(f"Sign the second with ECDSA and {unsigned.digest_name}, and finish; with a key file, for instance:")
     out.print(f"  openssl dgst -{unsigned.digest_name} -sign KEY -out {file}.sig {to_be_signed}", soft_wrap=True)
-    out.print(f"  kubectl ccf finish {unsigned.network} {file} --signature {file}.sig", soft_wrap=True)
+    checks = {"--known-service": service.known_service, "--known-txid": service.known_txid}
+    flags = "".join(f" {flag} {shlex.quote(str(value))}" for flag, value in checks.items() if value is not None)
+    out.print(f"  kubectl ccf finish {unsigned.network} {file} --signature {file}.sig{flags}", soft_wrap=True)
     if unsigned.is_secret:
         out.print("Both hold your share in the clear: keep them to yourself; 'finish' removes them.", style="warn")
     return {"file": str(file), "toBeSigned": str(to_be_signed), "digest": unsigned.digest_name}
@@ -214,6 +217,6 @@ async def finish(
     if following is not None:
         out.print("\nOne more signature is needed:")
         again = UnsignedMessage(name, unsigned.node, unsigned.certificate, unsigned.title, following, Then.NOTHING)
-        left = {"next": _save(out, again, second)}
+        left = {"next": _save(out, again, second, service)}
     if output is not Format.TEXT:
         write(document(name, member, [done]) | left, output)

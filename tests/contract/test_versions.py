@@ -158,7 +158,7 @@ class TestJoining:
             return caplog.text.count("StartupSeqnoIsOld") >= 2
 
         await until(refused_twice)
-        assert await joiner.state() == "Pending"
+        assert joiner.node.state == "Pending"
         assert not await is_pending(service, joiner)
 
     async def test_older_nodes_are_not_told_to_fetch(self, sandbox: Sandbox) -> None:
@@ -214,6 +214,35 @@ class TestJoining:
             await write(sandbox, service, 20)
             assert not await forgotten()
         assert await is_pending(service, waiting)
+
+    @pytest.mark.parametrize(("timeout", "is_rewritten"), [("1h", True), ("0s", False)])
+    async def test_each_join_retry_rewrites_the_row_unless_expiry_is_off(self, sandbox, caplog, timeout, is_rewritten):
+        caplog.set_level(logging.INFO)
+        sandbox.build = Build.of(LATEST)
+        service = await open_service(sandbox, pending_node_timeout=timeout)
+        joiner = await sandbox.join("n1", service)
+        await until(lambda: is_pending(service, joiner))
+        row = f"/node/network/nodes/{joiner.node.node_id}"
+        before = (await service.get(row))["last_written"]
+        caplog.clear()
+
+        async def has_retried():
+            return caplog.text.count("waiting for votes") >= 2
+
+        await until(has_retried)
+        assert ((await service.get(row))["last_written"] > before) == is_rewritten
+
+    @pytest.mark.parametrize(("version", "status"), [(FIRST, 200), (LATEST, 503)])
+    async def test_from_7_0_12_a_waiting_joiner_does_not_report_its_state(self, sandbox, version, status):
+        sandbox.build = Build.of(version)
+        service = await open_service(sandbox)
+        joiner = await sandbox.join("n1", service)
+        await until(lambda: is_pending(service, joiner))
+        paths = ("/node/state", "/node/version", "/node/ready/gov", "/node/consensus")
+        assert [await joiner.status(path) for path in paths] == [status, 200, 503, 404]
+        await sandbox.trust(service, joiner)
+        await sandbox.serving(joiner)
+        assert await joiner.state() == "PartOfNetwork"
 
 
 async def test_the_stop_notice_of_a_primary_hands_over(sandbox: Sandbox) -> None:

@@ -78,7 +78,7 @@ async def _answer(
     node: Host, interface: Interface, request: Request, check_session: Callable[[], Response | None]
 ) -> Response:
     path = request.path
-    refused = _closed(node, path) or check_session()
+    refused = _store_not_ready(node, path) or _closed(node, path) or check_session()
     if refused is not None:
         return refused
     if path.startswith("/node/"):
@@ -130,6 +130,21 @@ def _finish(node: Host, tx: Tx, response: Response, *, keep: bool) -> Response:
 
 def _written_bytes(tx: Tx) -> int:
     return sum(len(key) + len(value or b"") for table in tx.writes.values() for key, value in table.items())
+
+
+_NEED_NO_STORE = frozenset(
+    f"/node/{name}"
+    for name in ("version", "ready/app", "ready/gov", "consensus", "config", "metrics", "self_signed_certificate")
+)
+"""Endpoints that need no transaction, no authentication and no forwarding."""
+
+
+def _store_not_ready(node: Host, path: str) -> Response | None:
+    outside_service = node.state in ("Initialized", "Pending", "ReadingPublicLedger")
+    needs_store = path.startswith("/node/") and path not in _NEED_NO_STORE
+    if outside_service and needs_store and node.has(Behaviour.STORE_MUST_BE_READY):
+        return Response.error(503, "FrontendNotOpen", "KV store is not ready.")
+    return None
 
 
 def _closed(node: Host, path: str) -> Response | None:

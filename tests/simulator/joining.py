@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import base64
+import time
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Protocol
 
 from simulator import identity, nodes_table, snapshots
 from simulator.config import Config
-from simulator.gov_tables import SERVICE_INFO, read_json
+from simulator.gov_tables import NODES, SERVICE_INFO, read_json, write_json
 from simulator.kv import Tx, TxID
 from simulator.nodes_table import Applicant
 from simulator.versions import Behaviour, Build, LedgerSignMode
@@ -110,9 +111,12 @@ def _known(tx: Tx, host: Host, node_id: str, row: Mapping[str, Any], info: Mappi
         return Outcome(_trusted(tx, host, node_id, info), False)
     if row["status"] == "Pending":
         if host.config.build.has(Behaviour.PENDING_NODES_EXPIRE) and not host.can_write():
-            raise NotPrimary  # who else would know that it still asks
+            raise NotPrimary  # only the primary records retries
         host.pending_node_asks(node_id)
-        return Outcome({"node_id": node_id, "node_status": "Pending"}, False)
+        rewrites_row = host.config.pending_node_timeout > 0
+        if rewrites_row:
+            write_json(tx, NODES, {**row, "pending_last_seen": int(time.time() * 1000)}, node_id.encode())
+        return Outcome({"node_id": node_id, "node_status": "Pending"}, rewrites_row)
     raise JoinRefused(
         400, "InvalidNodeState", f"Joining node is not in expected state (state {row['status'].upper()})."
     )

@@ -124,7 +124,9 @@ class Behaviour(enum.Enum):
     )
     JOIN_CHECKS_HOST_NAME = _row("a joiner ends unless its target is certified for its name", "#8040", since="7.0.8")
     PENDING_NODES_EXPIRE = _row(
-        "rows of Pending nodes that ask no more go after `pending_node_timeout`", "#8173", since="7.0.16"
+        "unless `pending_node_timeout` is 0, each join retry rewrites the node's row, and rows without retries expire",
+        "#8173; src/node/rpc/node_frontend.h",
+        since="7.0.16",
     )
 
     # Snapshots.
@@ -149,6 +151,11 @@ class Behaviour(enum.Enum):
     )
 
     # What is asked over HTTP.
+    STORE_MUST_BE_READY = _row(
+        "a joiner that is not trusted yet, and a node that replays the public ledger, answer 503 on most endpoints",
+        "#8060; src/node/rpc/frontend.h",
+        since="7.0.12",
+    )
     MEMORY_ENDPOINT = _row("GET /node/memory", "changelog of 7.0.0-rc2", until="7.0.0-rc2", lts=LTS)
     COSE_RECEIPT_ENDPOINT = _row("GET /node/receipt/cose", "#7772", since="7.0.0-rc2")
     SNAPSHOT_CREATE = _row("POST /node/snapshot:create", "#7767", since="7.0.0-rc0")

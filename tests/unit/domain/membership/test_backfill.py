@@ -133,26 +133,15 @@ def failed(why: str, after: float = 0) -> Backfill:
 @pytest.mark.parametrize(
     ("shown", "after", "expected", "event"),
     [
-        (filler(), 999, Backfill(), None),
-        (filler(scanner=ended_container(0)), 0, None, "BackfillComplete"),
-        (filler(scanner=ended_container(0), owner_uid="another"), 0, Backfill(), None),
-        (filler("j-backfill-7", scanner=ended_container(0)), 0, Backfill(), None),
-        (filler(scanner=ended_container(1, message="no room")), 0, failed("no room"), "BackfillFailed"),
-        (filler(scanner=ended_container(137)), 0, failed("exit code 137"), "BackfillFailed"),
-        (filler(scanner=ended_container(143), deleting=True), 0, Backfill(), None),
-        (
-            filler(scanner=ContainerView(), phase="Failed"),
-            0,
-            failed("its pod was rejected or evicted"),
-            "BackfillFailed",
+        pytest.param(filler(), 999, Backfill(), None, id="running"),
+        pytest.param(filler(scanner=ended_container(0)), 0, None, "BackfillComplete", id="succeeded"),
+        pytest.param(filler(scanner=ended_container(0), owner_uid="another"), 0, Backfill(), None, id="other owner"),
+        pytest.param(filler("j-backfill-7", scanner=ended_container(0)), 0, Backfill(), None, id="other try"),
+        pytest.param(
+            filler(scanner=ended_container(1, message="no room")), 0, failed("no room"), "BackfillFailed", id="error"
         ),
-        (filler(scanner=ContainerView(), phase="Pending"), 1, Backfill(), None),
-        (
-            filler(scanner=ContainerView(), phase="Pending"),
-            9999,
-            failed("its pod did not start", 9999),
-            "BackfillFailed",
-        ),
+        pytest.param(filler(scanner=ended_container(143), deleting=True), 0, Backfill(), None, id="deleted"),
+        pytest.param(filler(scanner=ContainerView(), phase="Pending"), 1, Backfill(), None, id="pending"),
     ],
 )
 def test_a_volume_is_whole_only_when_its_own_pod_has_ended_well(
@@ -160,6 +149,21 @@ def test_a_volume_is_whole_only_when_its_own_pod_has_ended_well(
 ) -> None:
     assert updated_backfill(context_with(joiner(), shown, after=after), joiner()) == expected
     assert [one.reason for one in backfill_events(joiner(), expected)] == ([event] if event else [])
+
+
+@pytest.mark.parametrize(
+    ("shown", "after"),
+    [
+        pytest.param(filler(scanner=ended_container(137)), 0, id="killed"),
+        pytest.param(filler(scanner=ContainerView(), phase="Failed"), 0, id="evicted"),
+        pytest.param(filler(scanner=ContainerView(), phase="Pending"), 9999, id="never started"),
+    ],
+)
+def test_a_pod_that_fails_without_a_message_counts_as_a_failure(shown: PodView, after: float, wording) -> None:
+    found = updated_backfill(context_with(joiner(), shown, after=after), joiner())
+    assert found == failed(found.message, after)
+    assert found.message == wording
+    assert [one.reason for one in backfill_events(joiner(), found)] == ["BackfillFailed"]
 
 
 @pytest.mark.parametrize(
@@ -175,26 +179,30 @@ def test_a_volume_is_whole_only_when_its_own_pod_has_ended_well(
     ],
 )
 def test_one_that_comes_no_further_has_failed(
-    noted_at: float | None, says: int | None, after: float, given_up: bool
+    noted_at: float | None, says: int | None, after: float, given_up: bool, wording
 ) -> None:
     noted = StageProgress(done=5, total=9, at=at(noted_at)) if noted_at is not None else None
     node, read = joiner(backfill=Backfill(read=noted)), {FILL: ReadProgress(says, 9)} if says is not None else {}
     found = updated_backfill(context_with(node, filler(), after=after, read=read), node)
-    assert (found == failed("its pod came no further", after)) is given_up
+    assert (found == failed(found.message, after)) is given_up
+    if given_up:
+        assert found.message == wording
 
 
-def test_people_read_how_far_it_has_come_and_why_it_has_failed() -> None:
+def test_people_read_how_far_it_has_come_and_why_it_has_failed(wording) -> None:
     node = joiner(backfill=failed("no room"))
     ctx = context_with(node, filler("j-backfill-1"), read={"j-backfill-1": ReadProgress(5 << 20, 9 << 20)})
     said = describe_backfills(context_with(joiner(backfill=updated_backfill(ctx, node))))
-    assert said.endswith("is copied to v-j (5.0 MiB so far); the last try failed: no room")
+    assert all(data in said for data in ("v-j", "5.0 MiB", "no room"))
+    assert said == wording
 
 
-def test_a_person_is_asked_when_it_fails_again_and_again() -> None:
+def test_a_person_is_asked_when_it_fails_again_and_again(wording) -> None:
     assert advise_on_backfills(context_with(joiner(backfill=Backfill(failures=2)))) is None
     step = advise_on_backfills(context_with(joiner(backfill=Backfill(failures=3))))
     assert step is not None
-    assert step.words.endswith("kubectl -n default delete pod j")
+    assert "kubectl -n default delete pod j" in step.words
+    assert step.words == wording
 
 
 def test_a_status_that_is_rebuilt_knows_of_it_as_long_as_it_lasts() -> None:

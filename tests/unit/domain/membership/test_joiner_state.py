@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.node_status import Command, Ended, EndEvidence, NeverRan, NodeRecord, PodState
+from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.rollout_status import Revision, RolloutPhase, RolloutStatus
 from ccf_operator.api.service_status import Configuration, Verdict
 from ccf_operator.api.status import JoinFailures, NetworkStatus
@@ -326,13 +327,14 @@ def test_one_whose_pod_somebody_deletes_is_let_go_at_once() -> None:
     assert ctx.status.nodes[1].stop == "NotStarted"
 
 
-def test_while_it_is_waited_for_nobody_is_told_to_give_machines_up() -> None:
+def test_while_it_is_waited_for_nobody_is_told_to_give_machines_up(wording) -> None:
     first = decide(observation(network(), **observed_fields()))
     plan = decide(observation(first.status, after=60, **observed_fields()))
     assert plan.status.quorum.verdict is Verdict.SUSPECTED
-    assert "an image is not there" in plan.status.next_step
+    assert plan.status.required_action.kind is ActionKind.END_NODES
+    assert plan.status.next_step == wording
     assert "kubectl -n default delete pod j k" in plan.status.next_step
-    assert "taint" not in plan.status.next_step
+    assert "kubectl taint" not in plan.status.next_step
 
 
 # Where the members have trusted it

@@ -129,11 +129,11 @@ def kept(said: dict[str, NodeAnswers], of: NodeRecord | None = None, *, after: f
     return ctx.status.nodes[3]
 
 
-def test_one_that_says_it_has_joined_and_whom_the_primary_does_not_know_is_rolled_back() -> None:
+def test_one_that_says_it_has_joined_and_whom_the_primary_does_not_know_is_rolled_back(wording) -> None:
     found = kept(led(), after=7)
     assert found.rolled_back_since == at(7)
     assert found.note is not None
-    assert "a, which leads the service" in found.note
+    assert found.note == wording
 
 
 def test_since_when_is_kept_from_pass_to_pass() -> None:
@@ -218,16 +218,15 @@ def of_it(ctx: Context) -> NodeRecord:
     return ctx.status.nodes[1]
 
 
-def test_a_joiner_that_nobody_has_heard_of_is_told_after_half_a_minute() -> None:
+def test_a_joiner_that_nobody_has_heard_of_is_told_after_half_a_minute(wording) -> None:
     of = status(record("a"), joiner())
     assert of_it(after_pass(of, rows(), ASKS - 1)).unregistered_since is None, "nothing is written while it starts"
     first = after_pass(of, rows(), ASKS)
     assert not is_unregistered(first, of_it(first))
     later = after_pass(first.status, rows(), ASKS + TOLD)
     assert is_unregistered(later, of_it(later))
-    assert of_it(later).note == (
-        f"j runs, and a has heard nothing of it: it is to ask at {HOST}:8080; it may not reach that address"
-    )
+    assert f"{HOST}:8080" in of_it(later).note
+    assert of_it(later).note == wording
     assert of_it(after_pass(later.status, rows("j"), ASKS + TOLD + 1)).unregistered_since is None
 
 
@@ -248,20 +247,11 @@ def test_what_else_is_no_such_joiner(said: dict[str, NodeAnswers], fields: dict[
     assert of_it(after_pass(status(record("a"), joiner(**fields)), said, 100)).unregistered_since is None
 
 
-@pytest.mark.parametrize(
-    ("resolution", "words"),
-    [
-        (Resolution.UNKNOWN, "that name does not resolve"),
-        (Resolution.NO_ANSWER, "DNS does not answer"),
-        (Resolution.NO_IPV4, "no IPv4 address"),
-        (Resolution.ADDRESS, "it may not reach that address"),
-        (None, "it may not reach that address"),
-    ],
-)
-def test_the_words_go_by_what_the_resolver_says(resolution: Resolution | None, words: str) -> None:
+@pytest.mark.parametrize("resolution", [*Resolution, None])
+def test_the_note_depends_on_the_answer_of_the_resolver(resolution: Resolution | None, wording) -> None:
     names = NamesView({HOST: resolution} if resolution is not None else {})
     ctx = context(status(record("a"), joiner(unregistered_since=at(0))), names=names)
-    assert words in describe_unregistered(ctx, of_it(ctx))
+    assert describe_unregistered(ctx, of_it(ctx)) == wording
 
 
 def test_only_names_of_such_joiners_are_to_be_resolved() -> None:

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.node_status import Command
+from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.service_status import QuorumStatus, Verdict
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import Ack, NodeAnswers
@@ -33,7 +34,6 @@ from unit.domain.given import (
 )
 
 NODES = tuple(record(n, joined_at=at(0), command=Command.START if n == "a" else Command.JOIN) for n in "abc")
-WORDS = "answers the operator, and a has heard nothing of it for half a minute (traffic between nodes, port 8081)"
 
 
 def heard(after_ms: int, **others: NodeAnswers) -> dict[str, NodeAnswers]:
@@ -75,7 +75,7 @@ def test_one_that_is_no_part_of_the_service_any_more_is_not() -> None:
     assert nodes_unheard_by_primary(ctx, view(ctx), ctx.status.nodes) == []
 
 
-def test_it_is_in_the_evidence_and_the_next_step() -> None:
+def test_it_is_in_the_evidence_and_the_next_step(wording) -> None:
     of = status(*NODES, configuration=configuration(*"abc"))
     first = context_with(of, heard(0))
     first.status.quorum = judge_quorum(first, view(first), judge_service_loss(first, view(first)))
@@ -83,13 +83,17 @@ def test_it_is_in_the_evidence_and_the_next_step() -> None:
     service_view = view(ctx)
     ctx.status.quorum = judge_quorum(ctx, service_view, judge_service_loss(ctx, service_view))
     assert ctx.status.quorum.verdict is Verdict.DEGRADED
-    assert {one.node: one.detail for one in ctx.status.quorum.evidence} == {"a": "", "b": "", "c": WORDS}
+    details = {one.node: one.detail for one in ctx.status.quorum.evidence}
+    assert [node for node, detail in details.items() if detail] == ["c"]
+    assert details == wording
     summary = summarize(ctx, service_view, None, MembershipChanges())
     assert summary.reason == "NodesSilent"
-    assert summary.next_step.startswith("look at the network between the nodes first, port 8081")
+    assert summary.step.required.kind is ActionKind.FIX_NETWORK
+    assert "8081" in summary.next_step
+    assert summary.next_step == wording
 
 
-def test_one_that_is_heard_and_follows_nobody_may_be_replaced() -> None:
+def test_one_that_is_heard_and_follows_nobody_may_be_replaced(wording) -> None:
     """So real CCF 7.0.0-dev7 leaves a backup after a partition: it refuses what the primary sends, for ever."""
     of = status(*NODES, configuration=configuration(*"abc"))
     first = context_with(of, heard(0))
@@ -101,14 +105,16 @@ def test_one_that_is_heard_and_follows_nobody_may_be_replaced() -> None:
         summary = summarize(ctx, service_view, None, MembershipChanges())
         assert told in (summary.next_step or "")
         assert bool(summary.next_step) == bool(told)
-    assert "delete pod c ; another takes its place" in summary.next_step
+    assert "delete pod c " in summary.next_step
+    assert summary.next_step == wording
 
 
-def test_a_joiner_that_was_trusted_and_never_heard_is_not_told_as_starting() -> None:
+def test_a_joiner_that_was_trusted_and_never_heard_is_not_told_as_starting(wording) -> None:
     joiner = NODES[2].model_copy(update={"joined_at": None})
     unopened = service(opened_at=None, status="Opening")
     of = status(*NODES[:2], joiner, service=unopened, quorum=QuorumStatus(verdict=Verdict.HEALTHY))
     ctx = context_with(of, heard(45_000))
     summary: PhaseSummary = summarize(ctx, view(ctx), None, MembershipChanges())
-    assert summary.message == f"2 of 3 nodes have joined; c {WORDS}"
-    assert "port 8081" in summary.next_step
+    assert summary.message == wording
+    assert "8081" in summary.next_step
+    assert summary.next_step == wording

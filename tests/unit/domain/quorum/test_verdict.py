@@ -3,7 +3,7 @@ from __future__ import annotations
 import pytest
 
 from ccf_operator.api.node_status import Command, EndEvidence, Silence, SilenceCause
-from ccf_operator.api.service_status import QuorumStatus, Verdict
+from ccf_operator.api.service_status import Participation, QuorumStatus, Verdict
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.context import Context
@@ -59,14 +59,14 @@ def test_silence_is_announced_after_the_window_and_proves_nothing() -> None:
     assert after_pass(ctx.status, {}, after=10**6).status.quorum.verdict is Verdict.SUSPECTED
 
 
-def test_a_majority_of_proven_ends_is_a_loss_at_once() -> None:
+def test_a_majority_of_proven_ends_is_a_loss_at_once(wording) -> None:
     ctx = after_pass(status(*TWO_GONE, configuration=ABC), {})
     assert ctx.status.quorum.verdict is Verdict.LOST
-    assert [e.observation for e in ctx.status.quorum.evidence] == [
-        "ended: ContainerTerminated, exit code 137",
-        "ended: MachineOutOfService, exit code 137",
-        "no answer",
-    ]
+    evidence = ctx.status.quorum.evidence
+    assert [e.state for e in evidence] == [Participation.ENDED, Participation.ENDED, Participation.SILENT]
+    assert "ContainerTerminated" in evidence[0].observation
+    assert "MachineOutOfService" in evidence[1].observation
+    assert [e.observation for e in evidence] == wording
 
 
 @pytest.mark.parametrize(
@@ -100,12 +100,14 @@ def test_what_was_seen_before_keeps_its_time_and_a_settled_verdict_says_nothing_
     assert not second.effects
 
 
-def test_a_joiner_that_has_answered_but_is_not_in_yet_is_no_silent_node() -> None:
+def test_a_joiner_that_has_answered_but_is_not_in_yet_is_no_silent_node(wording) -> None:
     of = status(*ALIVE, configuration=ABC)
     said = quorum("a", "b", members="abc")
     said["c"] = NodeAnswers(reached=True, node_id=node_id("c"))
     evidence = after_pass(of, said).status.quorum.evidence
-    assert {e.node: e.observation for e in evidence}["c"] == "answers, takes no part yet"
+    [joiner] = [e for e in evidence if e.node == "c"]
+    assert joiner.state is Participation.NOT_JOINED
+    assert joiner.observation == wording
 
 
 MUTED = tuple(
@@ -120,23 +122,27 @@ MUTED = tuple(
 )
 
 
-def test_nodes_that_run_and_do_not_answer_are_told_with_the_cause() -> None:
+def test_nodes_that_run_and_do_not_answer_are_told_with_the_cause(wording) -> None:
     of = status(*MUTED, configuration=ABC, quorum=QuorumStatus(verdict=Verdict.HEALTHY, unseen_since=at(0)))
     told = after_pass(of, {}, after=31).status.quorum
     assert told.verdict is Verdict.SUSPECTED
-    for name in "abc":
-        assert f"{name} runs and does not answer at 10.0.0.1:8443 (connection refused)" in told.message
-    assert {one.detail for one in told.evidence} == {"runs and does not answer at 10.0.0.1:8443 (connection refused)"}
+    assert [one.node for one in told.evidence] == ["a", "b", "c"]
+    for one in told.evidence:
+        assert "10.0.0.1:8443" in one.detail
+        assert "connection refused" in one.detail
+        assert one.detail in told.message
+    assert told.message == wording
 
 
-def test_a_cause_that_is_found_out_later_does_not_make_a_silence_a_new_one() -> None:
+def test_a_cause_that_is_found_out_later_does_not_make_a_silence_a_new_one(wording) -> None:
     said = quorum("a", "b", members="abc")
     first = after_pass(status(*ALIVE, configuration=ABC), said)
     assert {one.at for one in first.status.quorum.evidence} == {at(0)}
     known = first.status.model_copy(update={"nodes": [*ALIVE[:2], MUTED[2]]})
     told = after_pass(known, said, after=31).status.quorum
     assert told.verdict is Verdict.DEGRADED
-    assert "without c; c runs and does not answer" in told.message
+    assert [one.node for one in told.evidence if one.detail] == ["c"]
+    assert told.message == wording
     assert {one.at for one in told.evidence} == {at(0)}
 
 

@@ -49,7 +49,7 @@ def half_way() -> World:
     raise AssertionError(world.status.message)
 
 
-def test_what_is_recovered_from_another_claim_of_the_name_is_no_result() -> None:
+def test_what_is_recovered_from_another_claim_of_the_name_is_no_result(wording) -> None:
     """A pod takes whichever claim bears the name by the time it is placed."""
     world = half_way()
     attempt = world.status.attempt
@@ -63,7 +63,7 @@ def test_what_is_recovered_from_another_claim_of_the_name_is_no_result() -> None
     assert world.status.attempt.phase is not AttemptPhase.FENCING
     found = next(c for c in world.status.attempt.candidates if c.volume == volume)
     assert (found.result, found.tx_id) == (CandidateResult.UNREACHABLE, None)
-    assert (found.detail or "").startswith("another claim of its name is there")
+    assert found.detail == wording
 
 
 @pytest.mark.parametrize(

@@ -95,25 +95,27 @@ STALLED = candidate("a", survey=UNCOMPARED, compared=StageProgress(done=5, total
 
 
 @pytest.mark.parametrize(
-    ("beside", "known", "why"),
+    ("beside", "known", "data"),
     [
         ([comparer(ended_container(1, message="ledger_1-9 is not what it was"))], {}, "ledger_1-9 is not what it was"),
-        ([comparer(ended_container(137))], {}, "exit code 137"),
-        ([comparer(ContainerView(), phase="Failed")], {}, "evicted"),
-        ([comparer(RUNS, deleting=True)], {}, "deleted"),
-        ([comparer(ContainerView(), unschedulable="full")], {"after": 10}, "no room"),
-        ([comparer(ContainerView())], {"after": 601}, "did not start"),
-        ([comparer(RUNS)], {"of": STALLED, "after": 601, "read": {COMPARER: ReadProgress(5, 1000)}}, "no further"),
-        ([], {"refusals": (REFUSED,), "after": 10}, "refused (Forbidden)"),
-        ([comparer(RUNS)], {"created": "4.11"}, "it says that it recovered 2.10"),
+        ([comparer(ended_container(137))], {}, "137"),
+        ([comparer(ContainerView(), phase="Failed")], {}, ""),
+        ([comparer(RUNS, deleting=True)], {}, ""),
+        ([comparer(ContainerView(), unschedulable="full")], {"after": 10}, ""),
+        ([comparer(ContainerView())], {"after": 601}, ""),
+        ([comparer(RUNS)], {"of": STALLED, "after": 601, "read": {COMPARER: ReadProgress(5, 1000)}}, ""),
+        ([], {"refusals": (REFUSED,), "after": 10}, "Forbidden"),
+        ([comparer(RUNS)], {"created": "4.11"}, "2.10"),
     ],
+    ids=["differs", "killed", "evicted", "deleted", "unschedulable", "not started", "stalled", "refused", "other TxID"],
 )
 def test_else_another_node_follows_that_compares_all_first(
-    beside: list[PodView], known: dict[str, Any], why: str
+    beside: list[PodView], known: dict[str, Any], data: str, wording
 ) -> None:
     found = gathered(ctx := replayed(*beside, **known))
     assert (found.result, found.node) == (CandidateResult.UNREACHABLE, None)
-    assert why in (found.detail or "")
+    assert data in found.detail
+    assert found.detail == wording
     assert history_for_candidate(ctx, found).compare_ms is None
 
 

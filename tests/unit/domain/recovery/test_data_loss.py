@@ -4,7 +4,7 @@ import pytest
 
 from ccf_operator.api.attempt_status import Attempt, CandidateResult
 from ccf_operator.domain.recovery.data_loss import assess_ledgers
-from ccf_operator.domain.recovery.loss_assessment import DiskDoubt
+from ccf_operator.domain.recovery.loss_assessment import AttemptNotRead, DiskDoubt
 from ccf_operator.domain.recovery.loss_sentences import describe_assessment
 from unit.domain.given import NEW, attempt, candidate, node_id, recovered, survey
 
@@ -36,24 +36,22 @@ def test_as_many_ledgers_are_needed_as_every_majority_meets(size: int, needed: i
     assert needed == 1 or falls_short(needed - 1)
 
 
-def test_a_ledger_whose_machine_went_down_with_its_node_proves_less() -> None:
+def test_a_ledger_whose_machine_went_down_with_its_node_proves_less(wording) -> None:
     of = attempt(recovered("a", "2.20"), recovered("b", "2.20"), recovered("c", "2.20"))
     assert not missing(of, unproven="c")
+    [finding] = assess_ledgers(of, lambda node: None if node == node_id("a") else DiskDoubt.OUT_OF_SERVICE).findings
+    assert (finding.size, finding.needed, finding.doubts) == (3, 2, ((DiskDoubt.OUT_OF_SERVICE, 2),))
     [loss] = missing(of, unproven="bc")
-    assert "2 of these may lack what was written last: its machine was said to be out of service (2 nodes)" in loss
+    assert loss == wording
 
 
-@pytest.mark.parametrize("doubt", DiskDoubt)
-def test_it_is_told_of_each_ledger_why_it_may_lack_something(doubt: DiskDoubt) -> None:
+def test_each_doubt_about_a_ledger_has_its_own_explanation(wording) -> None:
     of = attempt(recovered("a", "2.20"), recovered("b", "2.20"))
-    [loss] = describe_assessment(assess_ledgers(of, lambda _node: doubt))
-    told = {
-        DiskDoubt.END_NOT_SEEN: "the end of its process was not seen",
-        DiskDoubt.OUT_OF_SERVICE: "said to be out of service",
-        DiskDoubt.MACHINE_DELETED: "Kubernetes Node is gone",
-        DiskDoubt.MACHINE_RESTARTED: "boot id",
-    }
-    assert [other for other, words in told.items() if words in loss] == [doubt]
+    told = {}
+    for doubt in DiskDoubt:
+        [told[doubt.name]] = describe_assessment(assess_ledgers(of, lambda _node, doubt=doubt: doubt))
+    assert len(set(told.values())) == len(DiskDoubt)
+    assert told == wording
 
 
 def test_a_volume_that_the_node_did_not_write_last_proves_nothing_of_it() -> None:
@@ -62,12 +60,13 @@ def test_a_volume_that_the_node_did_not_write_last_proves_nothing_of_it() -> Non
     assert missing(of)
 
 
-def test_a_later_configuration_found_in_a_ledger_must_be_met_too() -> None:
+def test_a_later_configuration_found_in_a_ledger_must_be_met_too(wording) -> None:
     # Members had moved on to c, d and e when the operator was not looking: a and b prove nothing of what those did.
     later = survey(configurations={10: "abc", 40: "cde"})
     of = attempt(recovered("a", "2.50", survey=later), recovered("b", "2.20"))
     [loss] = missing(of)
-    assert "seqno 40" in loss
+    assert "40" in loss
+    assert loss == wording
 
 
 def test_a_configuration_that_shrank_must_be_met_too() -> None:
@@ -106,8 +105,11 @@ def test_a_ledger_that_is_too_short_cannot_hold_what_was_committed_in_an_earlier
     assert missing(attempt(recovered("a", "4.60"), recovered("b", "4.60"), base_high_water_mark="2.99"))
 
 
-def test_a_service_that_may_have_been_opened_unseen_is_named() -> None:
+def test_a_service_that_may_have_been_opened_unseen_is_named(wording) -> None:
     unread = candidate("c", result=CandidateResult.UNREACHABLE, possibly_opened=[1])
     of = attempt(recovered("a", "2.20"), recovered("b", "2.20"), unread, node_volumes={})
-    (told,) = [loss for loss in describe_assessment(assess_ledgers(of, lambda _: None, NEW)) if "v-c" in loss]
-    assert told == f"v-c, which could not be read, may show that a failed attempt's service was opened ({NEW[:8]})"
+    assessment = assess_ledgers(of, lambda _: None, NEW)
+    assert AttemptNotRead("v-c", NEW) in assessment.findings
+    (told,) = [loss for loss in describe_assessment(assessment) if "v-c" in loss]
+    assert NEW[:8] in told
+    assert told == wording

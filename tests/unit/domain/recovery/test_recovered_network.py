@@ -373,7 +373,7 @@ def test_after_an_attempt_was_aborted_whose_joiners_got_no_snapshot_candidates_s
     assert {one.least_snapshot is None for one in planned} == {replays}
 
 
-def test_a_ledger_that_does_not_decrypt_is_told_and_its_equal_is_taken_next() -> None:
+def test_a_ledger_that_does_not_decrypt_is_told_and_its_equal_is_taken_next(wording) -> None:
     # CCF facts §4.6: damage in the private part may show only once the shares are there.
     aborted = end().model_copy(
         update={"exit_code": 134, "message": "Private recovery did not reach public ledger seqno"}
@@ -381,7 +381,8 @@ def test_a_ledger_that_does_not_decrypt_is_told_and_its_equal_is_taken_next() ->
     asked = running(phase=AttemptPhase.AWAITING_MEMBERS, timeline=Timeline(chosen_at=at(0), accepted_at=at(5)))
     ctx = after_pass(winner(ended=aborted), joiner("j1", ended=end()), of=asked)
     said = ctx.status.history[0].message
-    assert "r-a on v-a: CCF gave up with exit code 134: Private recovery did not reach" in said
+    assert all(data in said for data in ("r-a", "v-a", "134", aborted.message))
+    assert said == wording
     assert "j1" not in said, "it was killed"
     ctx.status.prior_networks = []
     following = begin_attempt(ctx)
@@ -447,9 +448,12 @@ def test_passes_with_two_primaries_do_not_add_up_to_a_dead_end() -> None:
     assert past(dead_end(current(ctx), after=22, view=7, commit="7.45")) is AttemptResult.SUPERSEDED
 
 
-def test_a_dead_end_is_told_with_what_proves_it() -> None:
+def test_a_dead_end_is_told_with_what_proves_it(wording) -> None:
     ctx = dead_end(current(dead_end(after=0)), after=11, commit="5.43")
-    assert "5.40 to 5.43" in ctx.status.history[0].message
+    message = ctx.status.history[0].message
+    assert "5.40" in message
+    assert "5.43" in message
+    assert message == wording
 
 
 def test_a_network_whose_next_primary_opens_it_is_not_ended() -> None:

@@ -135,13 +135,14 @@ def test_a_snapshot_counts_only_if_stage_has_given_it() -> None:
 
 
 @pytest.mark.parametrize("result", [CandidateResult.DAMAGED, CandidateResult.TIMED_OUT])
-def test_what_a_snapshot_may_be_to_blame_for_is_tried_without(result: CandidateResult) -> None:
+def test_what_a_snapshot_may_be_to_blame_for_is_tried_without(result: CandidateResult, wording) -> None:
     found = Judgement(result, "exit code 1")
     assert blame_snapshot(candidate("a"), found) is found
     blamed = blame_snapshot(candidate("a", snapshot=12), found)
     assert blamed is not None
     assert (blamed.result, blamed.again) == (CandidateResult.UNREACHABLE, True)
-    assert "snapshot at 12" in blamed.detail
+    assert "12" in blamed.detail
+    assert blamed.detail == wording
 
 
 def test_a_recovery_and_a_kill_are_not_a_snapshot_s_fault() -> None:
@@ -182,23 +183,27 @@ ABORTED = "Exception while processing message <::consensus::{}:1234> of size 80"
         ("Failed to write to file: /ledger/current/node.pem", survey("2.20"), CandidateResult.UNREACHABLE, True),
         (ABORTED.format("ledger_append"), None, CandidateResult.DAMAGED, False),
     ],
+    ids=["unreadable entry", "failed append", "unsound ledger", "failed file write", "no survey"],
 )
 def test_a_node_that_could_not_write_says_nothing_against_a_sound_ledger(
-    message: str, surveyed: Survey | None, expected: CandidateResult, again: bool
+    message: str, surveyed: Survey | None, expected: CandidateResult, again: bool, wording
 ) -> None:
     # CCF facts §14.6: its last words on a full disk, and §4.6: on a file that does not read.
     ended = ended_with(134, message=message)
     found = judged(ended=ended, of=candidate("a", survey=surveyed))
     assert found is not None
-    assert (found.result, found.again, "space" in found.detail) == (expected, again, again)
+    assert (found.result, found.again) == (expected, again)
+    assert found.detail == wording
 
 
-def test_of_the_report_of_stage_people_are_told_the_error_alone() -> None:
+def test_of_the_report_of_stage_people_are_told_the_error_alone(wording) -> None:
     report = json.dumps({"version": 1, "outcome": "Missing", "error": "no directory gen-0/ledger", "survey": None})
     ended = ended_with(4, EndEvidence.NEVER_STARTED, never_ran=NeverRan.STAGE_FAILED, message=report)
     found = judged(ended=ended)
     assert found is not None
-    assert found.detail == "a generation of its ledger is missing: no directory gen-0/ledger"
+    assert "no directory gen-0/ledger" in found.detail
+    assert "{" not in found.detail, "the report is not shown as JSON"
+    assert found.detail == wording
 
 
 @pytest.mark.parametrize("code", [0, 137, 143, 255])

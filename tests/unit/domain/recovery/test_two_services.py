@@ -157,7 +157,7 @@ def test_what_a_service_has_committed_that_came_back_for_a_while_is_given_up_by_
     assert "2.9999" in (world.status.service.approved_loss or "")
 
 
-def test_or_it_is_recovered_and_what_the_recovered_one_has_committed_is_given_up() -> None:
+def test_or_it_is_recovered_and_what_the_recovered_one_has_committed_is_given_up(wording) -> None:
     world = both_lost("2.9999")
     assert world.status.attempt is not None
     old = world.status.service.public_key
@@ -168,7 +168,8 @@ def test_or_it_is_recovered_and_what_the_recovered_one_has_committed_is_given_up
     assert world.status.prior_network(Opening.POSSIBLE) is None
     assert world.status.attempt is not None
     assert world.status.attempt.base_service == old
-    assert "2.9999 was seen committed" in world.status.message
+    assert "2.9999" in world.status.message
+    assert world.status.message == wording
 
 
 def test_nobody_is_asked_about_a_service_that_has_not_come_back() -> None:

@@ -5,6 +5,7 @@ from typing import Any
 
 from ccf_operator.api.attempt_status import CandidateResult
 from ccf_operator.api.node_status import Command, Ended, EndEvidence, NeverRan, NodeRecord
+from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.domain.pipeline import decide
@@ -68,7 +69,7 @@ def node(plan: Plan, name: str) -> NodeRecord:
     return found
 
 
-def test_who_writes_has_not_ended_and_no_candidate_reads_beside_it() -> None:
+def test_who_writes_has_not_ended_and_no_candidate_reads_beside_it(wording) -> None:
     first = reconcile(network())
     assert node(first, "a").ended is None
     assert "ledger_9" in (node(first, "a").alive_evidence or "")
@@ -79,7 +80,8 @@ def test_who_writes_has_not_ended_and_no_candidate_reads_beside_it() -> None:
     assert node(again, "a").ended is None, "the same word is not taken once more"
     assert again.status.attempt is not None
     assert again.status.attempt.candidates[0].node is None
-    assert "a still runs" in again.status.next_step
+    assert again.status.required_action.kind is ActionKind.DECIDE
+    assert again.status.next_step == wording
 
 
 def test_word_that_is_given_anew_counts_and_so_does_a_report() -> None:

@@ -83,7 +83,7 @@ def test_what_it_answers_is_known_from_then_on_and_the_pod_goes() -> None:
 @pytest.mark.parametrize(
     ("on_pod", "output", "after", "problem", "detail"),
     [
-        (None, None, 601, ImageProblem.NOT_STARTED, "could not be made"),
+        (None, None, 601, ImageProblem.NOT_STARTED, ""),
         (probe(), None, 600, None, ""),
         (
             probe(ContainerView(waiting_reason="ImagePullBackOff", waiting_message="no such tag")),
@@ -103,7 +103,7 @@ def test_what_it_answers_is_known_from_then_on_and_the_pod_goes() -> None:
             "pods/log is forbidden",
         ),
         (probe(ended_container(0)), ProbeOutput("bank 1.2.3"), 1, ImageProblem.SAYS_NOTHING, "bank 1.2.3"),
-        (probe(ended_container(109)), ProbeOutput(""), 1, ImageProblem.SAYS_NOTHING, "exit code 109"),
+        (probe(ended_container(109)), ProbeOutput(""), 1, ImageProblem.SAYS_NOTHING, "109"),
         (
             probe(ended_container(128, "StartError", "no such file")),
             ProbeOutput(""),
@@ -112,14 +112,27 @@ def test_what_it_answers_is_known_from_then_on_and_the_pod_goes() -> None:
             "no such file",
         ),
     ],
+    ids=[
+        "no pod",
+        "starting",
+        "no image",
+        "unschedulable",
+        "killed",
+        "log refused briefly",
+        "log refused",
+        "no version",
+        "no output",
+        "start error",
+    ],
 )
 def test_every_wait_ends_with_a_reason(
-    on_pod: PodView | None, output: ProbeOutput | None, after: float, problem: ImageProblem | None, detail: str
+    on_pod: PodView | None, output: ProbeOutput | None, after: float, problem: ImageProblem | None, detail: str, wording
 ) -> None:
     ctx = after_pass(unborn(asked()), on_pod, output, after=after)
     [found] = ctx.status.images
     assert (found.problem, found.version) == (problem, None)
     assert detail in found.detail
+    assert found.detail == wording
     assert is_awaited(ctx) == (problem is None)
 
 
@@ -202,9 +215,12 @@ def test_a_pinned_image_is_known_under_each_of_its_names() -> None:
     assert not is_awaited(after_pass(status(node, images=[known]), spec=spec(image="ccf@sha256:ab", ccfVersion=None)))
 
 
-def test_a_version_that_came_after_the_operator_is_said_to_be() -> None:
+def test_a_version_that_came_after_the_operator_is_said_to_be(wording) -> None:
     ctx = after_pass(unborn(asked()), probe(ended_container(0)), ProbeOutput("ccf-7.9.0"))
-    assert [(e.reason, "treated as 7.0.24" in e.message) for e in ctx.status.pending_events] == [("NewerVersion", True)]
+    [event] = ctx.status.pending_events
+    assert event.reason == "NewerVersion"
+    assert "7.9.0" in event.message
+    assert event.message == wording
 
 
 def with_joiner() -> NetworkStatus:

@@ -155,7 +155,7 @@ def test_a_status_of_before_an_upgrade_allows_no_downgrade() -> None:
     assert why(candidate_refusal(ctx)) is Refusal.DOWNGRADE
 
 
-def test_whoever_names_an_older_release_is_told_each_way_on() -> None:
+def test_whoever_names_an_older_release_is_told_each_way_on(wording) -> None:
     known = status(
         *(record(name, image="old", ccf_version="7.0.3", joined_at=START) for name in "ab"),
         configuration=configuration("a", "b"),
@@ -163,10 +163,12 @@ def test_whoever_names_an_older_release_is_told_each_way_on() -> None:
     )
     older = decide(observation(known, answers=quorum("a", "b"), **asking("7.0.1"))).status
     assert [one.image for one in older.nodes[2:]] == ["old"]
-    assert "new holds CCF 7.0.1 (says spec.ccfVersion)" in older.message
-    assert older.next_step.startswith("if spec.ccfVersion is not the version in spec.image, correct or remove it")
-    assert "CCF 7.0.3" in older.next_step
+    assert "7.0.1" in older.message
+    assert older.message == wording
+    assert "spec.ccfVersion" in older.next_step
+    assert "7.0.3" in older.next_step
     assert "spec.rollout.allowDowngrade" in older.next_step
+    assert older.next_step == wording
 
 
 def test_an_image_that_the_network_has_run_is_not_refused_for_hiding_its_version() -> None:
@@ -181,14 +183,15 @@ def test_a_version_in_the_spec_that_nobody_has_kept_right_stops_no_recovery() ->
     assert (candidate_refusal(ctx), joiner_refusal(ctx)) == (None, None)
 
 
-def test_no_joiner_is_planned_of_an_older_image_but_one_of_before_and_people_are_told_what_to_use() -> None:
+def test_no_joiner_is_planned_of_an_older_image_but_one_of_before_and_people_are_told_what_to_use(wording) -> None:
     known = status(
         *(record(name, image="old", ccf_version="7.0.3", joined_at=START) for name in "ab"),
         configuration=configuration("a", "b"),
     )
     older = decide(observation(known, answers=quorum("a", "b"), **asking("6.0.28"))).status
     assert [(one.command, one.image, one.image_version) for one in older.nodes[2:]] == [(Command.JOIN, "old", "7.0.3")]
-    assert "new holds CCF 6.0.28" in older.message
+    assert "6.0.28" in older.message
+    assert older.message == wording
     assert "7.0.3" in older.next_step
     assert older.required_action is not None
 

@@ -134,9 +134,10 @@ def test_so_does_that_of_a_joiner_of_a_service_that_is_being_recovered() -> None
     assert [r.node_id for r in after_pass(of, answers=said).status.nodes] == [node_id("r-a"), node_id("j")]
 
 
-def test_a_note_goes_when_its_reason_does() -> None:
+def test_a_note_goes_when_its_reason_does(wording) -> None:
     ctx = after_pass(status(A), pods={})
-    assert "before its end was seen" in (only(ctx).note or "")
+    assert only(ctx).note
+    assert only(ctx).note == wording
     assert only(after_pass(ctx.status, pods={"a": pod("a")})).note is None
 
 

@@ -208,10 +208,11 @@ def test_damage_is_told_once_and_by_volume() -> None:
     assert [event.reason for event in ctx.status.pending_events] == ["LedgerDamaged"]
 
 
-def test_closed_files_that_are_gone_are_damage_though_nothing_tells_of_them() -> None:
+def test_closed_files_that_are_gone_are_damage_though_nothing_tells_of_them(wording) -> None:
     ctx = context_with(network(check(up_to="2.490"), None, committed=500), ended(report()))
     update_ledger_checks(ctx)
-    assert "whole up to 2.490" in damaged_volumes(ctx)["v-a"]
+    assert "2.490" in damaged_volumes(ctx)["v-a"]
+    assert damaged_volumes(ctx) == wording
 
 
 def test_damage_is_that_of_the_node_that_wrote_it() -> None:
@@ -224,16 +225,20 @@ def test_damage_is_that_of_the_node_that_wrote_it() -> None:
     ("over", "after", "why"),
     [
         (ended(None, "PermissionError: gen-0"), 60, "PermissionError: gen-0"),
-        (scrubber(phase="Pending", scanner=ContainerView(waiting_reason="ImagePullBackOff")), 601, "did not start"),
+        (scrubber(phase="Pending", scanner=ContainerView(waiting_reason="ImagePullBackOff")), 601, ""),
     ],
     ids=["not allowed to read", "without an image"],
 )
-def test_one_that_cannot_read_is_not_followed_by_another_at_once(over: PodView, after: float, why: str) -> None:
+def test_one_that_cannot_read_is_not_followed_by_another_at_once(
+    over: PodView, after: float, why: str, wording
+) -> None:
     ctx = context_with(network(check(whole_at=None, at=at(-5000)), None, committed=500), over, after=after)
     update_ledger_checks(ctx)
     found = ctx.status.volumes[0].check
     assert found is not None
-    assert why in (found.problem or "")
+    assert found.problem
+    assert why in found.problem
+    assert found.problem == wording
     assert found.up_to == TxID(2, 0), "what was known stays"
     assert list(scrub_changes(ctx)) == [DeletePod(SCRUB, f"uid-{SCRUB}"), ScrubVolume("b")]
     update_ledger_checks(ctx)
@@ -252,13 +257,15 @@ def test_one_that_cannot_read_is_not_followed_by_another_at_once(over: PodView, 
     ],
 )
 def test_one_that_hangs_is_told_and_the_next_volume_has_its_turn(
-    ledger: int | None, after: float, given_up: bool
+    ledger: int | None, after: float, given_up: bool, wording
 ) -> None:
     of = network(check(at=at(-5000), ledger_bytes=ledger), None)
     update_ledger_checks(ctx := context_with(of, scrubber(), after=after, storage={**HOURLY, "size": "20Gi"}))
     found = ctx.status.volumes[0].check
     assert found is not None
-    assert ("did not finish" in (found.problem or "")) is given_up
+    assert bool(found.problem) is given_up
+    if given_up:
+        assert found.problem == wording
     following = [DeletePod(SCRUB, f"uid-{SCRUB}"), ScrubVolume("b", whole=True)]
     assert list(scrub_changes(ctx)) == (following if given_up else [])
     assert damaged_volumes(ctx) == {}
@@ -319,19 +326,21 @@ def test_it_goes_with_its_node(over: dict[str, Any]) -> None:
     assert DeletePod(SCRUB, f"uid-{SCRUB}") in changes(network(nodes=nodes), scrubber())
 
 
-def test_what_was_removed_is_told() -> None:
+def test_what_was_removed_is_told(wording) -> None:
     ctx = context_with(network(), ended(report(removed=(0, 1))))
     update_ledger_checks(ctx)
-    assert [event.message for event in ctx.status.pending_events] == [
-        "v-a: gen-0, gen-1, which its ledger does not need"
-    ]
+    [event] = ctx.status.pending_events
+    assert all(name in event.message for name in ("v-a", "gen-0", "gen-1"))
+    assert event.message == wording
 
 
 def test_a_removal_is_told_once_though_every_scrubber_reports_it() -> None:
     of = network()
     of.volumes[0].removed = [0]
     update_ledger_checks(ctx := context_with(of, ended(report(removed=(0, 1)))))
-    assert [event.message for event in ctx.status.pending_events] == ["v-a: gen-1, which its ledger does not need"]
+    [event] = ctx.status.pending_events
+    assert "gen-1" in event.message
+    assert "gen-0" not in event.message
     assert ctx.status.volumes[0].removed == [0, 1]
 
 

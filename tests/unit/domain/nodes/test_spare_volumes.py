@@ -125,7 +125,7 @@ def test_damage_is_told_with_what_to_do(found: dict[str, Any]) -> None:
     ctx = having_found(with_spare(), **found)
     assert [event.reason for event in ctx.status.pending_events] == ["LedgerDamaged"]
     assert (intact(ctx).status, intact(ctx).reason) == ("False", "SpareVolumeDamaged")
-    assert intact(ctx).message.endswith("delete pvc v-s")
+    assert "delete pvc v-s" in intact(ctx).message
     assert damaged_spare_volumes(context_with(ctx.status, going="v-s")) == {}
     ctx.status.volumes[0].check = None
     assert "kubectl" not in intact(ctx).message, "it may be the best copy"

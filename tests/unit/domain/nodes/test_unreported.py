@@ -43,17 +43,20 @@ def rejected(name: str, **fields: Any) -> PodView:
 
 
 @pytest.mark.parametrize(
-    ("view", "word"),
+    ("view", "data"),
     [
-        (rejected("a"), "Failed (NodeAffinity)"),
-        (rejected("a", reason="Evicted"), "Failed (Evicted)"),
-        (rejected("a", reason=""), "its pod is Failed,"),
-        (pod("a", phase="Pending", ccf=NOTHING), "reports nothing"),
-        (pod("a", stage=ContainerView(terminated=Terminated(3)), ccf=NOTHING), "started anew"),
+        pytest.param(rejected("a"), "NodeAffinity", id="rejected"),
+        pytest.param(rejected("a", reason="Evicted"), "Evicted", id="evicted"),
+        pytest.param(rejected("a", reason=""), "Failed", id="no reason"),
+        pytest.param(pod("a", phase="Pending", ccf=NOTHING), "", id="no container status"),
+        pytest.param(pod("a", stage=ContainerView(terminated=Terminated(3)), ccf=NOTHING), "", id="restarted"),
     ],
 )
-def test_what_was_seen_is_named(view: PodView, word: str) -> None:
-    assert word in (unreported_state(record("a"), view) or "")
+def test_what_was_seen_is_named(view: PodView, data: str, wording) -> None:
+    state = unreported_state(record("a"), view)
+    assert state
+    assert data in state
+    assert state == wording
 
 
 @pytest.mark.parametrize(
@@ -70,27 +73,30 @@ def test_a_pod_that_leaves_nothing_open_is_none(of: NodeRecord, view: PodView | 
     assert unreported_state(of, view) is None
 
 
-def test_a_person_is_told_what_was_seen_and_what_helps() -> None:
+def test_a_person_is_told_what_was_seen_and_what_helps(wording) -> None:
     ctx = context(status(record("a")), pods={"a": rejected("a")})
     note = describe_unreported(ctx, ctx.status.nodes[0]) or ""
     assert "NodeAffinity" in note
     assert "Pod was rejected" in note
-    assert "boot" not in note
+    assert note == wording
     todo = advise_on_unreported(ctx, unreported_nodes(ctx, ctx.status.nodes))
     assert "m1" in todo
     assert "kubectl -n default delete pod a " in todo
     assert "out-of-service" in todo
 
 
-def test_another_boot_of_its_machine_is_told_and_proves_nothing() -> None:
+def test_another_boot_of_its_machine_is_told_and_proves_nothing(wording) -> None:
     rebooted = {"m1": machine(boot_id="another")}
     ctx = context(status(record("a")), pods={"a": rejected("a")}, machines=rebooted)
-    assert "another boot id" in (describe_unreported(ctx, ctx.status.nodes[0]) or "")
+    note = describe_unreported(ctx, ctx.status.nodes[0])
+    same_boot = context(ctx.status, pods={"a": rejected("a")})
+    assert note != describe_unreported(same_boot, ctx.status.nodes[0])
+    assert note == wording
 
 
-def test_one_that_answers_runs() -> None:
+def test_one_that_answers_runs(wording) -> None:
     ctx = context(status(record("a")), pods={"a": rejected("a")}, answers={"a": answers("a")})
-    assert "still runs" in (describe_unreported(ctx, ctx.status.nodes[0]) or "")
+    assert describe_unreported(ctx, ctx.status.nodes[0]) == wording
     assert not unreported_nodes(ctx, ctx.status.nodes)
 
 
@@ -122,10 +128,11 @@ def test_a_majority_that_was_rejected_is_suspected_and_nothing_is_begun_nor_ende
         assert "kubectl -n default delete pod a b " in plan.status.next_step
 
 
-def test_that_was_rejected_and_still_commits_is_a_service_that_is_well() -> None:
+def test_that_was_rejected_and_still_commits_is_a_service_that_is_well(wording) -> None:
     plan = decide(observation(network(), pods=pods("a", "b"), answers=quorum("a", "b", "c")))
     assert plan.status.quorum.verdict is Verdict.HEALTHY
-    assert "still runs" in (plan.status.nodes[0].note or "")
+    assert plan.status.nodes[0].note
+    assert plan.status.nodes[0].note == wording
     assert [r.serving for r in plan.status.nodes] == [False, False, True], "no Service leads to a pod that is Failed"
 
 
@@ -172,7 +179,7 @@ def test_a_joiner_that_its_service_names_has_run_whatever_its_pod_says() -> None
     [("abc", True), ("a", False)],
 )
 def test_one_that_serves_nobody_for_its_pod_is_over_is_named_with_how_it_is_replaced(
-    members: str, primary_last: bool
+    members: str, primary_last: bool, wording
 ) -> None:
     known = status(*ABC[: len(members)], configuration=configuration(*members), phase=Phase.RUNNING)
     observed_pods = {n: rejected(n) if n in "ab" else pod(n) for n in members}
@@ -181,8 +188,8 @@ def test_one_that_serves_nobody_for_its_pod_is_over_is_named_with_how_it_is_repl
     assert plan.status.phase is Phase.RUNNING
     assert "NodeAffinity" in plan.status.message
     named = "b" if primary_last else "a"
-    assert f"kubectl -n default delete pod {named} ;" in plan.status.next_step
-    assert ("a recovery follows" in plan.status.next_step) is not primary_last
+    assert f"kubectl -n default delete pod {named} " in plan.status.next_step
+    assert plan.status.next_step == wording
     well = decide(observation(known, pods={n: pod(n) for n in members}, answers=quorum(*members), spec=one))
-    assert "Services leave it out" not in well.status.message
+    assert well.status.message == wording
     assert not well.status.next_step

@@ -39,13 +39,15 @@ def one(ctx: Context) -> NodeRecord:
     return ctx.status.nodes[0]
 
 
-def test_one_that_was_heard_before_is_told_of_half_a_minute_after_its_first_silence() -> None:
+def test_one_that_was_heard_before_is_told_of_half_a_minute_after_its_first_silence(wording) -> None:
     first = after_pass(status(record("a")), TIMED_OUT, 100)
     assert one(first).silence is not None
     assert one(first).note is None
     later = after_pass(first.status, TIMED_OUT, 100 + AGE)
     assert is_unresponsive(later, one(later))
-    assert one(later).note == "a runs and does not answer at 10.0.0.1:8443 (connection timed out)"
+    assert "10.0.0.1:8443" in one(later).note
+    assert "connection timed out" in one(later).note
+    assert one(later).note == wording
     assert unresponsive_nodes(later, later.status.nodes) == [one(later)]
     heard = after_pass(later.status, answers("a"), 101 + AGE)
     assert (one(heard).silence, one(heard).note) == (None, None)
@@ -124,17 +126,15 @@ def test_a_cause_of_another_address_is_not_kept() -> None:
     assert (silence.address, silence.cause) == ("[fd00::7]:8443", None)
 
 
-def test_of_many_the_first_are_named_and_the_others_counted() -> None:
+def test_of_many_the_first_are_named_and_the_others_counted(wording) -> None:
     of = status(*(record(n) for n in "abcde"))
     refused = NodeAnswers(silence=ConnectionFailure(SilenceCause.REFUSED, "connection refused"))
     for after in (100, 100 + AGE):
         ctx = context(of, after=after, answers={**dict.fromkeys("acde", TIMED_OUT), "b": refused})
         update_records(ctx)
         of = ctx.status
-    assert describe_all_unresponsive(unresponsive_nodes(ctx, of.nodes)) == (
-        "a runs and does not answer at 10.0.0.1:8443 (connection timed out); "
-        "b runs and does not answer at 10.0.0.1:8443 (connection refused); "
-        "c runs and does not answer at 10.0.0.1:8443 (connection timed out); 2 more do not answer"
-    )
-    assert describe_unresponsive(of.nodes[1]) == "b runs and does not answer at 10.0.0.1:8443 (connection refused)"
+    summary = describe_all_unresponsive(unresponsive_nodes(ctx, of.nodes))
+    assert [node.name for node in of.nodes if describe_unresponsive(node) in summary] == ["a", "b", "c"]
+    assert "connection refused" in describe_unresponsive(of.nodes[1])
+    assert summary == wording
     assert describe_all_unresponsive([]) == ""

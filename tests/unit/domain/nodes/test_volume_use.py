@@ -40,7 +40,7 @@ def test_people_are_told_long_before_a_volume_is_full(
     found = summarize_filling(network(one))
     assert (found.status, found.reason) == (expected, reason)
     if expected:
-        assert "v-a is " in found.message
+        assert "v-a" in found.message
         assert "v-b" not in found.message
         assert "patch ccf bank" in found.message
 
@@ -66,16 +66,16 @@ def aborted_at(message: str) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize(
-    ("free", "node", "says"),
+    ("free", "node", "full"),
     [
-        (10, {}, "soon (ENOSPC)"),
-        (100, {}, None),
-        (10, {"ended": GAVE_UP}, "when its node gave up"),
-        (10, {"ended": end()}, None),
-        (100, {"ended": GAVE_UP}, None),
-        (900, aborted_at("::consensus::ledger_append"), "could not write its ledger"),
-        (900, aborted_at("ccf::node_outbound"), "could not write its ledger"),
-        (900, aborted_at("AdminMessage::fatal_error_msg"), None),
+        (10, {}, True),
+        (100, {}, False),
+        (10, {"ended": GAVE_UP}, True),
+        (10, {"ended": end()}, False),
+        (100, {"ended": GAVE_UP}, False),
+        (900, aborted_at("::consensus::ledger_append"), True),
+        (900, aborted_at("ccf::node_outbound"), True),
+        (900, aborted_at("AdminMessage::fatal_error_msg"), False),
     ],
     ids=[
         "nearly full",
@@ -88,7 +88,9 @@ def aborted_at(message: str) -> dict[str, Any]:
         "it asked to be ended",
     ],
 )
-def test_a_full_disk_is_told_by_its_name(free: int, node: dict[str, Any], says: str | None) -> None:
+def test_a_full_disk_is_told_by_its_name(free: int, node: dict[str, Any], full: bool, wording) -> None:
     found = [one for one in find_obstacles(network(check(free), **node)) if one.reason == "VolumeFull"]
-    assert [one.object for one in found] == (["PersistentVolumeClaim v-a"] if says else [])
-    assert all(says is not None and says in one.message for one in found)
+    assert [one.object for one in found] == (["PersistentVolumeClaim v-a"] if full else [])
+    for one in found:
+        assert "ENOSPC" in one.message
+        assert one.message == wording

@@ -77,6 +77,7 @@ def _replace_by_hand(at: CliUser, recorder: Recorder) -> None:
 
     bank.kubectl.apply(bank.manifest(nodes=4))
     for node in old:
+        # Earlier operators have no `requiredAction`, so this looks for the name of CCF's action.
         wait_for("a node waits", lambda status: "transition_node_to_trusted" in status.get("nextStep", ""))
         at.member("alice", "trust")
         wait_for("it serves", lambda status: status["readyNodes"] == "4/4")

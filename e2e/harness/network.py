@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import errno
 import json
-import re
+import os
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from ccf_operator.ccf.failure_log import could_not_write
 from e2e.harness.client import Client, Written, missing
 from e2e.harness.connectivity import Connectivity
 from e2e.harness.consortium import Consortium, NodeInterface, patiently
@@ -16,6 +18,7 @@ from e2e.harness.kubectl import Kubectl, Object
 from e2e.harness.tx_ids import tx_id
 from e2e.harness.waiting import NeverHappened, eventually
 from e2e.harness.writer import Writer
+from required_actions import node_ids_to_remove, nodes_to_trust, required
 
 PRESENT = ("phase", "reason", "message", "nextStep", "conditions", "obstacles", "quorum", "attempt", "orphanedVolumes")
 """Fields of the status that say what is; the others keep what was."""
@@ -37,6 +40,11 @@ def bent(setting: Setting, script: str) -> list[str]:
     """The command of a node that runs a piece of shell script first."""
     command = [*setting.command] or ["/opt/ccf/bin/js_generic"]  # the API's default
     return ["/bin/sh", "-c", f'{script}; exec "$@"', *command[:1], *command]
+
+
+def reports_full_disk(text: str) -> bool:
+    """Return whether a part of the status, as text, shows a full disk by a field, the errno or CCF's last output."""
+    return any(sign in text for sign in ("missingBytes", "ENOSPC", os.strerror(errno.ENOSPC))) or could_not_write(text)
 
 
 def _reported(status: dict[str, Any]) -> NeverHappened:
@@ -172,14 +180,18 @@ class Network:
             self.setting.faults.wipe(self.kubectl, volume)
 
     def approve_if_asked(self) -> None:
-        """Approve as told, if what is known of the disks has a person asked before a winner is chosen."""
+        """Approve, if what is known of the disks has a person asked before a winner is chosen."""
         status = self.wait_for(
             "a recovery has come to a choice",
             lambda s: (s.get("attempt") or {}).get("winner") or s.get("reason") == "ApprovalRequired",
             within=180,
         )
         if status.get("reason") == "ApprovalRequired":
-            self.approve_as_told()
+            # By token: benchmarks also call this on earlier operators, which have no `requiredAction`.
+            eventually("the approval is applied", self._approve_by_token, within=30)
+
+    def _approve_by_token(self) -> bool:
+        return bool(self.decide("Approve", self.status()["attempt"]["token"])["status"]["state"] == "Applied")
 
     def approve_as_told(self) -> dict[str, Any]:
         """Run the command that the status gives for a person who approves; the attempt as that person saw it."""
@@ -188,9 +200,8 @@ class Network:
         def approved() -> bool:
             status = self.status()
             attempts.append(status["attempt"])
-            command = re.search(r"echo '.*", status["nextStep"])
-            assert command is not None, status["nextStep"]
-            made = self.kubectl.shell(command.group())
+            assert required(status, "decision") == "Approve", status.get("requiredAction")
+            made = self.kubectl.shell(required(status, "command"))
             name = made.split()[0].partition("/")[2]
             return self._applied(name)
 
@@ -378,19 +389,31 @@ class Network:
         return eventually(what, act, within=within, every=0.5)
 
     def _do_as_asked(self, status: dict[str, Any]) -> None:
-        told = status.get("nextStep", "")
-        at = re.search(rf" at (\S+)\.{re.escape(self.name)}-nodes", told)
-        if status.get("reason") == "AcceptService" and at:
-            self.consortium.accept_recovery(
-                self.interface(at.group(1), status["attempt"]["winner"]["serviceCertificate"])
-            )
-        elif status.get("reason") == "RecoveryShares" and at:
-            self.consortium.submit_shares(
-                self.interface(at.group(1), status["attempt"]["winner"]["serviceCertificate"])
-            )
-        elif not status.get("attempt") and told.startswith("members: propose"):
-            trust = re.findall(r"transition_node_to_trusted (\w+)", told)
-            self.consortium.trust(self.interface(), trust, remove=re.findall(r"remove_node (\w+)", told))
+        trust, remove = [record["nodeId"] for record in nodes_to_trust(status)], node_ids_to_remove(status)
+        if status.get("reason") == "AcceptService":
+            self.consortium.accept_recovery(self._recovering_primary(status))
+        elif status.get("reason") == "RecoveryShares":
+            self.consortium.submit_shares(self._recovering_primary(status))
+        elif not status.get("attempt") and (trust or remove):
+            self.consortium.trust(self.interface(), trust, remove=remove)
+
+    def _recovering_primary(self, status: dict[str, Any]) -> NodeInterface:
+        """Return the interface of the recovering service's primary, which is the winner unless that has exited."""
+        attempt = status["attempt"]
+        winner, certificate = attempt["winner"]["node"], attempt["winner"]["serviceCertificate"]
+        running = [
+            record
+            for record in status["nodes"]
+            if record.get("attempt") == attempt["number"]
+            and (record["name"] == winner or record["command"] == "Join")
+            and record.get("nodeId")
+            and not (record.get("ended") or record.get("stop"))
+        ]
+        for record in sorted(running, key=lambda one: (one["name"] != winner, not one.get("joinedAt"))):
+            interface = self.interface(record["name"], certificate)
+            if interface.ask(lambda client: client.get("/node/network"))["primary_id"] == record["nodeId"]:
+                return interface
+        raise NeverHappened(f"attempt {attempt['number']} has no primary")
 
     def _runs(self, status: dict[str, Any], recoveries: int) -> bool:
         ready = status.get("readyNodes") == f"{self.nodes}/{self.nodes}"

@@ -13,6 +13,7 @@ from ccf_operator.ccf.versions.version import CCFVersion
 from e2e.harness.consortium import patiently
 from e2e.harness.network import Network
 from e2e.harness.waiting import eventually
+from required_actions import required
 
 NewNetwork = Callable[..., Network]
 
@@ -59,7 +60,7 @@ def test_the_winner_killed_before_the_opening_is_committed(network: NewNetwork) 
         assert results == ["Succeeded"]
     else:
         assert results == ["Succeeded", "Superseded"], "the opening was committed before the winner was killed"
-        assert "§8.8" in status["history"][1]["message"]
+        assert status["history"][1]["timeline"].get("acceptedAt"), "the first attempt failed after the vote"
     bank.check_nothing_is_missing()
 
 
@@ -96,13 +97,13 @@ def test_members_that_take_their_time_find_all_as_it_was(network: NewNetwork) ->
     bank = network().busy()
     bank.kill(*bank.trusted()[:2])
     awaiting = bank.wait_for_phase("AwaitingMembers")
-    assert "transition_service_to_open" in awaiting["nextStep"]
+    assert required(awaiting) == "AcceptService"
     interface = bank.interface(
         awaiting["attempt"]["winner"]["node"], awaiting["attempt"]["winner"]["serviceCertificate"]
     )
     patiently("the members accept", lambda: bank.consortium.accept_recovery(interface))
     shares = bank.wait_for("shares are asked for", lambda s: s["reason"] == "RecoveryShares")
-    assert "shares" in shares["nextStep"]
+    assert required(shares) == "SubmitShares"
     before = bank.living()
     patiently("the members submit shares", lambda: bank.consortium.submit_shares(interface))
     bank.wait_for_recovered()

@@ -50,7 +50,7 @@ def test_one_volume_left_behind_the_high_water_mark_loses_what_was_told(
         bank.lose_all_volumes_but(volume)
     blocked = bank.wait_for_phase("Blocked")
     assert blocked["reason"] == "ApprovalRequired"
-    assert any("was seen committed" in told for told in blocked["attempt"]["possibleLoss"])
+    assert any(blocked["attempt"]["baseHighWaterMark"] in told for told in blocked["attempt"]["possibleLoss"])
     before, approved = bank.committed(), bank.approve_as_told()
     status = bank.let_members_recover()
     recovered = status["history"][0]["txID"]

@@ -128,7 +128,7 @@ def test_a_quorum_that_comes_back_takes_its_recovery_back(network: NewNetwork, o
     bank.setting.faults.thaw(bank.kubectl, left)
     taken_back = bank.wait_for("the recovery is taken back", lambda s: s.get("history") and not s.get("attempt"))
     assert taken_back["history"][0]["result"] == "Abandoned"
-    assert "the quorum came back" in taken_back["history"][0]["message"]
+    assert "paused" not in taken_back, "the operator abandoned the attempt without a decision"
     bank.client.write(interface, 5)
     bank.let_members_recover(0)
     assert before & bank.uids(), "the node that was left goes on"

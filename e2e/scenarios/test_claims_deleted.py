@@ -7,11 +7,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
+from typing import Any
 
 import pytest
 
 from e2e.harness.network import Network
 from e2e.harness.waiting import eventually, throughout
+from required_actions import required
 
 NewNetwork = Callable[..., Network]
 
@@ -38,7 +40,7 @@ def test_claims_deleted_in_use_and_then_a_majority_lost(network: NewNetwork) -> 
     bank.wait_for("the loss is proven", lambda s: s["quorum"]["verdict"] == "Lost")
     throughout("no ledger goes", lambda: claims == {c["metadata"]["uid"] for c in bank.claims()}, during=20)
     assert not bank.status().get("attempt"), "nothing could start on these claims"
-    assert "Retain" in bank.status()["nextStep"]
+    assert required(bank.status()) == "KeepVolumes"
     _follow_to_the_members(bank)
     eventually(
         "each volume has a claim again",
@@ -50,7 +52,10 @@ def test_claims_deleted_in_use_and_then_a_majority_lost(network: NewNetwork) -> 
 
 
 def _follow_to_the_members(bank: Network) -> None:
-    """Run each command about a volume that the next step shows, until the members are asked."""
+    """Run each command about a volume until the members are asked.
+
+    KeepVolumes has no `requiredAction.command`, so the commands come from `nextStep`, whatever text surrounds them.
+    """
     done: set[str] = set()
 
     def act(status: dict[str, str]) -> bool:
@@ -63,10 +68,9 @@ def _follow_to_the_members(bank: Network) -> None:
     bank.wait_for("members are asked", act, within=180)
 
 
-def _told_to_keep(status: dict[str, str]) -> set[str]:
-    """Volumes that the next step says how to keep."""
-    told = status["nextStep"]
-    return set(re.findall(r"[\w.-]+", told)) if "Retain" in told else set()
+def _told_to_keep(status: dict[str, Any]) -> set[str]:
+    """Return the PVCs and PersistentVolumes that the status asks you to keep."""
+    return set(status["deletion"]["objects"]) if required(status) == "KeepVolumes" else set()
 
 
 def _set_reclaim_policy(bank: Network, volume: str, policy: str) -> None:

@@ -14,6 +14,7 @@ from e2e.harness.environment import Environment, install
 from e2e.harness.kubectl import KubectlFailed
 from e2e.harness.network import Network
 from e2e.harness.waiting import eventually, throughout
+from required_actions import required
 
 NewNetwork = Callable[..., Network]
 
@@ -23,7 +24,7 @@ def test_a_manifest_becomes_an_open_service(network: NewNetwork) -> None:
     bank = network()
     bank.create()
     awaiting = bank.wait_for_phase("AwaitingOpen")
-    assert "transition_service_to_open" in awaiting["nextStep"]
+    assert (required(awaiting, "actor"), required(awaiting)) == ("Members", "OpenService")
     assert bank.serving() == []
     # A service that is not open yet would trust whoever joins it.
     assert status_code(bank.interface(), "POST", "/node/join") == 503
@@ -100,7 +101,7 @@ def test_a_wrong_manifest_is_refused_with_what_to_write_instead(network: NewNetw
         bank.kubectl.apply(bank.manifest(nodes=0))
     bank.kubectl.apply(*bank.consortium.config_maps(bank.name), bank.manifest())
     bank.wait_for("there is a service", lambda s: "publicKey" in s.get("service", {}))
-    with pytest.raises(KubectlFailed, match="governance proposal"):
+    with pytest.raises(KubectlFailed, match="set_recovery_threshold"):
         bank.kubectl.apply(bank.manifest(recoveryThreshold=1))
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from typing import Any
 
 import pytest
 
@@ -11,6 +12,7 @@ from e2e.harness.environment import Environment
 from e2e.harness.network import Network
 from e2e.harness.operator_member import NewNetwork
 from e2e.harness.operator_member import governed as governed
+from required_actions import required
 
 
 @pytest.fixture(autouse=True)
@@ -35,7 +37,7 @@ def test_each_machine_is_drained_twice_and_nobody_touches_anything(
 
     for machine in machines * 2:
         _drain(bank, machine)
-        asked += filter(None, [bank.status().get("nextStep")])
+        asked += filter(None, [required(bank.status())])
         assert machine not in {bank.machine_of(node) for node in bank.trusted()}
         bank.kubectl.run("uncordon", machine)
         bank.write()
@@ -62,7 +64,7 @@ def test_a_machine_can_be_drained_though_no_other_can_take_its_node(governed: Ne
 
     with ThreadPoolExecutor(1) as beside:
         drained = beside.submit(_drain, bank, machine)
-        bank.wait_for("what is in the way is told", lambda s: "no other machine can take" in s["message"])
+        bank.wait_for("the rollout waits for a pod that cannot be scheduled", _waits_for_scheduling)
         assert node in bank.serving()
         drained.result()
     bank.write()
@@ -72,6 +74,11 @@ def test_a_machine_can_be_drained_though_no_other_can_take_its_node(governed: Ne
     assert machine in {bank.machine_of(one) for one in bank.serving()}
     assert bank.status()["recoveries"] == 0
     bank.check_nothing_is_missing()
+
+
+def _waits_for_scheduling(status: dict[str, Any]) -> bool:
+    is_unscheduled = any(record.get("state") == "Unscheduled" for record in status["nodes"])
+    return is_unscheduled and (status.get("rollout") or {}).get("phase") == "Waiting"
 
 
 def _hold_evictions(bank: Network) -> None:

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable
 from typing import Any
 
 import pytest
 
-from e2e.harness.network import Network, Setting, bent
+from e2e.harness.network import Network, Setting, bent, reports_full_disk
 from e2e.harness.waiting import eventually
+from required_actions import required
 
 NewNetwork = Callable[..., Network]
 
@@ -33,7 +33,7 @@ def test_the_disk_of_one_node_is_full(network: NewNetwork, setting: Setting) -> 
     attempt = bank.wait_for_winner()
     candidate = next(c for c in attempt["candidates"] if c["volume"] == volume)
     assert candidate["result"] != "Recovered", candidate
-    assert "space" in str(candidate), candidate
+    assert reports_full_disk(str(candidate)), candidate
     assert attempt["winner"]["volume"] != volume
     setting.faults.drain(bank.kubectl, volume)
     bank.let_members_recover()
@@ -50,7 +50,7 @@ def test_all_disks_are_full(network: NewNetwork, setting: Setting) -> None:
     for volume in volumes:
         setting.faults.fill(bank.kubectl, volume)
     bank.wait_for("the loss is proven", lambda s: s["quorum"]["verdict"] == "Lost")
-    eventually("people read why it does not go on", lambda: "space" in bank.words(), within=90)
+    eventually("people read why it does not go on", lambda: reports_full_disk(bank.words()), within=90)
     assert not (bank.status().get("attempt") or {}).get("winner")
     for volume in volumes:
         setting.faults.resize(bank.kubectl, volume, "64m")
@@ -82,7 +82,7 @@ def test_disks_that_fill_once_candidates_are_staged(network: NewNetwork, setting
         hold.unlink()
     ended = bank.wait_for("all have a result", lambda s: all(of_candidates(s, "result")))
     assert of_candidates(ended, "result") == ["Unreachable"] * 3, of_candidates(ended, "detail")
-    assert all("space" in detail for detail in of_candidates(ended, "detail"))
+    assert all(reports_full_disk(detail) for detail in of_candidates(ended, "detail"))
     for volume in holds:
         setting.faults.drain(bank.kubectl, volume)
     bank.let_members_recover(within=180)
@@ -115,7 +115,7 @@ def test_a_disk_that_fills_in_a_recovery(
         bank.let_members_act_until(f"they are asked to {reason}", lambda s: s["reason"] == reason)
     volume = whose(attempt)
     setting.faults.fill(bank.kubectl, volume)
-    bank.let_members_act_until("people read that a disk is full", lambda _: "space" in bank.words())
+    bank.let_members_act_until("people read that a disk is full", lambda _: reports_full_disk(bank.words()))
     setting.faults.drain(bank.kubectl, volume)
     bank.let_members_recover(within=180)
     bank.check_every_node_gives_receipts()
@@ -130,9 +130,8 @@ def test_disks_that_are_too_small_to_begin_with(network: NewNetwork, setting: Se
     bank.create()
     blocked = bank.wait_for_phase("Blocked")
     assert any(record.get("ended", {}).get("exitCode") for record in blocked["nodes"])
-    begin = re.search(r"kubectl -n \S+ delete ccf bank", blocked["nextStep"])
-    assert begin is not None, blocked["nextStep"]
-    bank.kubectl.shell(begin.group())
+    assert required(blocked) in ("FixInputs", "RecreateNetwork")
+    bank.kubectl.delete("ccfnetwork", [bank.name])
     setting.faults.small_volumes("32m")
     bank.create()
     found = bank.wait_for("a decision can be made", lambda s: (s.get("orphanedVolumes") or {}).get("token"))

@@ -8,6 +8,7 @@ import pytest
 
 from e2e.harness.network import WHOLE, Network, Setting, bent
 from e2e.harness.waiting import eventually, throughout
+from required_actions import required
 
 NewNetwork = Callable[..., Network]
 
@@ -46,7 +47,7 @@ def test_recovery_switched_off_and_on_in_the_middle(network: NewNetwork, setting
     bank.kubectl.apply(bank.manifest(recovery={"mode": "Disabled"}))
     blocked = bank.wait_for_phase("Blocked")
     assert blocked["reason"] == "RecoveryDisabled"
-    assert "Automatic" in blocked["nextStep"]
+    assert required(blocked, "decision") == "Start"
     assert blocked["history"][0]["result"] == "Abandoned"
     bank.kubectl.apply(bank.manifest(command=bent(setting, ":")))
     status = bank.let_members_recover()

@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from typing import Any
 
 import pytest
 
 from e2e.harness.network import Network
 from e2e.harness.operator import Operator
-from e2e.harness.waiting import eventually, throughout
+from e2e.harness.waiting import throughout
+from required_actions import required
 
 NewNetwork = Callable[..., Network]
 
 IMPATIENT = {"recovery": {"quorumLossWindow": "3s"}}
-NETWORK_WORDS = ("NetworkPolicy", "networkpolicy", "packets", "route", "cannot reach", "reaches none")
-DESTRUCTIVE = ("out-of-service", "delete pod", "delete node", "recovery start", "Start")
 
 
 @pytest.mark.extended
@@ -23,21 +23,18 @@ def test_an_operator_whose_packets_are_dropped_ends_nothing(network: NewNetwork,
     bank = network(spec=IMPATIENT).busy()
     living = bank.living()
     operator.cut_off_from(bank.kubectl, bank.trusted())
-    eventually("it says that it cannot reach them", lambda: "does not answer" in bank.words(), within=90)
-    eventually("causes in the network come first", lambda: _network_first(str(bank.status()["nextStep"])), within=60)
+    bank.wait_for("the unreachable nodes are reported", _has_network_obstacles, within=90)
+    bank.wait_for("you are asked to fix the network", lambda s: required(s) == "FixNetwork", within=60)
     bank.writer.wait_for_more()
     throughout("nothing is ended", lambda: _untouched(bank, living), during=20)
     bank.setting.faults.join_up()
     bank.wait_for("it runs", lambda s: s["phase"] == "Running" and s["readyNodes"] == "3/3")
-    assert "does not answer" not in bank.words()
+    assert not _has_network_obstacles(bank.status())
     bank.check_nothing_is_missing()
 
 
-def _network_first(next_step: str) -> bool:
-    """Whether the next step speaks of the network, and of nothing that ends a node before that."""
-    found = [next_step.find(word) for word in NETWORK_WORDS if word in next_step]
-    ends = [next_step.find(word) for word in DESTRUCTIVE if word in next_step]
-    return bool(found) and (not ends or min(found) < min(ends))
+def _has_network_obstacles(status: dict[str, Any]) -> bool:
+    return any(one["source"] == "Network" for one in status.get("obstacles") or [])
 
 
 def _untouched(bank: Network, living: set[str]) -> bool:

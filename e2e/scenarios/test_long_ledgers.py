@@ -20,6 +20,7 @@ from e2e.harness.network import WHOLE, Network, Setting, bent
 from e2e.harness.operator import Operator
 from e2e.harness.tx_ids import tx_id
 from e2e.harness.waiting import eventually
+from required_actions import required
 
 NewNetwork = Callable[..., Network]
 
@@ -228,8 +229,11 @@ def test_where_a_joiner_gets_no_snapshot_a_person_has_the_ledger_replayed(
         with operator.away():
             bank.kill(*bank.trusted())
             bank.setting.faults.wipe(bank.kubectl, min(bank.volumes()))
-        told = bank.wait_for("the way out is told", lambda s: '"Abort"' in s.get("nextStep", ""), within=300)
-        assert told["joinFailures"]["noSnapshot"]
+        told = bank.wait_for(
+            "a joiner gets no snapshot, and a command with the attempt's token is offered",
+            lambda s: s["joinFailures"]["noSnapshot"] and s["attempt"]["token"] in s["nextStep"],
+            within=300,
+        )
         assert bank.decide("Abort", told["attempt"]["token"])["status"]["state"] == "Applied"
         paused = bank.wait_for("it is paused", lambda s: s.get("paused") and not s.get("attempt"))
         assert paused["history"][0]["failedSnapshot"] >= EVERY
@@ -621,8 +625,7 @@ def test_a_new_volume_without_room_for_the_ledger(network: NewNetwork, setting: 
     setting.faults.small_volumes("8m")
     bank.nodes = 4
     bank.kubectl.apply(bank.manifest())
-    eventually("people read that there is no room", lambda: "are free" in bank.words(), within=90)
-    told = bank.wait_for("a program reads how much", lambda s: (s.get("requiredAction") or {}).get("missingBytes"))
+    told = bank.wait_for("the missing disk space is reported", lambda s: required(s, "missingBytes"))
     assert ENTRIES * SIZE - 8 * 2**20 < told["requiredAction"]["missingBytes"] < 2 * ENTRIES * SIZE
     (new,) = bank.volumes() - before
     setting.faults.resize(bank.kubectl, new, "64m")

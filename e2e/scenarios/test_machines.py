@@ -9,6 +9,7 @@ import pytest
 from e2e.harness.kubectl import Object
 from e2e.harness.network import WHOLE, Network
 from e2e.harness.waiting import eventually, throughout
+from required_actions import required
 
 NewNetwork = Callable[..., Network]
 
@@ -67,10 +68,10 @@ def test_two_machines_lost_are_suspected_until_somebody_says_so(network: NewNetw
     for machine in machines:
         bank.setting.faults.power_off(machine)
     suspected = bank.wait_for("the loss is suspected", lambda s: s["quorum"]["verdict"] == "Suspected")
-    assert "out-of-service" in suspected["nextStep"] or "Nothing is to be tainted or deleted" in suspected["nextStep"]
+    assert required(suspected) in ("ReleaseMachines", "FixNetwork")
     bank.wait_for(
         "what to do about machines is told once Kubernetes has not heard of them either",
-        lambda s: "out-of-service" in s["nextStep"],
+        lambda s: required(s) == "ReleaseMachines",
         within=90,
     )
     throughout("silence proves nothing", lambda: not bank.status().get("attempt"), during=10)

@@ -13,6 +13,7 @@ import pytest
 from e2e.harness.network import Network
 from e2e.harness.operator import Operator
 from e2e.harness.waiting import throughout
+from required_actions import required
 
 NewNetwork = Callable[..., Network]
 
@@ -48,7 +49,7 @@ def test_a_status_from_before_a_recovery_put_back_when_nothing_runs(network: New
     assert blocked["phase"] == "Blocked"
     offered = bank.wait_for("what the volumes hold is offered", lambda s: (s.get("orphanedVolumes") or {}).get("token"))
     assert offered["reason"] == "StatusOutdated"
-    assert "Adopt" in offered["nextStep"], offered["nextStep"]
+    assert required(offered, "decision") == "Adopt"
     refused = bank.decide("Start", old["recoveryToken"])
     assert refused["status"]["state"] == "Refused", refused["status"]
     assert bank.identity() == identity

@@ -10,6 +10,7 @@ from e2e.harness.consortium import patiently
 from e2e.harness.operator_member import NewNetwork
 from e2e.harness.operator_member import governed as governed
 from e2e.harness.waiting import eventually
+from required_actions import required
 
 
 def test_a_dead_node_is_replaced_and_nobody_touches_anything(governed: NewNetwork) -> None:
@@ -21,7 +22,7 @@ def test_a_dead_node_is_replaced_and_nobody_touches_anything(governed: NewNetwor
 
     def whole() -> dict[str, Any] | None:
         status = bank.status()
-        asked.extend(filter(None, [status.get("nextStep")]))
+        asked.extend(filter(None, [required(status)]))
         gone = victim not in [record["name"] for record in status["nodes"] if not record.get("ended")]
         ready = status["phase"] == "Running" and status["readyNodes"] == "3/3"
         return status if gone and ready else None
@@ -46,6 +47,7 @@ def test_the_operator_proposes_the_opening_of_what_it_recovered_and_members_vote
     status = bank.wait_for("the opening is proposed", proposed)
     [proposal] = status["governance"]["proposals"]
     assert proposal["missing"] == [member.name for member in bank.consortium.members]
+    assert required(status) == "AcceptService"
     assert proposal["id"][:8] in status["nextStep"]
     winner = status["attempt"]["winner"]
     interface = bank.interface(winner["node"], winner["serviceCertificate"])

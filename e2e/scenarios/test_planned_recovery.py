@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from ccf_operator.cli.errors import Exit
 from e2e.harness.cli_user import CliUser, prepare_cli_user
 from e2e.harness.network import WHOLE, Network
 from e2e.harness.operator import Operator
@@ -23,7 +24,7 @@ def test_a_drill_ends_a_service_that_is_well_and_loses_nothing(network: NewNetwo
     at = prepare_cli_user(bank, tmp_path)
     nodes, status_before = set(bank.trusted()), bank.status()
     refused = at.run("recovery", "abort", "bank", "--yes")
-    assert "no recovery is in progress" in refused.stderr
+    assert refused.returncode == Exit.NOT_NOW, refused.stderr
     told = at.ccf("recovery", "start", "bank", "--reason", "drill of March", "--yes")
     assert all(node in told for node in nodes)
     asked = bank.wait_for_phase("AwaitingMembers")

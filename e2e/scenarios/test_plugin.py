@@ -48,25 +48,26 @@ def test_from_nothing_to_open_through_a_loss_that_needs_approval_to_open_again(
     plan = json.loads(at.ccf("recovery", "plan", "bank", "-o", "json"))
     assert plan["possibleLoss"]
     _photograph(at, "blocked")
-    assert "applied" in at.ccf("recovery", "approve", "bank", "--reason", "both disks are gone", "--yes")
+    at.ccf("recovery", "approve", "bank", "--reason", "both disks are gone", "--yes")
     status = bank.wait_for_phase("AwaitingMembers")
     _photograph(at, "awaiting-members")
 
     _offer_a_fork(bank, status["attempt"]["winner"])
-    eventually(
+    fork_key = eventually(
         "the fork offers its service",
-        lambda: "its service is another one" in at.run("members", "bank", "--node", "bank-fork").stderr,
+        lambda: json.loads(at.ccf("status", "bank", "-o", "json"))["nodes"]["bank-fork"].get("serviceKey"),
         within=60,
     )
     for command in (("open",), ("submit-share", "--enc-key", at.file("alice", "enc_privk"))):
         unmasked = at.run(command[0], "bank", "--node", "bank-fork", *command[1:], *at.signing("alice"))
         assert unmasked.returncode == 3, unmasked.stdout + unmasked.stderr
-        assert "bank-fork is not a node that the operator made" in unmasked.stderr
-        assert "its service is another one" in unmasked.stderr
+        assert "bank-fork" in unmasked.stderr
+        assert fork_key[:8] in unmasked.stderr
     _photograph(at, "forked")
 
     shown = at.member("alice", "open", "--known-service", str(known))
-    assert "a fork is offered besides: pod bank-fork" in " ".join(shown.split())
+    assert "bank-fork" in shown
+    assert fork_key[:8] in shown
     assert status["attempt"]["winner"]["txID"] in shown
     at.elsewhere("bob", "open", "--known-service", str(known))
     at.elsewhere("bob", "submit-share", "--enc-key", at.file("bob", "enc_privk"))

@@ -15,6 +15,7 @@ from e2e.harness.network import WHOLE, Network
 from e2e.harness.operator import Operator
 from e2e.harness.tx_ids import tx_id
 from e2e.harness.waiting import eventually, throughout
+from required_actions import node_ids_to_remove, nodes_to_trust
 
 NewNetwork = Callable[..., Network]
 
@@ -29,9 +30,10 @@ def test_a_dead_minority_destroys_nothing(network: NewNetwork) -> None:
     throughout("nothing is destroyed", lambda: before <= _uids(bank) and _stays_degraded(bank), during=15)
     bank.write()
     assert bank.missing() == []
-    asked = bank.wait_for("members are asked", lambda s: "remove_node" in s["nextStep"] and "trusted" in s["nextStep"])
-    newcomer = next(r for r in asked["nodes"] if not r.get("ended") and not r.get("joinedAt"))
+    asked = bank.wait_for("members are asked", lambda s: node_ids_to_remove(s) and nodes_to_trust(s))
+    [newcomer] = nodes_to_trust(asked)
     gone = next(r for r in asked["nodes"] if r["name"] == victim)
+    assert node_ids_to_remove(asked) == [gone["nodeId"]]
     bank.consortium.trust(bank.interface(), [newcomer["nodeId"]], remove=[gone["nodeId"]])
     bank.wait_for("whole again", lambda s: s["phase"] == "Running" and s["readyNodes"] == "3/3")
     bank.check_nothing_is_missing()

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -10,6 +9,7 @@ import pytest
 
 from e2e.harness.network import Network, Setting
 from e2e.harness.waiting import eventually
+from required_actions import required
 
 NewNetwork = Callable[..., Network]
 
@@ -39,7 +39,7 @@ def test_machines_that_reject_the_pods_they_run(network: NewNetwork, pool: str) 
     for machine in machines:
         bank.setting.faults.restart_kubelet(machine)
     eventually("both are rejected", lambda: {_reason(bank, node) for node in lost} == {"NodeAffinity"}, within=60)
-    status = _follow_to_the_proof(bank)
+    status = _follow_to_the_proof(bank, lost)
     ended = [record["ended"] for record in status["nodes"] if record["name"] in lost and record.get("ended")]
     assert {end["evidence"] for end in ended} == {"ContainerTerminated"}
     assert "NeverStarted" not in bank.words()
@@ -52,16 +52,16 @@ def test_machines_that_reject_the_pods_they_run(network: NewNetwork, pool: str) 
     bank.check_nothing_is_missing()
 
 
-def _follow_to_the_proof(bank: Network) -> dict[str, Any]:
+def _follow_to_the_proof(bank: Network, rejected: list[str]) -> dict[str, Any]:
     """The status once both ends are proven. A kubelet reports them by itself, or not before the pods are deleted: which
     of them, is a race within it (seen of 1.34). Then a person is told to delete them."""
-    done: list[str] = []
+    deleted: set[str] = set()
 
     def act(status: dict[str, Any]) -> bool:
-        told = re.search(r"ends and reports them: (kubectl .*? delete pod [^.;]*?) \. ", status.get("nextStep", ""))
-        if told is not None and not done:
-            done.append(told.group(1))
-            bank.kubectl.shell(f"{told.group(1)} --wait=false")
+        if required(status) == "ReleaseMachines":
+            pods = set(required(status, "targets")).intersection(rejected) - deleted
+            deleted.update(pods)
+            bank.kubectl.delete("pod", pods, "--wait=false")
         return bool(status["quorum"]["verdict"] == "Lost")
 
     return bank.wait_for("both ends are proven", act)

@@ -21,6 +21,7 @@ from e2e.harness.network import Network, bent
 from e2e.harness.operator import Operator
 from e2e.harness.operator_member import NewNetwork
 from e2e.harness.operator_member import governed as governed
+from required_actions import required
 
 pytestmark = pytest.mark.extended
 
@@ -35,7 +36,7 @@ def test_nodes_are_upgraded_under_writes_and_nobody_touches_anything(
     asked: list[str] = []
 
     def complete(status: dict[str, Any]) -> bool:
-        asked.extend(filter(None, [status.get("nextStep")]))
+        asked.extend(filter(None, [required(status)]))
         return _is_complete(status)
 
     bank.wait_for("all nodes are replaced", complete, within=100 * nodes)
@@ -55,7 +56,7 @@ def test_members_replace_the_nodes_by_their_own_commands(network: NewNetwork, tm
 
     def vote_if_asked(status: dict[str, Any]) -> bool:
         """As often as that is: a node that falls behind for a moment puts the step off, even between two votes."""
-        if (status.get("requiredAction") or {}).get("kind") == "TrustOrRemoveNodes":
+        if required(status) == "TrustOrRemoveNodes":
             at.member(next(members), "trust")
         return _is_complete(status)
 
@@ -72,7 +73,7 @@ def test_members_are_told_the_host_data_that_they_must_allow(governed: NewNetwor
         bank.interface(), [{"name": "remove_virtual_host_data", "args": {"host_data": allowed}}]
     )
     before = _change(bank, workerThreads=1)
-    told = bank.wait_for("members are told it", lambda status: allowed in status.get("nextStep", ""))
+    told = bank.wait_for("members are told it", lambda status: allowed in (required(status, "command") or ""))
     if supports(CCFVersion.parse(told["service"]["versions"]["newest"]), Capability.ATTESTATION_LOGGED):
         bank.wait_for("its log is read", lambda s: s["joinFailures"].get("attested") == {"hostData": allowed})
     _, proposal, *_ = shlex.split(told["requiredAction"]["command"])

@@ -9,6 +9,7 @@ import pytest
 from e2e.harness.network import Network
 from e2e.harness.operator_member import governed as governed
 from e2e.harness.waiting import eventually
+from required_actions import node_ids_to_remove, nodes_to_trust
 
 NewNetwork = Callable[..., Network]
 
@@ -16,15 +17,15 @@ NewNetwork = Callable[..., Network]
 def test_a_network_grows_by_trust_and_shrinks_by_removal(network: NewNetwork) -> None:
     bank = network(nodes=1, spec={"pods": {"hostSpread": "Preferred"}}).busy()
     bank.kubectl.apply(bank.manifest(nodes=2))
-    asked = bank.wait_for("a pending node waits for trust", lambda s: "transition_node_to_trusted" in s["nextStep"])
-    newcomer = next(r for r in asked["nodes"] if not r.get("joinedAt"))
-    assert newcomer["nodeId"] in asked["nextStep"]
+    asked = bank.wait_for("a pending node waits for trust", nodes_to_trust)
+    [newcomer] = nodes_to_trust(asked)
+    assert not newcomer.get("joinedAt")
     assert bank.serving() != []
     bank.consortium.trust(bank.interface(), [newcomer["nodeId"]])
     bank.wait_for("both nodes serve", lambda s: s["readyNodes"] == "2/2")
     bank.kubectl.apply(bank.manifest(nodes=1))
-    asked = bank.wait_for("a removal is asked for", lambda s: "remove_node" in s["nextStep"])
-    spare = next(r for r in asked["nodes"] if r.get("nodeId") and r["nodeId"] in asked["nextStep"])
+    asked = bank.wait_for("a removal is asked for", node_ids_to_remove)
+    [spare] = [r for r in asked["nodes"] if r.get("nodeId") in node_ids_to_remove(asked)]
     assert len(bank.living()) == 2, "nothing is stopped before the members have removed it"
     bank.consortium.trust(bank.interface(), [], remove=[spare["nodeId"]])
     eventually("the removed node's pod is gone", lambda: not bank.kubectl.exists("pod", spare["name"]), within=60)

@@ -44,7 +44,13 @@ def test_snapshots_before_a_recovery_and_as_a_backup(network: NewNetwork, settin
         (tmp_path / "bank.yaml").write_text(json.dumps(again.manifest()))
         terminal.follow(page.section("Restore"))
     page.finish()
-    again.wait_for("it is refused", lambda status: "still exists" in status["message"])
+    again.wait_for(
+        "the restore is refused while the original network exists",
+        lambda status: any(
+            one["reason"] == "NotRenderable" and f"{bank.kubectl.namespace}/{bank.name}" in one["message"]
+            for one in status.get("obstacles") or []
+        ),
+    )
     bank.kubectl.delete("ccfnetwork", [bank.name])
     again.adopt()
     again.wait_for("a person is asked", lambda status: status["reason"] == "ApprovalRequired")

@@ -10,6 +10,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field, fields
 from typing import Protocol
 
+from ccf_operator.api.node_status import Command
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.node_client import ask, remove_row
 from ccf_operator.ccf.node_responses import NodeAnswers
@@ -40,6 +41,7 @@ class Observed:
     removable: frozenset[str] = frozenset()
     previous: str | None = None
     """The node that created the service before this one."""
+    store_not_ready: bool = False
 
 
 class Consortium(Protocol):
@@ -60,9 +62,9 @@ class Consortium(Protocol):
 
 def observed(said: NodeAnswers, names: dict[str, str], services: dict[str, str], last_write: TxID | None) -> Observed:
     """`names` of node ids and `services` of public keys."""
-    state = said.state.state if said.state is not None else None
+    state = said.startup_state(Command.JOIN)  # Only joiners are observed before they are in a service.
     if said.network is None or said.consensus is None:
-        return Observed(state)
+        return Observed(state, store_not_ready=said.store_not_ready)
     commit, created = said.commit, said.network.create_tx_id
     return Observed(
         state=state,

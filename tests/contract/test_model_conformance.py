@@ -10,6 +10,8 @@ import pytest
 
 from contract.conformance import Consortium, Model, Observed, Simulated, differences
 from contract.sandbox import Sandbox
+from contract.versions import FIRST, LATEST
+from simulator.versions import Behaviour, Build
 
 SCRIPTS: dict[str, tuple[tuple[str, ...], ...]] = {
     "a service opens with three": (
@@ -47,7 +49,18 @@ async def _do(one: Consortium, step: tuple[str, ...]) -> None:
 
 @pytest.mark.parametrize("script", SCRIPTS.values(), ids=SCRIPTS)
 async def test_the_same_events_come_to_the_same_answers(script: tuple[tuple[str, ...], ...], tmp_path: Path) -> None:
-    model, sandbox = Model(), Sandbox(tmp_path, election_timeout=0.6)
+    await _compare(script, Sandbox(tmp_path, election_timeout=0.6))
+
+
+@pytest.mark.parametrize("version", [FIRST, LATEST])
+async def test_a_waiting_joiner_answers_as_its_release_does(version, tmp_path):
+    script = (("start", "a"), ("open",), ("join", "b", "a"), ("trust", "b"))
+    await _compare(script, Sandbox(tmp_path, election_timeout=0.6, build=Build.of(version)))
+
+
+async def _compare(script: tuple[tuple[str, ...], ...], sandbox: Sandbox) -> None:
+    model = Model()
+    model.ccf.always_reports_state = not sandbox.build.has(Behaviour.STORE_MUST_BE_READY)
     simulated = Simulated(sandbox)
     try:
         for scripted in script:

@@ -18,6 +18,7 @@ from ccf_operator.ccf.connection_pool import NO_REUSE, ConnectionPool
 from ccf_operator.ccf.http import CONNECTION_FAILURES, NodeConnection, Response, refusal, why
 from ccf_operator.ccf.node_responses import ConnectionFailure, NodeAnswers
 from ccf_operator.ccf.pinned_tls import NotTheNode, PeerIdentity
+from ccf_operator.ccf.states import IN_A_SERVICE
 
 
 class RemoveRefused(Exception):
@@ -53,7 +54,7 @@ async def ask(
             async with asyncio.timeout(timeout):
                 for question in _QUESTIONS:
                     try:
-                        found |= question.read(await connection.get(question.path))
+                        found |= _read(question, await connection.get(question.path), found)
                     except response_parsing.Unreadable as error:
                         problems.append(f"{question.path}: {error}")
                     if not _denies_itself(found, identity):
@@ -145,6 +146,23 @@ class _Question(NamedTuple):
     read: Callable[[Response], Mapping[str, Any]]
 
 
+def _read(question: _Question, answer: Response, found: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Read one answer. A node that has shown that it is not in a service may refuse what needs its store."""
+    state = found.get("state")
+    is_starting = found.get("store_not_ready") or (state is not None and state.state not in IN_A_SERVICE)
+    return {} if is_starting and _is_store_not_ready(answer) else question.read(answer)
+
+
+def _is_store_not_ready(answer: Response) -> bool:
+    """Return whether this is 503 FrontendNotOpen. Any other 503, such as backpressure, shows nothing about the node."""
+    if answer.status != 503:
+        return False
+    try:
+        return response_parsing.parse_error_code(answer.json()) == "FrontendNotOpen"
+    except response_parsing.Unreadable:
+        return False
+
+
 def _reading(
     name: str, parse: Callable[[object], object], *nothing_yet: int
 ) -> Callable[[Response], Mapping[str, Any]]:
@@ -158,6 +176,18 @@ def _reading(
         return {name: parse(answer.json())}
 
     return read
+
+
+def _state(answer: Response) -> Mapping[str, Any]:
+    if _is_store_not_ready(answer):
+        return {"store_not_ready": True}
+    return _reading("state", response_parsing.parse_state)(answer)
+
+
+def _consensus(answer: Response) -> Mapping[str, Any]:
+    if answer.status == 404:
+        return {"has_no_consensus": True}
+    return _reading("consensus", response_parsing.parse_consensus)(answer)
 
 
 def _ready(name: str) -> Callable[[Response], Mapping[str, Any]]:
@@ -182,9 +212,9 @@ def _commit(answer: Response) -> Mapping[str, Any]:
 
 
 _QUESTIONS = (
-    _Question("/node/state", _reading("state", response_parsing.parse_state)),
+    _Question("/node/state", _state),
     _Question("/node/network", _reading("network", response_parsing.parse_network, 404)),
-    _Question("/node/consensus", _reading("consensus", response_parsing.parse_consensus, 404)),
+    _Question("/node/consensus", _consensus),
     _Question("/node/commit", _commit),
     _Question("/node/ready/app", _ready("ready_app")),
     _Question("/node/ready/gov", _ready("ready_gov")),

@@ -10,7 +10,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 
-from ccf_operator.api.node_status import SilenceCause
+from ccf_operator.api.node_status import Command, SilenceCause
+from ccf_operator.ccf.states import StartupState
 from ccf_operator.model.txid import TxID
 
 
@@ -88,6 +89,14 @@ class ConnectionFailure:
     words: str
 
 
+_STATE_BEFORE_SERVICE = {
+    Command.START: StartupState.INITIALIZED,
+    Command.JOIN: StartupState.PENDING,
+    Command.RECOVER: StartupState.READING_PUBLIC_LEDGER,
+}
+"""What a node does until it is part of a service, by the command that it was started with."""
+
+
 @dataclass(frozen=True)
 class NodeAnswers:
     """One poll of one node.
@@ -117,6 +126,26 @@ class NodeAnswers:
     version: str | None = None
     silence: ConnectionFailure | None = None
     awaited: bool = False
+    store_not_ready: bool = False
+    """Whether the node answered `/node/state` with 503 FrontendNotOpen. From CCF 7.0.12, a joiner does so until it is
+    trusted and has installed its snapshot, and a Recover node until it has replayed the public ledger."""
+    has_no_consensus: bool = False
+    """Whether the node answered `/node/consensus` with 404. A missing answer leaves this false."""
+
+    def startup_state(self, command: Command | None) -> str | None:
+        """Return the node's startup state on any CCF release, or None if the answers do not show it.
+
+        `command` is the command that the node was started with, or None if that is unknown. Use this method instead of
+        `state.state` for a node that may not be in a service yet.
+
+        An unready store alone does not show the state. A joiner sets up consensus as soon as it is trusted, and its
+        store becomes ready only after it has installed its snapshot. That joiner no longer waits.
+        """
+        if self.state is not None:
+            return self.state.state
+        if command is not None and self.store_not_ready and self.has_no_consensus:
+            return _STATE_BEFORE_SERVICE[command]
+        return None
 
     @property
     def may_yet_testify(self) -> bool:

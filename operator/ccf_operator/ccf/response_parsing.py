@@ -34,6 +34,11 @@ def parse_state(body: object) -> NodeState:
     )
 
 
+def parse_error_code(body: object) -> str:
+    """The `code` of an error response from any endpoint."""
+    return required(required(as_object(body), "error", dict), "code", str)
+
+
 def parse_network(body: object) -> NetworkInfo:
     """`GET /node/network`."""
     answer = as_object(body)

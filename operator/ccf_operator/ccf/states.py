@@ -13,6 +13,7 @@ class StartupState(StrEnum):
 
     INITIALIZED = "Initialized"
     PENDING = "Pending"
+    READING_PUBLIC_LEDGER = "ReadingPublicLedger"
     PART_OF_PUBLIC_NETWORK = "PartOfPublicNetwork"
     READING_PRIVATE_LEDGER = "ReadingPrivateLedger"
     PART_OF_NETWORK = "PartOfNetwork"

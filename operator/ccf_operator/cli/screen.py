@@ -162,8 +162,9 @@ def _state(record: NodeRecord, answers: NodeAnswers | None, now: datetime) -> Te
         return Text("no answer", style="warn")
     if record.serving:
         return Text("serving", style="good") if record.serves_whole_ledger else Text("backfilling", style="busy")
-    if answers is not None and answers.state is not None and record.joined_at is None:
-        return Text(answers.state.state, style="busy")
+    state = answers.startup_state(record.command) if answers is not None else None
+    if state is not None and record.joined_at is None:
+        return Text(state, style="busy")
     if record.joined_at is not None:
         return Text("joined", style="good")
     return Text("starting" if record.pod_uid else "planned", style="busy")

@@ -152,6 +152,11 @@ class ReadOnlyContext:
         answers = self.observation.answers.get(record.name)
         return answers if answers is not None and answers.reached else None
 
+    def startup_state(self, record: NodeRecord) -> str | None:
+        """Return the startup state that a node's answers show in this reconcile, on any CCF release."""
+        answers = self.answers(record)
+        return answers.startup_state(record.command) if answers is not None else None
+
     def image_of(self, record: NodeRecord) -> str | None:
         """The image of a node; of one that an earlier operator has planned, its pod tells."""
         if record.image:

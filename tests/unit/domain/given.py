@@ -251,9 +251,9 @@ def answers(
 
 
 def pending(name: str) -> NodeAnswers:
-    """What a joiner says that is not trusted yet."""
+    """What a joiner that is not trusted yet answers, on CCF 7.0.12 and later."""
     return NodeAnswers(
-        reached=True, node_id=node_id(name), state=NodeState(node_id(name), "Pending", 0, 0, False), ready_app=False
+        reached=True, node_id=node_id(name), store_not_ready=True, has_no_consensus=True, ready_app=False
     )
 
 

@@ -123,6 +123,8 @@ class Process:
     """Of a candidate: seqno of the snapshot that it has started from."""
     lie: int = 0
     """Of a candidate: what it says wrongly (`Ccf.answers`)."""
+    replaying: bool = False
+    """Of a candidate: whether it is still replaying the public ledger."""
     reading: int = 0
     """So many ticks until it has read its private ledger, once that has begun."""
     rotten: bool = False
@@ -172,6 +174,10 @@ class Ccf:
         self.rows_gone: set[str] = set()
         self.next_joiners_get: list[int] = []
         """How many entries at most each of the next joiners is sent."""
+        self.always_reports_state = False
+        """Whether nodes answer `/node/state` before they are in a service, as releases before 7.0.12 do."""
+        self.replays_slowly = False
+        """Whether new candidates keep replaying until a test clears their `replaying`."""
 
     # Starting
 
@@ -182,7 +188,7 @@ class Ccf:
         return self._lead(process)
 
     def recover(self, pod: str, base: Log, disk: Generation) -> Process:
-        process = Process(pod, list(base), disk, view=base[-1].view + 2)
+        process = Process(pod, list(base), disk, view=base[-1].view + 2, replaying=self.replays_slowly)
         key = digest(f"service of {pod}")
         nodes = frozenset({process.node_id})
         process.append(Entry(process.view, self._new("create"), key, RECOVERING, nodes))
@@ -345,9 +351,12 @@ class Ccf:
                 problem="timed out", silence=ConnectionFailure(SilenceCause.NO_REPLY, "connected, then nothing")
             )
         log = process.log
+        if process.replaying or (not log and process.joined is None):
+            return self._before_service(process)
         if not log:
-            state = NodeState(process.node_id, process.joined or "Pending", 0, 0, False)
-            knows_none = ConsensusDetails((), {}, "Active", "Follower", None, 0) if process.joined else None
+            assert process.joined is not None
+            state = NodeState(process.node_id, process.joined, 0, 0, False)
+            knows_none = ConsensusDetails((), {}, "Active", "Follower", None, 0)
             return NodeAnswers(
                 reached=True,
                 node_id=process.node_id,
@@ -386,6 +395,16 @@ class Ccf:
             previous_identity_key=previous,
         )
         return _lying(told, process.lie) if status == RECOVERING and len(process.nodes()) == 1 else told
+
+    def _before_service(self, process: Process) -> NodeAnswers:
+        """What a joiner answers until it is trusted, and a candidate until it has replayed the public ledger."""
+        answers = NodeAnswers(
+            reached=True, node_id=process.node_id, has_no_consensus=True, ready_app=False, ready_gov=False
+        )
+        if not self.always_reports_state:
+            return replace(answers, store_not_ready=True)
+        state = "ReadingPublicLedger" if process.replaying else "Pending"
+        return replace(answers, state=NodeState(process.node_id, state, len(process.prefix), 0, False))
 
     def _rows(self, process: Process) -> Iterator[NodeRow]:
         trusted = process.nodes()

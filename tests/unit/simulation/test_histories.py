@@ -39,7 +39,9 @@ pytestmark = pytest.mark.filterwarnings("error::RuntimeWarning")
 @example(sequence=event_sequence("torn pass", "write", "pass", "freeze", *["pass"] * 4, ("reject", 0, 6)), nodes=1)
 @given(sequence=events(*HARMLESS), nodes=st.sampled_from([1, 2, 3, 3, 3, 4]))
 def test_what_can_recover_does_and_nothing_committed_is_lost(sequence: list[Event], nodes: int) -> None:
-    _check_that_it_recovers(opened(nodes, trusted=True), sequence)
+    history = opened(nodes, trusted=True)
+    history.ccf.always_reports_state = nodes % 2 == 0  # Some histories run on a release before 7.0.12.
+    _check_that_it_recovers(history, sequence)
 
 
 @pytest.mark.parametrize("said", range(4), ids=["tainted", "deleted", "tainted, pods linger", "deleted, pods linger"])
@@ -67,7 +69,7 @@ def test_a_candidate_that_was_wrongly_said_to_be_gone_is_heard_while_members_are
 @given(sequence=events(*HARMLESS), driver_works=st.booleans())
 def test_volume_snapshots_before_a_recovery_lose_no_service(sequence: list[Event], driver_works: bool) -> None:
     history = opened(3, trusted=True)
-    history.snapshots_become_ready = driver_works
+    history.snapshots_become_ready, history.ccf.always_reports_state = driver_works, True
     policy = "Required" if driver_works else "BestEffort"
     before = SnapshotBefore.model_validate({"policy": policy, "deadline": "10s"})
     recovery = history.spec.recovery.model_copy(update={"snapshot_before": before})

@@ -13,6 +13,7 @@ from typing import Annotated, Any
 import typer
 from rich.console import RenderableType
 
+from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.status import Phase
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.cli.connectivity import Route, Routes, routes
@@ -123,7 +124,10 @@ def document(observation: Observation) -> dict[str, Any]:
         "namespace": network.namespace,
         "uid": network.uid,
         "status": json.loads(network.status.model_dump_json(by_alias=True, exclude_none=True)),
-        "nodes": {name: _answers(answers) for name, answers in sorted(observation.node_answers.items())},
+        "nodes": {
+            name: _answers(answers, network.status.node(name))
+            for name, answers in sorted(observation.node_answers.items())
+        },
         "foreignPods": sorted(pod.name for pod in network.foreign_pods),
     }
     return found if observation.governance is None else {**found, "governance": _governance(observation.governance)}
@@ -139,12 +143,12 @@ def _governance(governance: Governance) -> dict[str, Any]:
     }
 
 
-def _answers(answers: NodeAnswers) -> dict[str, Any]:
+def _answers(answers: NodeAnswers, record: NodeRecord | None) -> dict[str, Any]:
     found: dict[str, Any] = {"reached": answers.reached, "nodeId": answers.node_id}
     if answers.problem:
         found["problem"] = answers.problem
-    if answers.state is not None:
-        found["state"] = answers.state.state
+    if (state := answers.startup_state(record.command if record is not None else None)) is not None:
+        found["state"] = state
     if answers.network is not None:
         found |= {
             "serviceStatus": answers.network.service_status,

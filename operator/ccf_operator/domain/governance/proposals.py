@@ -321,7 +321,7 @@ def _is_alive(context: ReadOnlyContext, record: NodeRecord) -> bool:
     pod, said = context.pod(record), context.answers(record)
     if pod is None or pod.deleting or not pod.ccf.running or said is None:
         return False
-    return said.node_id == record.node_id and said.state is not None and said.state.state == StartupState.PENDING
+    return said.node_id == record.node_id and context.startup_state(record) == StartupState.PENDING
 
 
 def _sign(context: ReadOnlyContext, own: Mutable[OperatorMemberStatus], message: SignAsMember) -> list[Change]:

@@ -117,7 +117,7 @@ def has_joined_in_vain(context: ReadOnlyContext, observed: ServiceView, record: 
     if leader is None or leader.consensus is None or leader.commit is None:
         return False
     return (
-        _said_state(context, record) in IN_A_SERVICE
+        context.startup_state(record) in IN_A_SERVICE
         and leader.commit.view == leader.consensus.view
         and _has_no_row(leader, record)
         and not any(record.node_id in config.nodes for config in observed.configs)
@@ -128,18 +128,13 @@ def _unregistered_since(context: ReadOnlyContext, observed: ServiceView, record:
     has_not_asked = (
         record.stop is None
         and observed.leader is not None
-        and _said_state(context, record) == StartupState.PENDING
+        and context.startup_state(record) == StartupState.PENDING
         and _has_no_row(observed.leader, record)
     )
     if not has_not_asked:
         return None
     has_had_time = record.started_at is not None and context.now - record.started_at >= STARTS_WITHIN
     return record.unregistered_since or (context.now if has_had_time else None)
-
-
-def _said_state(context: ReadOnlyContext, record: NodeRecord) -> str | None:
-    answers = context.answers(record)
-    return answers.state.state if answers is not None and answers.state is not None else None
 
 
 def _has_no_row(leader: NodeAnswers, record: NodeRecord) -> bool:

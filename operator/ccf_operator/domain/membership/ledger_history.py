@@ -25,6 +25,7 @@ from ccf_operator.domain.membership.backfill import backfill_source, receiving_p
 from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES
 from ccf_operator.domain.nodes.volume_use import known_ledger_bytes, last_measurement
 from ccf_operator.domain.observation import PodView, is_history_sender
+from ccf_operator.domain.quorum.service import is_pending
 from ccf_operator.domain.quorum.unheard_by_primary import UNHEARD_MS
 from ccf_operator.model import names
 from ccf_operator.model.txid import TxID, recovered_tx_id
@@ -185,7 +186,7 @@ def _is_ledger_long(context: ReadOnlyContext, leader: NodeAnswers | None) -> boo
 
 def _copies(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
     """One that waits for the members to trust it copies nothing yet; nor does, for long, one that is not heard."""
-    if joiner.stop is not None or joiner.joined_at is not None:
+    if joiner.stop is not None or joiner.joined_at is not None or is_pending(context, joiner):
         return False
     answers = context.answers(joiner)
     if answers is None or answers.state is None:

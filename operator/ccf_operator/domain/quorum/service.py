@@ -280,8 +280,7 @@ def _has_testified(context: ReadOnlyContext, observed: ServiceView, node: str) -
 
 def is_pending(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Whether a joiner says in this pass that it still waits to be let in."""
-    answers = context.answers(record)
-    return answers is not None and answers.state is not None and answers.state.state == StartupState.PENDING
+    return context.startup_state(record) == StartupState.PENDING
 
 
 def terminated_nodes(context: ReadOnlyContext) -> NodeIds:

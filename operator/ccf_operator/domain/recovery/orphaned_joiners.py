@@ -29,9 +29,9 @@ def are_joiners_orphaned(context: ReadOnlyContext, network: Collection[NodeRecor
     `network` are the winner and its joiners. Each that may run must say so itself in this pass; silence proves nothing.
     """
     left = [r for r in network if r.ended is None and may_have_started(r, context.pod(r))]
-    said = [answers for r in left if (answers := context.answers(r)) is not None and answers.state is not None]
+    all_answer = all(context.startup_state(record) is not None for record in left)
     joined = _joined(context, network)
-    return len(said) == len(left) and bool(joined) and all(_can_never_lead(context, answers) for answers in joined)
+    return all_answer and bool(joined) and all(_can_never_lead(context, answers) for answers in joined)
 
 
 def was_never_open(context: ReadOnlyContext, network: Collection[NodeRecord]) -> bool:

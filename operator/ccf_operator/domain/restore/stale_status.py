@@ -167,7 +167,7 @@ def _is_of_no_account(context: ReadOnlyContext, pod: PodView) -> bool:
     attempt = context.status.attempt
     if attempt is not None and pod.name in {candidate.node for candidate in attempt.candidates}:
         return False
-    if answers.state is not None and answers.state.state in _OUTSIDE:
+    if answers.startup_state(Command.JOIN if pod.join_target is not None else None) in _OUTSIDE:
         return True
     return answers.network is not None and answers.network.service_status != ServiceState.OPEN and not answers.ready_app
 

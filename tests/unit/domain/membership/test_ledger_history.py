@@ -33,6 +33,7 @@ from unit.domain.given import (
     claim,
     context,
     end,
+    pending,
     pod,
     record,
     service,
@@ -314,6 +315,12 @@ def test_one_joiner_after_the_other_copies_a_long_ledger(
     heard = {**led(last_signed), **({"j": answers("j", state=said)} if said is not None else {})}
     ctx = context(status(LEADER, coming), answers=heard, spec=SMALL, after=after)
     assert is_copying_long_ledger(ctx, LEADER) is expected
+
+
+def test_a_waiting_joiner_that_refuses_to_report_its_state_copies_nothing():
+    heard = {**led(100), "j": pending("j")}
+    ctx = context(status(LEADER, record("j", join_target="a")), answers=heard, spec=SMALL)
+    assert not is_copying_long_ledger(ctx, LEADER)
 
 
 @pytest.mark.parametrize(

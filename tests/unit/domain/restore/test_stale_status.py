@@ -335,7 +335,7 @@ AS_IT_SHOULD_BE: dict[str, Observation] = {
         )
     ),
     "a late joiner that is outside": replace(
-        with_pod(running(), LATE), answers={**quorum(*KNOWN), LATE: pending(LATE)}
+        with_pod(running(), LATE, join_target="a"), answers={**quorum(*KNOWN), LATE: pending(LATE)}
     ),
     "a late candidate of an attempt that is over": replace(
         with_pod(running(), LATE),

@@ -108,10 +108,11 @@ def test_what_does_not_prove_the_snapshot_never_gets_where_the_node_reads(tmp_pa
     assert names(target / "gen-0" / "history") == COMMITTED
 
 
-def test_the_ledger_of_another_service_than_the_one_joined_is_refused(tmp_path: Path) -> None:
+def test_the_ledger_of_another_service_than_the_one_joined_is_refused(tmp_path: Path, wording) -> None:
     source, target = started(tmp_path)
-    with pytest.raises(NotFilled, match="does not prove the snapshot at 167"):
+    with pytest.raises(NotFilled) as refused:
         fill(target, Carried(source), joiner(joins="ab" * 32))
+    assert str(refused.value) == wording
 
 
 @pytest.mark.parametrize(
@@ -134,11 +135,12 @@ def test_one_that_was_interrupted_is_gone_on_with(tmp_path: Path, received: int,
     assert names(history) == COMMITTED
 
 
-def test_a_volume_without_its_snapshot_does_not_pass_for_whole(tmp_path: Path) -> None:
+def test_a_volume_without_its_snapshot_does_not_pass_for_whole(tmp_path: Path, wording) -> None:
     source, target = started(tmp_path)
     (target / "gen-0" / "snapshots" / "snapshot_167_174.committed").unlink()
-    with pytest.raises(NotFilled, match="is gone"):
+    with pytest.raises(NotFilled) as refused:
         fill(target, Carried(source))
+    assert str(refused.value) == wording
 
 
 def test_the_next_joiner_on_the_volume_takes_over_what_a_backfill_has_received(tmp_path: Path) -> None:

@@ -68,10 +68,13 @@ def test_the_ledger_is_as_good_as_just_verified_only_after_its_comparer(tmp_path
     assert read_verified(tmp_path).files == before.files
 
 
-def test_a_comparer_finds_a_lost_bit_and_so_does_whoever_follows(tmp_path: Path, ledger: Path) -> None:
+def test_a_comparer_finds_a_lost_bit_and_so_does_whoever_follows(tmp_path: Path, ledger: Path, wording) -> None:
     lose_a_bit(ledger / SECOND, SAMPLE)
     assert staged(tmp_path, 1, {"compareMs": 0}).sound
-    assert compared(tmp_path) == (1, f"Changed: {SECOND} is not what it was when it was verified")
+    code, said = compared(tmp_path)
+    assert code == 1
+    assert SECOND in said
+    assert said == wording
     assert not survey_on_volume(tmp_path, read_lineage([ledger]), silent, Reading()).sound
 
 

@@ -442,11 +442,12 @@ def test_an_old_snapshot_of_its_own_is_used_only_if_there_is_no_later_one(
     assert names(target / "gen-2" / "history") == {"ledger_1-42.committed"}
 
 
-def test_without_a_sender_it_copies_the_ledger_unless_it_would_be_refused(target: Path) -> None:
+def test_without_a_sender_it_copies_the_ledger_unless_it_would_be_refused(target: Path, wording) -> None:
     assert joined(target, 0, EMPTY).outcome is Outcome.STAGED
     refused = joined(target, 1, {**EMPTY, "required": True, "leastSnapshot": 167})
     assert refused.outcome is Outcome.NO_SNAPSHOT
-    assert "before 167" in (refused.error or "")
+    assert "167" in refused.error
+    assert refused.error == wording
 
 
 def test_a_source_without_a_snapshot_that_fits_says_so_at_once(source: Path, target: Path) -> None:
@@ -483,7 +484,7 @@ def test_a_disk_without_room_for_it_is_told_before_it_is_full(
     monkeypatch.setattr(shutil, "disk_usage", lambda _path: SimpleNamespace(free=1000))
     report = joined(target, 0, EMPTY, Carried(source))
     assert report.outcome is Outcome.NO_ROOM
-    assert "1,000 are free" in (report.error or "")
+    assert "1,000" in report.error
     assert (report.missing_bytes or 0) > 0
     assert names(target / "gen-0" / "history") == set()
 

@@ -40,20 +40,21 @@ def test_a_generation_that_is_not_there_or_holds_nothing_is_no_later_one(tmp_pat
     assert found(tmp_path, 3, 4) == []
 
 
-def test_one_whose_manifest_does_not_read_is(tmp_path: Path) -> None:
+def test_one_whose_manifest_does_not_read_is(tmp_path: Path, wording) -> None:
     put_ledger(tmp_path, 3, "damaged/intact")
     (tmp_path / "gen-3" / "manifest.json").write_text("{")
     [opening] = found(tmp_path, 3)
     assert opening.opened is None
-    assert "does not read" in opening.why
+    assert opening.why == wording
 
 
-def test_so_is_one_that_is_damaged_before_it_shows_anything(tmp_path: Path) -> None:
+def test_so_is_one_that_is_damaged_before_it_shows_anything(tmp_path: Path, wording) -> None:
     ledger = put_ledger(tmp_path, 3, "damaged/intact") / "ledger"
     for file in ledger.iterdir():
         file.write_bytes(b"\xff" * 64)
     [opening] = found(tmp_path, 3)
-    assert (opening.opened, "damaged" in opening.why) == (None, True)
+    assert opening.opened is None
+    assert opening.why == wording
 
 
 def test_a_winner_s_generation_is_read_with_its_ancestors(tmp_path: Path) -> None:

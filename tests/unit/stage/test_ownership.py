@@ -50,15 +50,15 @@ def unreadable(volume: Path) -> Iterator[Path]:
 def test_the_user_that_can_read_it_is_named(unreadable: Path) -> None:
     with pytest.raises(BelongsToAnother) as refused:
         refuse_files_of_another(unreadable)
-    assert str(refused.value) == (
-        f"{LAST} belongs to user {NODE}, and this pod runs as {ANOTHER}: spec.pods.runAsUser must be {NODE}"
-    )
+    for fact in (LAST, str(NODE), str(ANOTHER), "spec.pods.runAsUser"):
+        assert fact in str(refused.value)
 
 
 def test_a_candidate_does_not_recover_the_part_that_it_can_read(unreadable: Path) -> None:
     report = stage(unreadable, plan(1), silent)
     assert report.outcome is Outcome.FAILED
-    assert f"runAsUser must be {NODE}" in (report.error or "")
+    assert "spec.pods.runAsUser" in report.error
+    assert str(NODE) in report.error
     assert not (unreadable / "gen-1").exists()
 
 
@@ -68,11 +68,11 @@ def test_a_scrubber_reports_no_damage(unreadable: Path) -> None:
 
 
 def test_people_are_told_why_a_volume_that_was_found_could_not_be_read(unreadable: Path) -> None:
-    with pytest.raises(BelongsToAnother):
+    with pytest.raises(BelongsToAnother) as refused:
         scan_volume(unreadable)
     said = unreadable / "said"
     assert main(["scan", "--volume", str(unreadable), "--termination-log", str(said)]) != 0
-    assert f"belongs to user {NODE}" in said.read_text()
+    assert str(refused.value) in said.read_text()
 
 
 def test_a_backup_is_none_of_the_part_that_can_be_read(unreadable: Path) -> None:

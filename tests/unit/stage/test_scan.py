@@ -60,8 +60,11 @@ def test_a_winner_s_generation_counts_with_its_ancestors(tmp_path: Path) -> None
     assert annotation_of(tmp_path).lineage == [0, 2]
 
 
-def test_a_volume_without_a_ledger_shows_nothing(tmp_path: Path) -> None:
-    assert scan_volume(tmp_path) == ScanReport(problems=("no generation of any ledger",))
+def test_a_volume_without_a_ledger_shows_nothing(tmp_path: Path, wording) -> None:
+    report = scan_volume(tmp_path)
+    [problem] = report.problems
+    assert report == ScanReport(problems=(problem,))
+    assert problem == wording
     (tmp_path / "gen-0" / "ledger").mkdir(parents=True)
     assert scan_volume(tmp_path).annotation is None
 

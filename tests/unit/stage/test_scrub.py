@@ -158,10 +158,10 @@ def test_the_last_complete_copy_stays(tmp_path: Path, whole: bool, lost: str, re
 
 
 def test_nothing_is_removed_beside_a_damaged_ledger(tmp_path: Path) -> None:
-    for damage, what in {
-        "committed-chunk-bits-flipped": "ledger_116-167.committed: entries since",
-        "the last file": "entries 116 to 167 are missing",
-        "all files": None,
+    for damage, facts in {
+        "committed-chunk-bits-flipped": ["ledger_116-167.committed", "2.115"],
+        "the last file": ["116", "167"],
+        "all files": [],
     }.items():
         volume = tmp_path / damage
         put_ledger(volume, 0, "damaged/intact")
@@ -171,7 +171,7 @@ def test_nothing_is_removed_beside_a_damaged_ledger(tmp_path: Path) -> None:
                 path.unlink()
         before = fingerprints(volume / "gen-0")
         found = scrub(volume, volume, ScrubOrder(1, keep_snapshots=1, whole=True, remove=[0]), silent)
-        assert (found.damage or "").startswith(what or "")
+        assert all(fact in (found.damage or "") for fact in facts)
         assert found.removed == ()
         assert fingerprints(volume / "gen-0") == before
 

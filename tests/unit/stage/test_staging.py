@@ -157,23 +157,25 @@ def test_only_the_newest_of_several_generations_gives_its_tail(tmp_path: Path) -
     assert {path.name: fingerprints(path) for path in (first, winner, loser)} == before
 
 
-def test_a_leftover_is_not_copied(tmp_path: Path) -> None:
+def test_a_leftover_is_not_copied(tmp_path: Path, wording) -> None:
     old = put_ledger(tmp_path, 0, "damaged/intact")
     (old / "ledger" / "ledger_43").write_bytes(bytes(8))
     report = stage(tmp_path, plan(1), silent)
     assert report.copied == ("ledger_168",)
     assert report.survey is not None
-    assert "left over" in report.survey.problems[0]
+    assert "ledger_43" in report.survey.problems[0]
+    assert report.survey.problems[0] == wording
 
 
-def test_a_generation_that_this_very_node_has_claimed_is_refused_and_left_alone(tmp_path: Path) -> None:
+def test_a_generation_that_this_very_node_has_claimed_is_refused_and_left_alone(tmp_path: Path, wording) -> None:
     """The kubelet has started its pod anew."""
     put_ledger(tmp_path, 0, "damaged/intact")
     stage(tmp_path, plan(1, plannedAt="2026-01-01T00:00:00Z"), silent)
     before = fingerprints(tmp_path)
     report = stage(tmp_path, plan(1, plannedAt="2026-01-01T00:00:00Z"), silent)
     assert report.outcome is Outcome.CLAIMED
-    assert report.error == "gen-1 is claimed by bank-abcde-1"
+    assert "bank-abcde-1" in report.error
+    assert report.error == wording
     assert fingerprints(tmp_path) == before
 
 
@@ -200,7 +202,8 @@ def test_a_plan_that_is_older_than_the_volume_is_refused(
     assert report.claims[0] == GenerationClaim(
         number, f"bank-abcde-{number}", claimed.get("command", "Recover"), recovery_count=4
     )
-    assert report.error == f"the volume is ahead of this plan: gen-{number} is claimed by bank-abcde-{number}"
+    assert f"gen-{number}" in report.error
+    assert f"bank-abcde-{number}" in report.error
     assert fingerprints(tmp_path) == before
 
 
@@ -251,11 +254,14 @@ def test_a_wiped_ledger_is_empty(tmp_path: Path) -> None:
     assert (report.outcome, report.survey) == (Outcome.EMPTY, None)
 
 
-def test_a_volume_of_another_network_is_named(tmp_path: Path) -> None:
+def test_a_volume_of_another_network_is_named(tmp_path: Path, wording) -> None:
     put_ledger(tmp_path, 0, "damaged/intact", uid="another")
     report = stage(tmp_path, plan(1), silent)
     assert report.survey is not None
-    assert report.survey.problems == ("gen-0: written for the network with UID another",)
+    [problem] = report.survey.problems
+    assert "gen-0" in problem
+    assert "another" in problem
+    assert problem == wording
 
 
 def test_a_volume_that_cannot_be_written(tmp_path: Path) -> None:

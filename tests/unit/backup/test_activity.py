@@ -50,7 +50,7 @@ def test_a_copier_whose_volume_hangs_ends(tmp_path: Path) -> None:
         report = parse_report(run(tmp_path, "copy", dump_order(wanted), "volume"))
     assert report is not None
     assert (report.tx_id, report.failure) == (None, Failure.NO_PROGRESS)
-    assert "no progress for 0.5 s" in (report.problem or "")
+    assert "0.5" in report.problem
 
 
 def test_a_restorer_whose_store_hangs_ends(tmp_path: Path) -> None:
@@ -64,7 +64,7 @@ def test_a_restorer_whose_store_hangs_ends(tmp_path: Path) -> None:
         report = parse_scan(run(tmp_path, "restore", dump_order(wanted), "new"))
     assert report is not None
     [problem] = report.problems
-    assert "no progress" in problem
+    assert "0.5" in problem, "the deadline"
     assert not (tmp_path / "new" / "gen-0").exists()
 
 

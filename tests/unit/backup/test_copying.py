@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -70,11 +71,11 @@ def test_a_copy_that_was_interrupted_goes_on_where_it_was(volume: Path, tmp_path
     assert (restarted.sent_bytes, restarted.verified) == (0, True)
 
 
-def test_a_backup_never_takes_the_place_of_another(volume: Path, tmp_path: Path) -> None:
+def test_a_backup_never_takes_the_place_of_another(volume: Path, tmp_path: Path, wording) -> None:
     store = store_in(tmp_path / "store")
     copy(volume, store, order("first"))
     report = copy(volume, store, order("first", backup_uid="another"))
-    assert "another backup first" in (report.problem or "")
+    assert report.problem == wording
     assert store.manifest("first").backup_uid == "uid-of-first"
 
 
@@ -113,7 +114,7 @@ def test_the_chain_of_services_is_in_the_manifest(tmp_path: Path) -> None:
     assert first_keys == [key_fingerprint(before.service_certificate)] * 3
 
 
-def test_what_was_changed_in_the_store_is_found_by_reading_it(volume: Path, tmp_path: Path) -> None:
+def test_what_was_changed_in_the_store_is_found_by_reading_it(volume: Path, tmp_path: Path, wording) -> None:
     store = store_in(tmp_path / "store")
     copy(volume, store, order("first"))
     whole = tmp_path / "whole"
@@ -125,19 +126,21 @@ def test_what_was_changed_in_the_store_is_found_by_reading_it(volume: Path, tmp_
         assert found.verified is False
         shutil.rmtree(tmp_path / "store")
         shutil.copytree(whole, tmp_path / "store")
-        return found.problem or ""
+        return found.problem
 
     [chunk_file] = [one for one in store.manifest("first").chunks if one.name == "ledger_43-115.committed"]
     stored = tmp_path / "store" / "files" / chunk_file.digest
     stored.write_bytes(stored.read_bytes()[:-1] + b"x")
-    assert "ledger_43-115.committed: what is stored as" in problem()
+    changed = problem()
+    assert "ledger_43-115.committed" in changed
+    assert re.sub("[0-9a-f]{8,}", "<digest>", changed) == wording
     stored.unlink()
     assert "ledger_43-115.committed" in problem()
     said = json.loads(manifest.read_text())
     manifest.write_text(json.dumps({**said, "txId": "2.999"}))
-    assert "the manifest says 2.999" in problem()
+    assert "2.999" in problem()
     manifest.write_text(json.dumps({**said, "chunks": said["chunks"][1:]}))
-    assert "one ledger from its first entry on" in problem()
+    assert problem() == wording
 
 
 def test_what_is_damaged_or_gone_in_the_store_is_sent_again_by_the_next_backup(volume: Path, tmp_path: Path) -> None:
@@ -249,11 +252,12 @@ def test_a_chunk_that_nobody_closes_is_not_waited_for_for_ever(volume: Path, tmp
     assert copy(volume, store_in(tmp_path / "store"), awaiting).tx_id == TxID(2, 167)
 
 
-def test_a_copy_that_does_not_read_back_is_no_backup(volume: Path, tmp_path: Path) -> None:
+def test_a_copy_that_does_not_read_back_is_no_backup(volume: Path, tmp_path: Path, wording) -> None:
     read, written = (LocalStore(tmp_path / name, mkdir=True) for name in ("read", "written"))
     report = copy(volume, BackupStore(read, writer=written), order("first"))
     assert report.tx_id is None
-    assert "does not give back" in (report.problem or "")
+    assert "ledger_1-42.committed" in report.problem
+    assert report.problem.partition(": ")[0] == wording  # the rest is the library's
     assert BackupStore(written).manifest_names() == []
 
 

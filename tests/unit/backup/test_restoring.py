@@ -84,7 +84,7 @@ def test_a_finished_restore_stays_one_though_the_store_has_other_backups_by_now(
 def test_nothing_appears_on_the_volume_from_a_damaged_backup(store: BackupStore, empty: Path, tmp_path: Path) -> None:
     manifest = tmp_path / "store" / "backups" / "first.json"
     manifest.write_text(json.dumps({**json.loads(manifest.read_text()), "txId": "2.115"}))
-    with pytest.raises(NotRestored, match=r"the ledger ends at 2\.167"):
+    with pytest.raises(NotRestored, match=r"2\.167"):
         restore(empty, wanted("first"), store, silent)
     assert not (empty / "gen-0").exists()
 
@@ -92,28 +92,32 @@ def test_nothing_appears_on_the_volume_from_a_damaged_backup(store: BackupStore,
 def test_a_manifest_names_no_file_outside_of_a_ledger(store: BackupStore, empty: Path, tmp_path: Path) -> None:
     manifest = tmp_path / "store" / "backups" / "first.json"
     manifest.write_text(manifest.read_text().replace("ledger_1-42.committed", "../ledger_1-42.committed"))
-    with pytest.raises(ValueError, match="no committed file of a ledger"):
+    with pytest.raises(ValueError, match=r"\.\./ledger_1-42\.committed"):
         restore(empty, wanted("first"), store, silent)
 
 
-def test_no_file_comes_along_that_the_ledger_does_not_need(store: BackupStore, empty: Path, tmp_path: Path) -> None:
+def test_no_file_comes_along_that_the_ledger_does_not_need(
+    store: BackupStore, empty: Path, tmp_path: Path, wording
+) -> None:
     """Nobody would have verified it."""
     manifest = tmp_path / "store" / "backups" / "first.json"
     said = json.loads(manifest.read_text())
     beside = {**said["chunks"][0], "name": "ledger_1-7.committed"}
     manifest.write_text(json.dumps({**said, "chunks": [*said["chunks"], beside]}))
-    with pytest.raises(NotRestored, match="one ledger from its first entry on"):
+    with pytest.raises(NotRestored) as refused:
         restore(empty, wanted("first"), store, silent)
+    assert str(refused.value) == wording
 
 
-def test_a_volume_in_use_is_left_alone(store: BackupStore, tmp_path: Path) -> None:
+def test_a_volume_in_use_is_left_alone(store: BackupStore, tmp_path: Path, wording) -> None:
     before = fingerprints(tmp_path / "volume")
-    with pytest.raises(NotRestored, match="not of this backup"):
+    with pytest.raises(NotRestored) as refused:
         restore(tmp_path / "volume", wanted("first"), store, silent)
+    assert str(refused.value) == wording
     assert fingerprints(tmp_path / "volume") == before
 
 
-def test_the_commands_say_what_they_have_done(tmp_path: Path, empty: Path) -> None:
+def test_the_commands_say_what_they_have_done(tmp_path: Path, empty: Path, wording) -> None:
     with_snapshots(tmp_path / "volume")
     (tmp_path / "scratch").mkdir()
     location, log = Location(prefix="default/bank"), tmp_path / "log"
@@ -131,24 +135,28 @@ def test_the_commands_say_what_they_have_done(tmp_path: Path, empty: Path) -> No
     assert restored.annotation is not None
     missing = dump_order(wanted("second", location))
     assert main(["restore", "--order", missing, "--volume", str(empty), *also]) == 1
-    assert "no backup second: there are first" in log.read_text()
+    assert "second" in log.read_text()
+    assert "first" in log.read_text()
+    assert parse_scan(log.read_text()).problems == wording
 
 
-def test_the_volume_of_a_snapshot_is_shown_only_if_it_is_whole(tmp_path: Path) -> None:
+def test_the_volume_of_a_snapshot_is_shown_only_if_it_is_whole(tmp_path: Path, wording) -> None:
     with_snapshots(tmp_path)
     assert read_restored_snapshot(tmp_path, silent).annotation is not None
     next(tmp_path.glob("gen-0/ledger/ledger_*-115.committed")).unlink()
-    with pytest.raises(NotRestored, match="damaged"):
+    with pytest.raises(NotRestored) as refused:
         read_restored_snapshot(tmp_path, silent)
+    assert str(refused.value) == wording
 
 
 def test_the_backup_of_a_network_created_anew_does_not_pass_for_the_newest(
-    store: BackupStore, empty: Path, tmp_path: Path
+    store: BackupStore, empty: Path, tmp_path: Path, wording
 ) -> None:
     with written_on(tmp_path / "anew"):
         copy(tmp_path / "anew", store, order("nothing-in-it"), NOON + timedelta(hours=1))
-    with pytest.raises(NotRestored, match=r"several ledgers.* first \(up to 2\.167\), nothing-in-it"):
+    with pytest.raises(NotRestored, match=r"first.*2\.167.*nothing-in-it") as refused:
         restore(empty, wanted(), store, silent)
+    assert str(refused.value) == wording
     assert restore(empty, wanted("first"), store, silent).annotation is not None
 
 

@@ -34,13 +34,13 @@ def invent_a_service(store: Path) -> None:
     [
         (lambda store: first_chunk(store).unlink(), "ledger_1-42.committed"),
         (lambda store: first_chunk(store).write_text("other"), "ledger_1-42.committed"),
-        (lambda store: (store / MANIFEST).unlink(), "no backup first any more"),
-        (lambda store: (store / MANIFEST).write_text("{"), "does not read"),
-        (invent_a_service, "another service"),
+        (lambda store: (store / MANIFEST).unlink(), "first"),
+        (lambda store: (store / MANIFEST).write_text("{"), ""),
+        (invent_a_service, ""),
     ],
     ids=["chunk gone", "chunk changed", "manifest gone", "manifest torn", "chain of services"],
 )
-def test_what_has_happened_to_it_is_named(tmp_path: Path, harm: Callable[[Path], object], told: str) -> None:
+def test_what_has_happened_to_it_is_named(tmp_path: Path, harm: Callable[[Path], object], told: str, wording) -> None:
     with_snapshots(tmp_path / "volume")
     copy(tmp_path / "volume", store := store_in(tmp_path / "store"), order("first"))
     whole = verify_stored(store, "first", tmp_path / "scratch", silent)
@@ -49,7 +49,8 @@ def test_what_has_happened_to_it_is_named(tmp_path: Path, harm: Callable[[Path],
     before = fingerprints(tmp_path / "store")
     damaged = verify_stored(store, "first", tmp_path / "scratch", silent)
     assert damaged.verified is False
-    assert told in (damaged.problem or "")
+    assert told in damaged.problem
+    assert damaged.problem.partition(": ")[0] == wording  # the rest may be a library's
     assert fingerprints(tmp_path / "store") == before
 
 

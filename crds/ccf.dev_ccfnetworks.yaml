@@ -1848,8 +1848,8 @@ spec:
                 - kind
               conditions:
                 description: Ready, QuorumHealthy, Recoverable, LedgersIntact, RecoveryInProgress, GovernanceRequired, ServiceIdentityChanged,
-                  CertificatesExpiring, VolumeFilling, VolumesExpanding, Progressing, Reconciling, Stalled; OperatorMemberUsable
-                  where the spec names such a member.
+                  CertificatesExpiring, VolumeFilling, VolumesExpanding, VersionOutdated, Progressing, Reconciling, Stalled;
+                  OperatorMemberUsable where the spec names such a member.
                 type: array
                 x-kubernetes-list-map-keys:
                 - type

@@ -9,10 +9,11 @@ import sys
 from collections.abc import Iterator
 from datetime import timedelta
 
+from ccf_operator.ccf.versions.advisories import END_OF_SUPPORT, OLDEST_RECOMMENDED
 from ccf_operator.ccf.versions.capabilities import CAPABILITIES, Evidence
 from ccf_operator.ccf.versions.configuration_keys import CHANGES
 from ccf_operator.ccf.versions.operator_features import PARSED
-from ccf_operator.ccf.versions.releases import ASSUMED, LINES, Releases
+from ccf_operator.ccf.versions.releases import ASSUMED, LINES, NEWEST, Releases
 from ccf_operator.ccf.versions.upgrades import UPGRADABLE_SINCE, Refusal
 from ccf_operator.domain.nodes.image_probe import ASKED_AGAIN_WITHIN, MOVED_TAG_INTERVAL
 from hack.written_page import write_page
@@ -57,8 +58,23 @@ every {_minutes(MOVED_TAG_INTERVAL)} minutes: the tag may be moved back.
 _UPGRADES = f"""
 ## Which release
 
-The newest of its line. CCF's own faults that an operator cannot make up for are mended in 7.0.12 (broken snapshots),
-7.0.15 (replication that stalls) and 7.0.19 (recoveries); as far as is known, none of these mendings is in 6.0.
+Use CCF {NEWEST}. The operator also runs older releases, but it cannot work around their bugs:
+
+| Release | What it fixes |
+|---|---|
+| 7.0.12 | A node skips a snapshot that it cannot read |
+| 7.0.15 | Replication no longer stalls after elections and lost connections |
+| 7.0.19 | A recovered node no longer reuses unfinished ledger files of the previous service |
+| {OLDEST_RECOMMENDED} | **The oldest release that recovers correctly.** A recovered primary no longer signs before \
+its certificate is recorded, and nodes that join from an older snapshot no longer track the former nodes |
+| 7.0.23 | Snapshots larger than 2 GiB load. Subject names with several parts survive renewal and recovery |
+| 7.0.24 | Nodes no longer abort while backups fetch snapshots, which the operator enables |
+
+Support for CCF 6.0 ended on {END_OF_SUPPORT[6]}. As far as is known, 6.0 has none of these fixes. CCF promises to load
+snapshots from 6.0 only up to 7.0.24.
+
+If a node runs 6.0 or a release older than {OLDEST_RECOMMENDED}, the `VersionOutdated` condition is True and
+`kubectl ccf status` shows a warning. The network keeps running, and the warning does not affect `Ready`.
 
 ## Upgrades
 

@@ -168,8 +168,8 @@ class NetworkStatus(RenamedStatusModel):
     conditions: list[Condition] = Field(
         default_factory=list,
         description="Ready, QuorumHealthy, Recoverable, LedgersIntact, RecoveryInProgress, GovernanceRequired, "
-        "ServiceIdentityChanged, CertificatesExpiring, VolumeFilling, VolumesExpanding, Progressing, Reconciling, "
-        "Stalled; OperatorMemberUsable where the spec names such a member.",
+        "ServiceIdentityChanged, CertificatesExpiring, VolumeFilling, VolumesExpanding, VersionOutdated, "
+        "Progressing, Reconciling, Stalled; OperatorMemberUsable where the spec names such a member.",
         json_schema_extra={"x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": ["type"]},
     )
     obstacles: list[Obstacle] = Field(

@@ -17,6 +17,7 @@ from ccf_operator.api.reasons import MemberReason, Reason
 from ccf_operator.api.required_action import Actor
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.status import Condition, Phase
+from ccf_operator.ccf.versions.advisories import OLDEST_RECOMMENDED, Advisory
 from ccf_operator.domain.cluster.deletions import Deletion
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.governance.certificates import describe_expiry, expiring_certificates, operator_renews
@@ -30,9 +31,11 @@ from ccf_operator.domain.nodes.scrubbing import (
     present_check,
     spare_checks,
 )
+from ccf_operator.domain.presentation.image_summary import oldest_version
 from ccf_operator.domain.presentation.obstacles import add_obstacles
 from ccf_operator.domain.presentation.reasons import Health, health_of
 from ccf_operator.domain.presentation.summary import plugin_of
+from ccf_operator.domain.presentation.version_summary import VersionReason, summarize_version
 from ccf_operator.domain.presentation.volume_summary import (
     ExpansionReason,
     FillingReason,
@@ -65,6 +68,7 @@ class ConditionType(StrEnum):
     CERTIFICATES_EXPIRING = "CertificatesExpiring"
     VOLUME_FILLING = "VolumeFilling"
     VOLUMES_EXPANDING = "VolumesExpanding"
+    VERSION_OUTDATED = "VersionOutdated"
     OPERATOR_MEMBER_USABLE = "OperatorMemberUsable"
 
 
@@ -161,6 +165,12 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
         _these(*ExpansionReason),
     ),
     ConditionMeaning(
+        ConditionType.VERSION_OUTDATED,
+        f"a node runs a [release of CCF](versions.md#which-release) that is out of support or older than "
+        f"{OLDEST_RECOMMENDED}. This is only a warning: it does not affect `Ready`, kstatus or Argo CD health",
+        _these(*Advisory, *VersionReason),
+    ),
+    ConditionMeaning(
         ConditionType.OPERATOR_MEMBER_USABLE,
         "the operator can propose in the name of `spec.governance.operatorMember`; Unknown: it is not known yet. Only "
         "networks with such a member have it; what else it does goes on without",
@@ -209,6 +219,7 @@ def _desired(context: ReadOnlyContext, deletion: Deletion | None) -> list[_Desir
         *_for_whoever_acts(context),
         _Desired(ConditionType.VOLUME_FILLING, *summarize_filling(context)),
         _Desired(ConditionType.VOLUMES_EXPANDING, *summarize_expansion(context)),
+        _Desired(ConditionType.VERSION_OUTDATED, *summarize_version(oldest_version(context))),
     ]
 
 

@@ -9,7 +9,7 @@ from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.status import CCFStatus, Phase
 from ccf_operator.ccf.versions.releases import NEWEST
 from ccf_operator.ccf.versions.upgrades import Action, Refusal, Refused, Step
-from ccf_operator.ccf.versions.version import version_or_none
+from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.image_versions import record_of
 from ccf_operator.domain.nodes.image_probe import describe_probe, is_awaited
@@ -32,10 +32,15 @@ _WORDS = {
 }
 
 
+def oldest_version(context: ReadOnlyContext) -> CCFVersion | None:
+    """Return the oldest version that a live node reports, or the version of the image if no node reports one."""
+    reported = (found for record in context.live_nodes() if (found := version_or_none(record.ccf_version)) is not None)
+    return min(reported, default=None) or context.version_of(context.node_spec)
+
+
 def summarize_ccf(context: ReadOnlyContext) -> CCFStatus | None:
     """The CCF that the network runs; None if nobody knows its version."""
-    reported = (found for record in context.live_nodes() if (found := version_or_none(record.ccf_version)) is not None)
-    version = min(reported, default=None) or context.version_of(context.node_spec)
+    version = oldest_version(context)
     return CCFStatus(version=str(version)) if version is not None else None
 
 

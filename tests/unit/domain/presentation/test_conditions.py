@@ -61,6 +61,7 @@ def test_all_are_there_with_the_generation_they_are_about() -> None:
         "CertificatesExpiring",
         "VolumeFilling",
         "VolumesExpanding",
+        "VersionOutdated",
     }
     assert {c.observed_generation for c in found.values()} == {1}
     assert all(c.reason for c in found.values())

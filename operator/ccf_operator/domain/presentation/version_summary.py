@@ -1,0 +1,38 @@
+"""The VersionOutdated condition, which warns about a release of CCF that you should upgrade from."""
+
+from __future__ import annotations
+
+from enum import StrEnum
+
+from ccf_operator.ccf.versions.advisories import (
+    END_OF_SUPPORT,
+    OLDEST_RECOMMENDED,
+    Advisory,
+    advisory_for,
+    intermediate_release,
+)
+from ccf_operator.ccf.versions.releases import NEWEST, support
+from ccf_operator.ccf.versions.version import CCFVersion
+
+
+class VersionReason(StrEnum):
+    """Reasons of the VersionOutdated condition when no advisory applies."""
+
+    SUPPORTED = "Supported"
+    UNKNOWN = "VersionUnknown"
+
+
+def summarize_version(version: CCFVersion | None) -> tuple[bool | None, str, str]:
+    """Return the status, reason and message of the condition for the oldest version that a network runs."""
+    if version is None or not support(version).runs:
+        return None, VersionReason.UNKNOWN.value, ""
+    advisory = advisory_for(version)
+    if advisory is None:
+        return False, VersionReason.SUPPORTED.value, ""
+    if advisory is Advisory.OUT_OF_SUPPORT:
+        problem = f"CCF {version} is out of support and has received no fixes since {END_OF_SUPPORT[version.major]}."
+    else:
+        problem = f"CCF {version} has known bugs in disaster recovery. CCF {OLDEST_RECOMMENDED} fixes them."
+    first = intermediate_release(version)
+    path = f"CCF {NEWEST}" if first is None else f"CCF {first} first, and then to CCF {NEWEST}"
+    return True, advisory.value, f"{problem} The operator keeps running this version. Upgrade spec.image to {path}."

@@ -7,6 +7,7 @@ import json
 import shutil
 import socket
 from collections.abc import Iterator
+from contextlib import closing
 from dataclasses import dataclass, field
 from pathlib import Path
 from types import SimpleNamespace
@@ -30,6 +31,7 @@ from contract.sandbox import RunningNode, Sandbox
 from contract.services import newest_snapshot, snapshots_of, write
 from contract.versions import DEV5, LATEST, LTS, interfaces
 from members import generate_member
+from simulator import file_serving
 from simulator.versions import Build
 from unit.stage.transfers import Carried
 from unit.stage.volumes import names, plan, plan_json, silent
@@ -155,6 +157,29 @@ async def test_joiners_fetch_a_snapshot_whoever_else_is_dead_or_silent(
     assert await service.staged(new, service.joiner(0, snapshotSources=sources)) == service.seqno
     assert (new / "gen-0" / "snapshots" / service.snapshot.name).read_bytes() == service.snapshot.read_bytes()
     assert (names(new / "gen-0" / "history"), service.asked) == (set(), [])
+
+
+@pytest.mark.parametrize("version", [LTS, DEV5, LATEST])
+async def test_asking_for_a_size_does_not_make_the_node_read_the_file(
+    sandbox: Sandbox, version: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    sandbox.build = Build.of(version)
+    service = await serving(sandbox)
+    serve, loaded = file_serving._serve, []
+
+    def record_loaded_bytes(*arguments: Any) -> Any:
+        response = serve(*arguments)
+        loaded.append(len(response.body))
+        return response
+
+    monkeypatch.setattr(file_serving, "_serve", record_loaded_bytes)
+    with closing(node_files.NodeFiles(service.address, node_files.AMPLE, None)) as node:
+        missing = await asyncio.to_thread(node.offer, "/node/snapshot/snapshot_998_999.committed", 998)
+        offer = await asyncio.to_thread(node.offer, f"/node/snapshot/{service.snapshot.name}", service.seqno)
+    assert missing is None
+    assert offer is not None
+    assert offer.size == service.snapshot.stat().st_size
+    assert loaded in ([1], [2])
 
 
 async def test_a_used_volume_takes_only_what_its_ledger_proves_and_is_recent(sandbox: Sandbox) -> None:

@@ -81,19 +81,22 @@ class NodeFiles:
 
     def find(self, directory: str, query: str = "") -> str | None:
         """The name of the file to which the node redirects a search; None: it has none, or names another node."""
-        response, _ = self._ask("GET", directory + query)
+        response, _ = self._get(directory + query)
         if response.status != HTTPStatus.PERMANENT_REDIRECT:
             return None
         parent, _, name = urlsplit(response.getheader("location", "")).path.rpartition("/")
         return name if parent == directory else None
 
     def offer(self, path: str, seqno: int) -> Offer | None:
-        """The file at a path, which ends with this entry; None: the node does not serve it."""
-        response, _ = self._ask("HEAD", path)
-        size = response.getheader("content-length", "")
-        if response.status == HTTPStatus.OK and size.isdecimal():
+        """Return the file at a path, which ends with this entry, or None if the node does not serve it.
+
+        The size comes from the `Content-Range` of a request for the first byte. HEAD would make the node read and hash
+        the whole file to compute an ETag.
+        """
+        response, _ = self._get_range(path, 0, 1)
+        size = response.getheader("content-range", "").rpartition("/")[2]
+        if response.status == HTTPStatus.PARTIAL_CONTENT and size.isdecimal():
             return Offer(self.source, path, int(size), seqno)
-        self.close()  # CCF sends the body of an error after HEAD, too, which would pass for the next answer
         return None
 
     def download(self, offer: Offer, target: Path, reading: Reading) -> None:
@@ -105,14 +108,17 @@ class NodeFiles:
 
     def piece(self, path: str, start: int, size: int) -> bytes:
         """At most so many bytes of a file, from `start` on."""
-        # The end of a range is exclusive in some releases and inclusive in others.
-        response, body = self._ask("GET", path, {"range": f"bytes={start}-{start + size}"}, size + 1)
+        response, body = self._get_range(path, start, size)
         if response.status != HTTPStatus.PARTIAL_CONTENT:
             raise NotToBeHad(f"{response.status} {body[:100].decode(errors='replace')}".strip())
         return body[:size]
 
-    def _ask(
-        self, method: str, path: str, headers: dict[str, str] | None = None, limit: int = _SAID
+    def _get_range(self, path: str, start: int, size: int) -> tuple[http.client.HTTPResponse, bytes]:
+        # The end of a range is exclusive in some releases and inclusive in others, which return one more byte.
+        return self._get(path, {"range": f"bytes={start}-{start + size}"}, max(size + 1, _SAID))
+
+    def _get(
+        self, path: str, headers: dict[str, str] | None = None, limit: int = _SAID
     ) -> tuple[http.client.HTTPResponse, bytes]:
         connection = self._connection
         try:
@@ -124,7 +130,7 @@ class NodeFiles:
                     connection.sock = secured = self._context.wrap_socket(plain)
                 if self._endorser is not None and not endorsed_by(secured.getpeercert(True) or b"", self._endorser):
                     raise BadCertificate("the service has not endorsed its certificate")
-            connection.request(method, path, headers=headers or {})
+            connection.request("GET", path, headers=headers or {})
             with connection.getresponse() as response:
                 body = response.read(limit)
                 if response.length:

@@ -15,6 +15,7 @@ from contract.ccf_7 import install_ccf_7
 from contract.sandbox import FIXTURES
 from simulator.merkle import SignMode
 from unit.backup.copies import copy, order, store_in
+from unit.ccf.old_signatures import EOL_LEDGER, FORGERIES, needs_eol_ledger, write_old_ledger
 from unit.ccf.written_service import WrittenService
 from unit.stage.volumes import silent, with_snapshots
 
@@ -81,6 +82,17 @@ def test_a_signature_of_another_service_alone(reader: Path, tmp_path: Path) -> N
     service.sign()
     service.close()
     assert surveyed(tmp_path / "ledger") == verified(reader, tmp_path / "ledger") == (False, "2.2")
+
+
+@pytest.mark.parametrize("forgery", [None, *FORGERIES])
+def test_signatures_without_certificates(reader: Path, tmp_path: Path, forgery: str | None) -> None:
+    write_old_ledger(tmp_path / "ledger", forgery)
+    assert surveyed(tmp_path / "ledger") == verified(reader, tmp_path / "ledger")
+
+
+@needs_eol_ledger
+def test_a_ledger_that_began_on_an_early_release(reader: Path) -> None:
+    assert surveyed(EOL_LEDGER) == verified(reader, EOL_LEDGER)
 
 
 def test_what_comes_back_from_a_backup_is_what_was_signed(reader: Path, tmp_path: Path) -> None:

@@ -14,7 +14,7 @@ import io
 import json
 import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import astuple, dataclass, replace
+from dataclasses import astuple, dataclass, field, replace
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -49,8 +49,8 @@ class VerifiedFile(NamedTuple):
 class Checkpoint:
     """A survey's state after the signature at the end of a committed file, `files` being how many there were by then.
 
-    `peaks` are those of the Merkle tree; `evidence` is how many snapshots the ledger had told of; `endorser` as in
-    `PublicState`.
+    `peaks` are those of the Merkle tree; `evidence` is how many snapshots the ledger had told of; `endorser` and
+    `certificates` are as in `PublicState`. Checkpoints from earlier operator versions have no certificates.
     """
 
     files: int
@@ -61,6 +61,7 @@ class Checkpoint:
     service: ServiceRow | None
     evidence: int
     endorser: str | None = None
+    certificates: Mapping[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)
@@ -86,7 +87,7 @@ class VerifiedLedger:
             return PublicState()
         last = self.checkpoints[-1]
         snapshots = self.snapshots[: last.evidence]
-        return PublicState(last.nodes, last.configurations, last.service, snapshots, last.endorser)
+        return PublicState(last.nodes, last.configurations, last.service, snapshots, last.endorser, last.certificates)
 
     def part_of(self, ledger: Sequence[LedgerFile]) -> VerifiedLedger:
         """What of this holds for a ledger too, whose committed files are these in order, one after it at the least.
@@ -224,6 +225,7 @@ def _checkpoint_to_json(one: Checkpoint) -> dict[str, Any]:
         "service": None if one.service is None else astuple(one.service),
         "evidence": one.evidence,
         "endorser": one.endorser,
+        "certificates": dict(one.certificates),
     }
 
 
@@ -237,4 +239,5 @@ def _checkpoint_from_json(found: dict[str, Any]) -> Checkpoint:
         service=None if found["service"] is None else ServiceRow(*found["service"]),
         evidence=found["evidence"],
         endorser=found["endorser"],
+        certificates=found.get("certificates", {}),
     )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections import deque
-from collections.abc import Iterable, Mapping
+from collections.abc import Container, Iterable, Mapping
 from dataclasses import dataclass
 from types import MappingProxyType
 
@@ -15,9 +15,10 @@ from ccf_operator.ccf.states import NodeStatus, ServiceState
 from ccf_operator.model.identity import key_fingerprint
 
 NODES_TABLE = "public:ccf.gov.nodes.info"
+CERTIFICATES_TABLE = "public:ccf.gov.nodes.endorsed_certificates"
 SERVICE_TABLE = "public:ccf.gov.service.info"
 SNAPSHOT_EVIDENCE_TABLE = "public:ccf.internal.snapshot_evidence"
-PUBLIC_STATE_TABLES = (NODES_TABLE, SERVICE_TABLE, SNAPSHOT_EVIDENCE_TABLE, ENDORSEMENTS_TABLE)
+PUBLIC_STATE_TABLES = (NODES_TABLE, CERTIFICATES_TABLE, SERVICE_TABLE, SNAPSHOT_EVIDENCE_TABLE, ENDORSEMENTS_TABLE)
 _SINGLE_KEY = bytes(8)
 _KEPT_CONFIGURATIONS = 4
 
@@ -63,6 +64,8 @@ class PublicState:
     """The state after the entries applied so far, or as it is given: the statuses of the nodes, and the rest.
 
     `endorser` is the key of the last service that endorsed the one before it, itself if it was the first.
+    `certificates` holds each node's certificate (PEM) by node id. CCF 1.x records it in the nodes table, and later
+    releases in the table of endorsed certificates.
     """
 
     def __init__(
@@ -72,12 +75,14 @@ class PublicState:
         service: ServiceRow | None = None,
         snapshots: Iterable[SnapshotEvidence] = (),
         endorser: str | None = None,
+        certificates: Mapping[str, str] | None = None,
     ) -> None:
         self._status = dict(nodes or {})
         self._configurations = deque(configurations, maxlen=_KEPT_CONFIGURATIONS)
         self.service = service
         self.snapshots = list(snapshots)
         self.endorser = endorser
+        self.certificates = dict(certificates or {})
 
     @property
     def nodes(self) -> Mapping[str, str]:
@@ -97,8 +102,14 @@ class PublicState:
         """Apply the writes of the entry at `seqno`. Raises Unreadable, and BadSignature for an endorsement of a service
         that is not the one before."""
         try:
+            endorsed = tables.get(CERTIFICATES_TABLE, {})
             if NODES_TABLE in tables:
-                self._nodes(seqno, tables[NODES_TABLE])
+                self._nodes(seqno, tables[NODES_TABLE], endorsed)
+            for node, certificate in endorsed.items():
+                if certificate is None:
+                    self.certificates.pop(node.decode(), None)
+                else:
+                    self.certificates[node.decode()] = certificate.decode()
             row = tables.get(SERVICE_TABLE, {}).get(_SINGLE_KEY)
             if row is not None:
                 self.service = self._service(seqno, row)
@@ -120,12 +131,19 @@ class PublicState:
             raise BadSignature(f"service {self.service.key[:8]} endorses {endorsed[:8]}, which was not the one before")
         return self.service.key
 
-    def _nodes(self, seqno: int, writes: Mapping[bytes, bytes | None]) -> None:
+    def _nodes(self, seqno: int, writes: Mapping[bytes, bytes | None], endorsed: Container[bytes]) -> None:
         for key, row in writes.items():
+            node = key.decode()
             if row is None:
-                self._status.pop(key.decode(), None)
-            else:
-                self._status[key.decode()] = str(json.loads(row)["status"])
+                self._status.pop(node, None)
+                self.certificates.pop(node, None)
+                continue
+            fields = json.loads(row)
+            self._status[node] = str(fields["status"])
+            if "cert" in fields:
+                if key in endorsed:
+                    raise ValueError(f"one entry records two certificates for node {node[:8]}")
+                self.certificates[node] = str(fields["cert"])
         trusted = frozenset(node for node, status in self._status.items() if status == NodeStatus.TRUSTED)
         if not self._configurations or self._configurations[-1].nodes != trusted:
             self._configurations.append(Configuration(seqno, trusted))

@@ -1,7 +1,7 @@
 """The signatures that CCF's nodes put into the ledger: a node's signature over the Merkle root before the entry.
 
-A node is identified by its key (its id is the key's SHA-256), so the certificate a signature carries proves its signer
-without any other table.
+A node's id is the SHA-256 of its key, so any certificate for that key identifies the signer. A signature usually
+carries one. Signatures from CCF 1.x do not, and are verified with the certificate that the ledger records for the node.
 """
 
 from __future__ import annotations
@@ -28,13 +28,13 @@ class BadSignature(Exception):
 
 @dataclass(frozen=True)
 class Signature:
-    """A row of the signatures table. `signer` is a node id, `certificate` the signer's (PEM)."""
+    """A row of the signatures table. `signer` is a node id, `certificate` the signer's (PEM) if the row has one."""
 
     tx_id: TxID
     signer: str
     root: bytes
     value: bytes
-    certificate: str
+    certificate: str | None
 
 
 def parse_signature(row: bytes) -> Signature:
@@ -46,13 +46,13 @@ def parse_signature(row: bytes) -> Signature:
             signer=str(fields["node"]),
             root=bytes.fromhex(fields["root"]),
             value=base64.b64decode(fields["sig"], validate=True),
-            certificate=str(fields["cert"]),
+            certificate=str(fields["cert"]) if "cert" in fields else None,
         )
     except (ValueError, KeyError, TypeError, OverflowError, RecursionError) as error:
         raise BadSignature(f"unreadable signature: {error!r}") from error
 
 
-@lru_cache(maxsize=4)
+@lru_cache(maxsize=8)
 def signing_key(certificate: str) -> tuple[str, CertificatePublicKeyTypes]:
     """The fingerprint of the key of a certificate (PEM), and the key. Raises BadCertificate.
 
@@ -62,14 +62,36 @@ def signing_key(certificate: str) -> tuple[str, CertificatePublicKeyTypes]:
     return key_fingerprint(certificate), load_certificate(certificate).public_key()
 
 
-def verify_signature(signature: Signature) -> None:
-    """Check that the node it names has signed the root it gives. Raises BadSignature."""
-    try:
-        fingerprint, key = signing_key(signature.certificate)
+def signer_key(signature: Signature, recorded: str | None = None) -> ec.EllipticCurvePublicKey:
+    """Return the key of the node that a signature names. Raises BadSignature.
+
+    `recorded` is the certificate (PEM) that the ledger records for that node. At least one of the two certificates must
+    exist, and each that exists must be for the node's key.
+    """
+    node, key = signature.signer[:8], None
+    for certificate in (recorded, signature.certificate):
+        if certificate is None:
+            continue
+        try:
+            fingerprint, key = signing_key(certificate)
+        except (BadCertificate, ValueError) as error:
+            raise BadSignature(f"the certificate of node {node} is unreadable: {error!r}") from error
         if fingerprint != signature.signer:
-            raise BadSignature(f"the certificate is not of node {signature.signer[:8]}")
-        if not isinstance(key, ec.EllipticCurvePublicKey):
-            raise BadSignature("not an elliptic curve key")
+            raise BadSignature(f"the certificate is not of node {node}")
+    if key is None:
+        raise BadSignature(f"the ledger has no certificate for node {node}")
+    if not isinstance(key, ec.EllipticCurvePublicKey):
+        raise BadSignature("not an elliptic curve key")
+    return key
+
+
+def verify_signature(signature: Signature, recorded: str | None = None) -> None:
+    """Check that the node it names has signed the root it gives. `recorded` is as for `signer_key`.
+
+    Raises BadSignature.
+    """
+    key = signer_key(signature, recorded)
+    try:
         key.verify(signature.value, signature.root, ec.ECDSA(utils.Prehashed(SHA256())))
-    except (BadCertificate, ValueError, InvalidSignature) as error:
+    except (ValueError, InvalidSignature) as error:
         raise BadSignature(f"node {signature.signer[:8]} has not signed this: {error!r}") from error

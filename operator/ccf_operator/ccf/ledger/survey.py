@@ -35,7 +35,13 @@ from ccf_operator.ccf.ledger.service_signatures import (
     parse_service_signature,
     verify_service_signature,
 )
-from ccf_operator.ccf.ledger.signatures import SIGNATURES_TABLE, BadSignature, parse_signature, verify_signature
+from ccf_operator.ccf.ledger.signatures import (
+    SIGNATURES_TABLE,
+    BadSignature,
+    parse_signature,
+    signer_key,
+    verify_signature,
+)
 from ccf_operator.model.txid import TxID
 
 _TABLES = (SIGNATURES_TABLE, SERVICE_SIGNATURES_TABLE, *PUBLIC_STATE_TABLES)
@@ -217,6 +223,7 @@ class _Walk:
                 service=self.state.service,
                 evidence=len(self.state.snapshots),
                 endorser=self.state.endorser,
+                certificates=dict(self.state.certificates),
             )
         )
         if len(self._checkpoints) > _MANY:
@@ -258,7 +265,8 @@ class _Walk:
     def _check_signatures(self, entry: Entry, file: LedgerFile) -> None:
         """Those that a later one in the same file may cover are not verified, or not yet."""
         covered = self._verify is _Verify.LAST_OF_FILE and not (file.committed and entry.seqno == file.last)
-        signed = _Signed(entry, self._tree.root(), PublicState(self.state.nodes, service=self.state.service))
+        state = PublicState(self.state.nodes, service=self.state.service, certificates=self.state.certificates)
+        signed = _Signed(entry, self._tree.root(), state)
         self._check_of_node(signed, covered)
         self._check_of_service(signed, covered)
         self._deferred = signed if covered and not file.committed else None
@@ -278,10 +286,13 @@ class _Walk:
             _check_place(signature.tx_id, entry)
             if signature.root != root:
                 raise Damaged(f"{self._unsigned()} are not what was signed at {entry.view}.{entry.seqno}")
-            if not covered:
-                verify_signature(signature)
-                if not state.knows(signature.signer):
-                    raise BadSignature(f"node {signature.signer[:8]} is not of this service")
+            recorded = state.certificates.get(signature.signer)
+            if covered and signature.certificate is not None:
+                signer_key(signature, recorded)  # Only the expensive curve operation is left to a later signature.
+            else:
+                verify_signature(signature, recorded)
+            if not state.knows(signature.signer):
+                raise BadSignature(f"node {signature.signer[:8]} is not of this service")
 
     def _check_of_service(self, signed: _Signed, covered: bool) -> None:
         entry, root, state = signed

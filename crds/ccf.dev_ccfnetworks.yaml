@@ -1684,7 +1684,7 @@ spec:
                 description: 'Refused: a pod has one network interface.'
                 type: string
               pendingNodeTimeout:
-                description: 'Refused: nodes that wait for the members ask on, which keeps their place.'
+                description: 'Refused: it is always 0s, because otherwise each join retry grows the ledger.'
                 type: string
               filesCleanup:
                 description: 'Refused: what no recovery needs is removed once the ledger is verified: `storage.retention`,
@@ -1734,7 +1734,7 @@ spec:
             - rule: '!has(self.nodeClientInterface)'
               message: 'leave nodeClientInterface out: a pod has one network interface'
             - rule: '!has(self.pendingNodeTimeout)'
-              message: 'leave pendingNodeTimeout out: nodes that wait for the members ask on, which keeps their place'
+              message: 'leave pendingNodeTimeout out: it is always 0s, because otherwise each join retry grows the ledger'
             - rule: '!has(self.filesCleanup)'
               message: 'leave filesCleanup out: what no recovery needs is removed once the ledger is verified: `storage.retention`,
                 `snapshots.keep`'

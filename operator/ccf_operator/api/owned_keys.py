@@ -36,7 +36,7 @@ OWNED: Final[Mapping[str, str]] = {
     "node_certificate": "its keys are in `certificates`, beside those of the service's",
     "node_data_json_file": "it names the pod",
     "node_client_interface": "a pod has one network interface",
-    "pending_node_timeout": "nodes that wait for the members ask on, which keeps their place",
+    "pending_node_timeout": "it is always 0s, because otherwise each join retry grows the ledger",
     "ledger": "each node writes a generation of its own",
     "snapshots": "each node writes a generation of its own, and backups fetch the primary's snapshots",
     "snapshots.min_tx_count": "when snapshots are made is said by `snapshots.txCount` and `snapshots.timeInterval`",

@@ -50,6 +50,11 @@ class NodeRow:
     primary: bool
     published: Mapping[str, str] = field(default_factory=dict)
 
+    @property
+    def node_name(self) -> str:
+        """The first label of the published host name. For the operator's nodes, this is the name of the pod."""
+        return next((address.partition(".")[0] for address in self.published.values()), "")
+
 
 @dataclass(frozen=True)
 class ConsensusConfig:

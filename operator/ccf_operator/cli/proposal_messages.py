@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from ccf_operator.api.status import NetworkStatus
@@ -15,12 +15,15 @@ from ccf_operator.ccf.governance.equivalence import are_equivalent
 from ccf_operator.ccf.governance.messages import Action, MessageType, Request
 from ccf_operator.ccf.governance.parsing import parse_actions, parse_members, parse_proposals
 from ccf_operator.ccf.governance.state import MemberState, ProposalRow
+from ccf_operator.ccf.node_responses import NodeRow
+from ccf_operator.ccf.response_parsing import Unreadable, parse_nodes
 from ccf_operator.ccf.states import MemberStatus, NodeStatus, ServiceState, VotingState
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.proposal_check import insist_on_able_joiners, opening_problem, proposal_problem
 from ccf_operator.cli.service import insist_on_asked
 from ccf_operator.cli.session import Session
 from ccf_operator.cli.signing import SigningRequest, Then
+from ccf_operator.domain.membership.abandoned_rows import abandoned_rows, rows_for_members
 from ccf_operator.domain.membership.trust_objections import trust_objection
 from ccf_operator.model.plurals import counted
 
@@ -125,9 +128,20 @@ def renewal(session: Session, days: int | None) -> list[Action]:
 
 
 async def replacements(session: Session) -> list[Action]:
-    """The `node_changes` of the service as it is now. Raises Failure."""
-    rows = {row["node_id"]: row["status"] for row in (await session.get("/node/network/nodes"))["nodes"]}
-    return node_changes(session.network.status, rows, gov_api.since_yesterday(session.now()))
+    """Return the `node_changes` that are due now or, if there are none, the `row_removals`. Raises Failure."""
+    network = session.network
+    try:
+        rows = parse_nodes(await session.get("/node/network/nodes"))
+    except Unreadable as error:
+        raise Failure(Exit.UNREACHABLE, f"The node table cannot be read: {error}", "Check the CCF version.") from error
+    states = {row.node_id: row.status for row in rows}
+    changes = node_changes(network.status, states, gov_api.since_yesterday(session.now()))
+    return changes or row_removals(network.status, network.name, network.uid, rows)
+
+
+def row_removals(status: NetworkStatus, network: str, uid: str, rows: Iterable[NodeRow]) -> list[Action]:
+    """Remove the Pending rows of terminated joiners, once there are enough of them to justify a vote."""
+    return [gov_api.remove_node(node) for node in rows_for_members(abandoned_rows(status, network, uid, rows))]
 
 
 def node_changes(status: NetworkStatus, rows: Mapping[str, str], since: str) -> list[Action]:

@@ -124,6 +124,11 @@ def test_what_the_spec_says_reaches_every_version_that_knows_it(release: str) ->
     assert {key for key in FIELDS if key in known} - given == set()
 
 
+@pytest.mark.parametrize(("release", "timeout"), [("7.0.15", None), ("7.0.16", "0s"), ("7.0.24", "0s")])
+def test_join_retries_do_not_rewrite_pending_rows(release, timeout):
+    assert {rendered(command, release).get("pending_node_timeout") for command in Command} == {timeout}
+
+
 def test_a_node_of_an_unknown_version_is_configured_as_the_oldest_of_7() -> None:
     fields = all_fields(str(ASSUMED))
     for command in Command:

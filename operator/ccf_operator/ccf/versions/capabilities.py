@@ -299,7 +299,7 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
     ),
     Capability.PENDING_NODES_EXPIRE: Row(
         since("7.0.16"),
-        "Rows of Pending nodes that no longer ask are removed after an hour. Before, they stay.",
+        "CCF can expire the rows of Pending nodes, by rewriting a row at each join retry. The operator turns this off.",
         "#8173",
     ),
     # Consensus.

@@ -265,7 +265,7 @@ def _node_change(context: ReadOnlyContext, observed: ServiceView, asked: Members
     """The next change of the nodes of a service that is open and well; to one not yet open nothing is proposed.
 
     Certificates are renewed when no node waits: a constitution may let the operator replace nodes without the members,
-    and renew nothing.
+    and renew nothing. The rows of terminated joiners are removed last.
     """
     leader = observed.leader
     if leader is None or observed.primary is None or leader.node_id is None:
@@ -287,6 +287,8 @@ def _node_change(context: ReadOnlyContext, observed: ServiceView, asked: Members
         if not due and is_snapshot_wanted(context):
             fair = (trigger_snapshot(),)
             due = fair if is_snapshot_due(context, observed.primary) else ()
+    if not due and not fair:
+        due = tuple(remove_node(node) for node in asked.abandoned)
     return _Due(observed.primary, observed.key, due, fair, last_snapshot(context) if due == fair else ())
 
 

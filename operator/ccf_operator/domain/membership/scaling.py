@@ -18,6 +18,7 @@ from ccf_operator.ccf.states import NodeStatus
 from ccf_operator.domain.changes import Change, Stop
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import DeleteRetiredNode
+from ccf_operator.domain.membership.abandoned_rows import abandoned_rows
 from ccf_operator.domain.membership.joiner_planning import WantedJoiners, service_joiners
 from ccf_operator.domain.membership.ledger_history import copying_joiners
 from ccf_operator.domain.membership.reconfiguration import Membership, Replacement, joiners_in_turn
@@ -44,6 +45,8 @@ class MembershipChanges:
     """All joiners that wait to be trusted, those too whose time has not come."""
     replacement: Replacement = field(default_factory=Replacement)
     replaced: tuple[str, ...] = ()
+    abandoned: tuple[str, ...] = ()
+    """Pending rows of joiners that have terminated. They are removed in a proposal of their own."""
 
     @property
     def remove(self) -> tuple[str, ...]:
@@ -144,7 +147,9 @@ def membership_changes(
     # Nodes that lack some of the ledger need another beside them.
     staying = max(context.spec.nodes, len(_incomplete(context, trusted)) + 1)
     too_many = max(0, len(trusted) - len(dead) - staying)
-    return MembershipChanges(trust, tuple(dead), tuple(_spare(context, observed, trusted)), too_many, waiting)
+    spare = tuple(_spare(context, observed, trusted))
+    abandoned = abandoned_rows(context.status, context.name, context.uid, leader.nodes)
+    return MembershipChanges(trust, tuple(dead), spare, too_many, waiting, abandoned=abandoned)
 
 
 def _spare(context: ReadOnlyContext, observed: ServiceView, trusted: frozenset[str]) -> list[str]:

@@ -179,9 +179,8 @@ def ids_in_rows(context: ReadOnlyContext) -> dict[str, str]:
     by_host = dict[str, str]()
     for answers in _of_service(context):
         for row in answers.nodes:
-            host = next((address.partition(".")[0] for address in row.published.values()), "")
             if row.status == NodeStatus.TRUSTED:
-                by_host.setdefault(host, row.node_id)
+                by_host.setdefault(row.node_name, row.node_id)
     return by_host
 
 

@@ -16,6 +16,7 @@ from ccf_operator.api.status import Phase
 from ccf_operator.domain.cluster.deletions import Deletion, deletion_blocking_recovery, in_the_way
 from ccf_operator.domain.cluster.pod_release import pods_holding_claims
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.membership.abandoned_rows import rows_for_members
 from ccf_operator.domain.membership.first_node import first_node, is_tried_again, may_have_served
 from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.membership.trust_objections import trust_objection
@@ -313,6 +314,7 @@ def _open(context: ReadOnlyContext, observed: ServiceView, governance: Membershi
         or advise_on_rollout(context)
         or advise_on_silent_nodes(context)
         or _advise_replacement(context, out, observed.primary)
+        or ask_to_remove_rows(context, governance)
     )
     return PhaseSummary(Phase.RUNNING, rollout_reason(context), serves + describe_join_failures(context), step)
 
@@ -416,6 +418,21 @@ def _about_vote(context: ReadOnlyContext, proposal: AwaitedProposal) -> NextStep
         ActionKind.VOTE_ON_PROPOSAL,
         vote,
         [proposal.id],
+    )
+
+
+def ask_to_remove_rows(context: ReadOnlyContext, governance: MembershipChanges) -> NextStep | None:
+    """Ask the members to remove the rows of terminated joiners, unless the operator member proposes that."""
+    own, rows = context.status.operator_member, rows_for_members(governance.abandoned)
+    if not rows or governance.waiting or (own is not None and own.usable):
+        return None
+    command = plugin_of(context).does("trust")
+    return for_members(
+        f"The node table has {len(rows)} Pending rows of nodes that terminated before they were trusted. This is not "
+        f"urgent. To remove the rows, each member runs: {command}",
+        ActionKind.TRUST_OR_REMOVE_NODES,
+        command,
+        rows,
     )
 
 

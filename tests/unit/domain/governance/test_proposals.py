@@ -214,6 +214,17 @@ def test_the_dead_are_removed_at_once_while_nobody_waits_to_be_trusted() -> None
     assert proposed(context_with(DEAD, without_minority(joiner=False))) == REPLACED[:1]
 
 
+def test_the_row_of_a_terminated_joiner_is_removed():
+    said = quorum("a", "b", "c", rows=ROWS)
+    ctx = context_with([*ABC, record("j", ended=end())], said, verdict=Verdict.HEALTHY)
+    assert [message.actions for message in signed(ctx)] == [(remove_node(node_id("j")),)]
+
+
+def test_the_row_of_a_terminated_joiner_is_not_mixed_into_another_proposal():
+    ctx = context_with([*DEAD, record("j", ended=end())], quorum("a", "b", members="abc", rows=ROWS))
+    assert [message.actions for message in signed(ctx)] == [(remove_node(node_id("c")),)]
+
+
 def test_where_all_is_well_nothing_is_signed() -> None:
     assert not signed(context_with(ABC, quorum("a", "b", "c", rows={n: "Trusted" for n in "abc"})))
 

@@ -447,7 +447,9 @@ spec:
                       message: write a number with its unit, h, m, s or ms, for example 30s, 10m or 500ms
                   candidateDeadline:
                     description: How long a candidate may run without progress, while its init container reads the ledger
-                      as well as from the start of its container.
+                      as well as from the start of its container. CCF 7.0.12 and later report no progress during the replay.
+                      Such a candidate may take six times this long, plus once more for every 100,000 transactions, while
+                      it answers.
                     type: string
                     maxLength: 32
                     default: 10m
@@ -3140,11 +3142,12 @@ spec:
                           type: string
                           format: date-time
                         progress:
-                          description: The last signed seqno it reported while reading.
+                          description: The last signed seqno it reported while reading. CCF 7.0.12 and later report none.
                           type: integer
                           format: int64
                         progressAt:
-                          description: When that last grew.
+                          description: When that seqno last grew, or when a node that reports none last answered during its
+                            replay.
                           type: string
                           format: date-time
                         stage:

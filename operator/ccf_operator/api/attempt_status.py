@@ -134,8 +134,13 @@ class Candidate(RenamedStatusModel):
     node: str | None = Field(default=None, description="The node started for it, once its volume is fenced.")
     created_at: Moment | None = Field(default=None, description="When its volume was fenced and its pod wanted.")
     started_at: Moment | None = Field(default=None, description="When its container started.")
-    progress: int = Field(default=0, description="The last signed seqno it reported while reading.")
-    progress_at: Moment | None = Field(default=None, description="When that last grew.")
+    progress: int = Field(
+        default=0, description="The last signed seqno it reported while reading. CCF 7.0.12 and later report none."
+    )
+    progress_at: Moment | None = Field(
+        default=None,
+        description="When that seqno last grew, or when a node that reports none last answered during its replay.",
+    )
     stage: CandidateStage = Field(
         default=CandidateStage.FENCING,
         description="How far it has come: as its node's state; Reading: CCF reads the ledger; Done: there is a result.",

@@ -221,7 +221,8 @@ class Recovery(ApiModel):
     candidate_deadline: Duration = Field(
         default=Duration("10m"),
         description="How long a candidate may run without progress, while its init container reads the ledger as well "
-        "as from the start of its container.",
+        "as from the start of its container. CCF 7.0.12 and later report no progress during the replay. Such a "
+        "candidate may take six times this long, plus once more for every 100,000 transactions, while it answers.",
     )
     compare_before_start: Duration = Field(
         default=Duration("3s"),

@@ -86,7 +86,8 @@ def how_far(candidate: Candidate, now: datetime) -> str:
     if candidate.stage is CandidateStage.READING:
         compared = candidate.compared
         if compared is None:
-            return f"Reading {candidate.progress}"
+            # From CCF 7.0.12, a replaying node reports no seqno.
+            return f"Reading {candidate.progress or since(candidate.started_at, now)}".rstrip()
         return f"Comparing {mebibytes(compared.done)} of {mebibytes(compared.total)} MiB"
     if candidate.stage is CandidateStage.STAGING and candidate.read is not None and candidate.read.total > 0:
         return f"Staging {mebibytes(candidate.read.done)} of {mebibytes(candidate.read.total)} MiB"

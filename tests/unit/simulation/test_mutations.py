@@ -1420,6 +1420,34 @@ MUTATIONS = (
         lambda context, _check: context.spec.snapshots.tx_count,
         UnitTest("domain.governance.test_snapshots", "test_without_a_member_the_primary_is_asked_once_for_growth"),
     ),
+    Mutation(
+        2,
+        "a joiner that refuses /node/state counts as waiting even if it has consensus",
+        "ccf.node_responses.NodeAnswers.startup_state",
+        lambda answers, _command: "Pending" if answers.store_not_ready else None,
+        UnitTest(
+            "ccf.test_store_not_ready",
+            "test_a_joiner_that_may_have_consensus_is_not_pending",
+            {"consensus": (503, b"")},
+        ),
+    ),
+    Mutation(
+        5,
+        "a replay that reports no progress is abandoned after candidateDeadline",
+        "domain.recovery.replay.follow_replay",
+        lambda *_: None,
+        UnitTest("simulation.test_nodes_outside_a_service", "test_a_long_replay_is_not_abandoned", {"snapshot": 2}),
+    ),
+    Mutation(
+        5,
+        "a hung replay is waited for without a limit",
+        "domain.recovery.replay.replay_limit",
+        lambda *_: timedelta.max,
+        UnitTest(
+            "simulation.test_nodes_outside_a_service",
+            "test_a_hung_replay_times_out_and_its_transactions_are_not_dropped_without_approval",
+        ),
+    ),
 )
 
 

@@ -18,6 +18,7 @@ from ccf_operator.domain.nodes.liveness import is_reported_running
 from ccf_operator.domain.nodes.operator_isolation import is_isolated
 from ccf_operator.domain.nodes.termination import may_be_running, may_have_run_unseen
 from ccf_operator.domain.presentation.commands import decision_command
+from ccf_operator.domain.presentation.long_replays import with_long_replays
 from ccf_operator.domain.presentation.member_instructions import (
     how_to_open,
     how_to_submit_shares,
@@ -107,7 +108,8 @@ def summarize_recovery(context: ReadOnlyContext, recovering: ServiceView | None)
             wrong = describe_problems(context, _candidates(context))
             reason = attempt.reason or Reason.CANDIDATES
             step = _out_of_doubt(context) if reason is Reason.LOSS_DOUBTED else advise_on_silent_nodes(context)
-            return PhaseSummary(Phase.RECOVERING, reason, counted + waits + (f"; {wrong}" if wrong else ""), step)
+            message = counted + waits + (f"; {wrong}" if wrong else "")
+            return with_long_replays(context, PhaseSummary(Phase.RECOVERING, reason, message, step))
     assert attempt.winner is not None
     chosen = f"{number}: {attempt.winner.volume} with {attempt.winner.tx_id} was chosen"
     if attempt.reason is Reason.LOSS_DOUBTED:

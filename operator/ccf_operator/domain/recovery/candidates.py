@@ -24,6 +24,7 @@ from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.recovery.comparison import update_comparison
 from ccf_operator.domain.recovery.corrected_candidates import detach_node
 from ccf_operator.domain.recovery.fencing import TRIES, is_spent, not_its_claim
+from ccf_operator.domain.recovery.replay import follow_replay
 from ccf_operator.domain.recovery.results import (
     Deadlines,
     Judgement,
@@ -89,7 +90,8 @@ def _update_and_judge(context: ReadOnlyContext, candidate: Mutable[Candidate], r
     pod = context.pod(record)
     update_candidate(candidate, record, pod, answers, context.now, refusal_of_node(context, record))
     failure = update_comparison(context, candidate, record)
-    judged = judge_candidate(candidate, attempt, record.ended, pod, answers, deadlines, context.now)
+    overdue = follow_replay(candidate, answers, deadlines.progress, context.now)
+    judged = overdue or judge_candidate(candidate, attempt, record.ended, pod, answers, deadlines, context.now)
     found = blame_snapshot(candidate, judged)
     candidate.failed_snapshot = candidate.failed_snapshot if found is judged else candidate.snapshot
     if (again := blame_uncompared_files(judged, candidate, failure)) is not judged:

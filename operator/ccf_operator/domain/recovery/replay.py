@@ -1,0 +1,47 @@
+"""The time limit for a candidate whose CCF release reports no progress while it replays the public ledger.
+
+From CCF 7.0.12, a replaying node refuses `/node/state`, and no other endpoint shows how far it is. Its log has a line
+for each entry, but only at some log levels, so no decision depends on that.
+
+The operator therefore treats each refusal as a sign of life, which restarts `candidateDeadline` as progress does. A
+hung replay refuses in the same way, so the whole replay also has a limit that grows with the length of the ledger.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+
+from ccf_operator.api.attempt_status import Candidate, CandidateResult
+from ccf_operator.ccf.node_responses import NodeAnswers
+from ccf_operator.domain.changes import Mutable
+from ccf_operator.domain.nodes.pod_progress import PROGRESS_INTERVAL, UNHEARD
+from ccf_operator.domain.recovery.results import Judgement
+
+TRANSACTIONS_PER_DEADLINE = 100_000
+"""The limit grows by one `candidateDeadline` for this many transactions: 167 a second at the default of 10 minutes."""
+
+
+def replay_limit(candidate: Candidate, deadline: timedelta) -> timedelta:
+    """Return how long a replay may take without reported progress. `deadline` is `candidateDeadline`."""
+    end = candidate.survey.last_signed if candidate.survey is not None else None
+    transactions = max(0, end.seqno - (candidate.snapshot or 0)) if end is not None else 0
+    return deadline * (UNHEARD + transactions // TRANSACTIONS_PER_DEADLINE)
+
+
+def unmeasured_replay_time(candidate: Candidate, answers: NodeAnswers | None, now: datetime) -> timedelta:
+    """Return how long the candidate has run if it answers that it is still replaying, and zero otherwise."""
+    if candidate.started_at is None or answers is None or not answers.store_not_ready:
+        return timedelta()
+    return now - candidate.started_at
+
+
+def follow_replay(
+    candidate: Mutable[Candidate], answers: NodeAnswers | None, deadline: timedelta, now: datetime
+) -> Judgement | None:
+    """Record a replaying candidate's sign of life, or return `TimedOut` if the replay has exceeded its limit."""
+    elapsed, limit = unmeasured_replay_time(candidate, answers, now), replay_limit(candidate, deadline)
+    if elapsed > limit:
+        return Judgement(CandidateResult.TIMED_OUT, f"it did not finish replaying its ledger within {limit}")
+    if elapsed and now - (candidate.progress_at or now) >= min(PROGRESS_INTERVAL, deadline / 4):
+        candidate.progress_at = now
+    return None

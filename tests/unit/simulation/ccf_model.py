@@ -113,6 +113,8 @@ class Process:
     leads: bool = False
     primary: str | None = None
     registered: bool = False
+    row_in: str | None = None
+    """The key of the service whose node table has a Pending row for it. The row outlives the process."""
     joined: str | None = None
     """Of a joiner: what it calls itself since it was told that it is trusted, be it that nothing else has arrived."""
     certificate: str | None = None
@@ -304,13 +306,18 @@ class Ccf:
         if joiner.certificate != f"PEM {service_of(leader.log)}":
             joiner.alive = False  # it cannot verify whom it asks (CCF facts §7.1)
             return
-        joiner.registered = True
+        joiner.registered, joiner.row_in = True, service_of(leader.log)
         if status_of(leader.log) in (OPENING, RECOVERING) and joiner.node_id not in leader.nodes():
             self.change_nodes(leader, leader.nodes() | {joiner.node_id})
         if joiner.node_id in leader.nodes():
             joiner.joined = _part_of(leader)
 
     # What members and clients do
+
+    def remove_pending_rows(self, node_ids: set[str]) -> None:
+        for process in self.processes.values():
+            if process.node_id in node_ids and not process.log:
+                process.registered, process.row_in = False, None
 
     def change_nodes(self, leader: Process, nodes: frozenset[str]) -> None:
         leader.append(Entry(leader.view, self._new("nodes"), nodes=nodes))
@@ -416,7 +423,7 @@ class Ccf:
                 yield NodeRow(other.node_id, "Trusted", other.node_id == process.primary, where)
             elif other.node_id in listed:
                 yield NodeRow(other.node_id, "Retired", False, where)
-            elif other.registered and not other.log and other.alive:
+            elif other.registered and not other.log and (other.alive or other.row_in == service_of(process.log)):
                 yield NodeRow(other.node_id, "Pending", False, where)
 
     def _removable(self, process: Process) -> frozenset[str]:

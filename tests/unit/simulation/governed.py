@@ -107,7 +107,14 @@ class GovernedHistory(History):
             return
         before, after = leader.nodes(), self._after(leader, actions)
         if after is not None:
-            self._check_quorum_is_safe(before, after)
+            if after != before:
+                self._check_quorum_is_safe(before, after)
+            self._apply(leader, actions, after)
+
+    def _apply(self, leader: Process, actions: tuple[Action, ...], after: frozenset[str]) -> None:
+        removed = {a["args"]["node_id"] for a in actions if a["name"] == "remove_node"}
+        self.ccf.remove_pending_rows(removed - leader.nodes())
+        if after != leader.nodes():
             self.ccf.change_nodes(leader, after)
 
     def _after(self, leader: Process, actions: tuple[Action, ...]) -> frozenset[str] | None:
@@ -144,7 +151,7 @@ class GovernedHistory(History):
             if service == service_of(leader.log) and proposal.proposal_id == own.proposal.id:
                 self.consortium.open.remove((service, proposal))
                 if (after := self._after(leader, proposal.actions)) is not None:
-                    self.ccf.change_nodes(leader, after)
+                    self._apply(leader, proposal.actions, after)
 
     def accept(self) -> None:
         """The members vote for the opening of the recovered service, where it is proposed."""

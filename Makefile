@@ -67,7 +67,7 @@ contract: $(STAMP) ## The simulator against recordings and ledgers of real CCF n
 
 INTEGRATION = $(PYTEST) $(DEADLINE) --numprocesses=auto --dist=worksteal tests/integration
 
-integration: $(STAMP) ## The operator against a real API server, one for each processor; CCF_VERSION=7.0.22 of the simulator
+integration: $(STAMP) ## The operator against a real API server, one for each processor; CCF_VERSION=6.0.28 of the simulator
 	$(INTEGRATION) -m "$(SELECTION)"
 
 # Those marked `alone` come last, which the order is kept for.
@@ -76,9 +76,9 @@ SCENARIOS = $(PYTEST) --numprocesses=$(LANES) --dist=loadgroup --no-loadscope-re
 e2e: $(STAMP) ## The scenarios of both suites on real kubelets; SCENARIO=name runs those so named; CCF_VERSION=…; CLUSTER=existing, CCF_IMAGE=… elsewhere
 	$(SCENARIOS) $(if $(SCENARIO),-k "$(SCENARIO)",-m "not extended$(if $(SUITE), and $(SELECTION))")
 
-e2e-all: $(STAMP) ## All scenarios and the integration tests, the simulator playing one version of CCF after the other; CCF_VERSION=… only that
+e2e-all: $(STAMP) ## All scenarios and the integration tests, on simulated CCF 6.0.28 and 7.0.24; CCF_VERSION=… only that
 	@$(if $(CCF_IMAGE),,$(INTEGRATION) -m "not runs_ccf" --junitxml=$(RESULTS)/integration-without-ccf.xml || failed=1;) \
-	for version in $(if $(CCF_IMAGE)$(CCF_VERSION),"$(CCF_VERSION)",6.0.28 7.0.0-dev5 7.0.0 7.0.22); do \
+	for version in $(if $(CCF_IMAGE)$(CCF_VERSION),"$(CCF_VERSION)",6.0.28 7.0.24); do \
 		echo "CCF $$version"; export CCF_VERSION=$$version; \
 		$(SCENARIOS) --junitxml=$(RESULTS)/e2e-all$${version:+-$$version}.xml || failed=1; \
 		$(if $(CCF_IMAGE),,$(INTEGRATION) -m runs_ccf --junitxml=$(RESULTS)/integration-$$version.xml || failed=1;) \

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from e2e.harness.documentation_reader import open_terminal
-from e2e.harness.environment import Environment, install, install_checkout
+from e2e.harness.environment import Environment, install, install_checkout, simulator_image
 from e2e.harness.faults import OwnCluster
 from e2e.harness.network import Network, Setting
 from pages import ROOT, Reading
@@ -41,6 +41,14 @@ def earlier(tmp_path: Path) -> Path:
 
 
 @pytest.fixture
+def earlier_spec(earlier: Path) -> dict[str, Any]:
+    """A spec that the earlier operator accepts, with a CCF release that it knows."""
+    if earlier == ROOT or os.environ.get("EARLIER_OPERATOR"):
+        return KNOWN_TO_EARLIER
+    return {**KNOWN_TO_EARLIER, "image": simulator_image(ITS_CCF)}
+
+
+@pytest.fixture
 def terminal(environment: Environment, setting: Setting, tmp_path: Path) -> Iterator[Terminal]:
     if not isinstance(setting.faults, OwnCluster):
         pytest.skip("an image goes by two names on the project's own cluster only")
@@ -52,13 +60,13 @@ def terminal(environment: Environment, setting: Setting, tmp_path: Path) -> Iter
 @pytest.mark.extended
 @pytest.mark.alone
 def test_the_operator_is_upgraded_in_the_middle_of_a_recovery(
-    network: NewNetwork, environment: Environment, terminal: Terminal, earlier: Path
+    network: NewNetwork, environment: Environment, terminal: Terminal, earlier: Path, earlier_spec
 ) -> None:
     page = Reading("how-to/upgrade-the-operator.md", __file__)
     terminal.run(f"export TAG={environment.operator_image.rpartition(':')[2]}")
     try:
         install_checkout(environment, earlier)
-        bank = network(spec=KNOWN_TO_EARLIER).busy()
+        bank = network(spec=earlier_spec).busy()
         bank.kill(*bank.trusted()[:2])
         chosen = bank.wait_for_winner()
         assert "bank" in terminal.follow(page.section("Upgrade the operator"), within=300)
@@ -73,12 +81,12 @@ def test_the_operator_is_upgraded_in_the_middle_of_a_recovery(
 @pytest.mark.extended
 @pytest.mark.alone
 def test_a_network_of_an_earlier_operator_is_taken_over(
-    network: NewNetwork, environment: Environment, earlier: Path
+    network: NewNetwork, environment: Environment, earlier: Path, earlier_spec
 ) -> None:
     """Its nodes stay, a new one joins through them, and what both kinds have written is recovered."""
     try:
         install_checkout(environment, earlier)
-        bank = network(spec=KNOWN_TO_EARLIER).busy()
+        bank = network(spec=earlier_spec).busy()
     finally:
         install(environment)
     # Until this operator has written the status, that says in other words who serves.

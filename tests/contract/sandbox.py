@@ -20,6 +20,7 @@ import httpx
 
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.gov_api import Action, GovernanceClient
+from contract.versions import DEV5
 from members import GeneratedMember, generate_member
 from simulator.config import parse
 from simulator.faults import Faults
@@ -93,8 +94,8 @@ class Sandbox:
     election_timeout: float = 1.0
     signature_delay: float = 0.1
     threshold: int = 1
-    build: Build = field(default_factory=Build)
-    """What nodes run unless they are told otherwise."""
+    build: Build = field(default_factory=lambda: Build.of(DEV5))
+    """The default is the build on which the recordings and most of the CCF facts were measured."""
     nodes: dict[str, RunningNode] = field(default_factory=dict)
     random: Random = field(default_factory=lambda: Random(7))
 

@@ -12,6 +12,7 @@ from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.decision import Action, CCFRecoveryDecisionSpec
 from ccf_operator.api.node_status import PodState, SilenceCause
 from ccf_operator.api.reasons import Reason
+from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus, Phase
@@ -19,7 +20,7 @@ from ccf_operator.ccf.node_responses import ConnectionFailure, NodeAnswers
 from ccf_operator.controller.node_poller import CHANCE_SECONDS
 from ccf_operator.controller.refused_effects import RefusedEffects, dependencies, refusal
 from ccf_operator.domain import effects as fx
-from ccf_operator.domain.nodes.termination import may_be_running
+from ccf_operator.domain.nodes.termination import may_be_running, may_have_run_unseen
 from ccf_operator.domain.observation import (
     DecisionView,
     MemberFiles,
@@ -456,9 +457,9 @@ class History:
     def trust_and_remove(self) -> None:
         """The members do what the status asks them to about nodes, in one proposal."""
         leader = self.leader()
-        if leader is None or status_of(leader.log) != OPEN:
+        if leader is None or status_of(leader.log) != OPEN or not self.asks(ActionKind.TRUST_OR_REMOVE_NODES):
             return
-        asked = self.status.next_step
+        asked = self.status.next_step  # only CCF's actions in it tell which targets to trust and which to remove
         trusted = {
             p.process.node_id
             for p in self.processes()
@@ -479,6 +480,24 @@ class History:
         number = len(self.decisions)
         spec = CCFRecoveryDecisionSpec(network="bank", token=token, action=action, volume=volume)
         self.decisions.append(DecisionView(f"decision-{number}", f"uid-decision-{number}", self.now, spec))
+
+    def asks(self, kind: ActionKind) -> bool:
+        """Whether the status requires an action of this kind."""
+        return self.status.required_action is not None and self.status.required_action.kind is kind
+
+    def _can_only_abort(self) -> bool:
+        """Whether the loss is in doubt, and no node needs attention before the attempt is aborted."""
+        required = self.status.required_action
+        if self.status.reason != Reason.LOSS_DOUBTED or required is None or required.decision is not Action.ABORT:
+            return False
+        for record in self.status.nodes:
+            pod = self.cluster.pods.get(record.name)
+            if record.ended is not None:
+                if record.attempt is None and may_have_run_unseen(record.ended):
+                    return False
+            elif record.alive_evidence is not None or (record.attempt is None and pod and pod.rejected is not None):
+                return False
+        return True
 
     def shown_token(self) -> str | None:
         attempt, paused = self.status.attempt, self.status.paused
@@ -502,7 +521,7 @@ class History:
             self.decide(self.of_two)
         elif attempt is not None and attempt.phase is AttemptPhase.AWAITING_APPROVAL:
             self.decide(Action.APPROVE)
-        elif attempt is not None and self.status.next_step.startswith("if it stays so, end this attempt"):
+        elif attempt is not None and self._can_only_abort():
             self.decide(Action.ABORT)
         elif attempt is None and self.status.paused is not None and self.status.outdated is None:
             self.decide(Action.RESUME)
@@ -516,7 +535,7 @@ class History:
             self.decide(Action.IGNORE, token=found.token)
         elif self.status.recovery_token is not None and self.status.recovery_token in self.status.next_step:
             self.start_recovery()
-        elif " delete ccf bank; then create it again" in self.status.next_step:
+        elif self.asks(ActionKind.RECREATE_NETWORK):
             self.delete_and_apply()
 
     def _give_up_all(self) -> None:

@@ -12,6 +12,7 @@ from ccf_operator.api.decision import Action, DecisionState
 from ccf_operator.api.node_status import PodState
 from ccf_operator.api.obstacle_status import ObstacleReason
 from ccf_operator.api.reasons import Reason
+from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.service_status import ServiceStatus, Verdict
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.contract.layout import CCF, STAGE
@@ -21,7 +22,8 @@ from unit.simulation.ccf_model import Entry, Generation, Process
 from unit.simulation.history import History
 from unit.simulation.kubernetes_model import IMAGES
 
-Scenario = Callable[[], None]
+Scenario = Callable[[], list[str] | None]
+"""A scenario may return messages that it has seen. They are compared with the golden file."""
 
 
 @cache
@@ -604,7 +606,7 @@ def an_impostor_answers() -> None:
         history.reconcile()
     record = history.status.node(pod.name)
     assert record is not None
-    assert "not the node" in (record.note or "")
+    assert "12345678" in (record.note or ""), "the ID of the node that answered"
     assert history.status.attempt is None
     ends_whole(history)
 
@@ -765,7 +767,8 @@ def every_disk_fills_after_the_choice() -> None:
     action = history.status.required_action
     assert action is not None
     assert action.targets[0].removeprefix("PersistentVolumeClaim ") in volumes
-    assert "1,234,567 bytes more must be free" in history.status.message
+    assert (action.kind, action.errno, action.missing_bytes) == (ActionKind.REMOVE_OBSTACLE, "ENOSPC", 1_234_567)
+    assert "1,234,567" in history.status.message
     assert "ENOSPC" in history.status.message
     assert "ENOSPC" in (history.status.next_step or "")
     for volume in volumes:
@@ -1047,7 +1050,7 @@ def candidates_get_too_little_memory() -> None:
             history.pass_time(10)
         assert history.status.reason == Reason.NOTHING_RECOVERED
         assert "OOMKilled" in history.status.message
-        assert history.status.next_step.startswith("raise spec.pods.resources.limits.memory")
+        assert "spec.pods.resources.limits.memory" in history.status.next_step
         history.cluster.too_little_for = None
         for _ in range(20):
             history.reconcile()
@@ -1056,7 +1059,7 @@ def candidates_get_too_little_memory() -> None:
         ends_whole(history)
 
 
-def candidates_are_evicted_before_they_start() -> None:
+def candidates_are_evicted_before_they_start() -> list[str]:
     """Why none has recovered anything is said, and they are tried again once their machines take them."""
     history = opened()
     history.cluster.sticks += [PodState.ATTACHING] * 30
@@ -1067,13 +1070,15 @@ def candidates_are_evicted_before_they_start() -> None:
             history.cluster.reject(pod.name, "Evicted", runs_on=False, reports="deleted")
         history.pass_time(5)
     assert history.status.reason == Reason.NOTHING_RECOVERED
-    assert "its node ended: Evicted" in history.status.message
-    assert "mend what has ended the candidates" in history.status.next_step
+    assert "Evicted" in history.status.message
+    assert history.asks(ActionKind.DECIDE)
+    told = [history.status.message, history.status.next_step]
     history.cluster.sticks.clear()
     for _ in range(10):
         history.reconcile()
         history.pass_time(120)
     ends_whole(history)
+    return told
 
 
 def a_candidate_is_rejected_that_runs_on() -> None:
@@ -1148,7 +1153,9 @@ def a_node_is_rejected_that_runs_on() -> None:
         history.cluster.reject(names(history)[0], "Evicted", runs_on=True, reports="deleted")
         history.settle()
         assert "Evicted" in history.status.message
-        assert f"delete pod {names(history)[0]} ;" in history.status.next_step
+        assert history.asks(ActionKind.END_NODES)
+        assert history.status.required_action.targets == names(history)[:1]
+        assert f"delete pod {names(history)[0]}" in history.status.next_step
         ends_whole(history)
 
 
@@ -1199,17 +1206,20 @@ def pods_that_hold_ledgers_lose_their_labels() -> None:
     assert history.cluster.destroyed == []
 
 
-def a_volume_is_deleted_by_force_and_all_nodes_die() -> None:
+def a_volume_is_deleted_by_force_and_all_nodes_die() -> list[str]:
     """Nobody waits for it: the others hold all that was committed."""
     history = opened()
     [lost, *_] = history.cluster.claims.values()
     lost.lost = True
     history.settle()
-    assert "have the members replace it" in history.status.next_step
+    assert history.asks(ActionKind.KEEP_VOLUMES)
+    told = [history.status.next_step]
     kill(history)
     reconcile_until(history, lambda: chosen(history))
-    assert f"its PersistentVolume {lost.volume} is gone" in {one.detail for one in _candidates(history)}
+    [detail] = [one.detail for one in _candidates(history) if lost.volume in (one.detail or "")]
+    told.append(detail)
     ends_whole(history)
+    return told
 
 
 def pods_lose_their_finalizers_and_are_deleted() -> None:
@@ -1224,7 +1234,7 @@ def pods_lose_their_finalizers_and_are_deleted() -> None:
     assert history.status.recoveries == 1
 
 
-def a_candidates_pod_is_gone_before_its_end_was_seen() -> None:
+def a_candidates_pod_is_gone_before_its_end_was_seen() -> list[str]:
     """Its volume is not read while it may run, and a person is told what says that it does not."""
     history = opened(1, trusted=True)
     history.cluster.sticks += [PodState.PULLING]
@@ -1241,9 +1251,11 @@ def a_candidates_pod_is_gone_before_its_end_was_seen() -> None:
         history.reconcile()
         history.pass_time(10)
     assert history.status.reason == Reason.NOTHING_RECOVERED
-    assert f"{pod.name} may still run" in history.status.message
+    assert pod.name in history.status.message
+    told = [history.status.message]
     assert "node.kubernetes.io/out-of-service" in history.status.next_step
     ends_whole(history)
+    return told
 
 
 def it_is_refused_to_end_the_losers() -> None:
@@ -1256,8 +1268,9 @@ def it_is_refused_to_end_the_losers() -> None:
         history.pass_time(10)
     assert history.status.reason == Reason.LOSERS_REMAIN
     assert "a policy says no" in history.status.message
-    assert "taint" not in history.status.next_step
-    assert "the right that is missing" in history.status.next_step
+    assert history.asks(ActionKind.REMOVE_OBSTACLE)
+    assert history.status.obstacles[0].reason == ObstacleReason.FORBIDDEN
+    assert "out-of-service" not in history.status.next_step
     ends_whole(history)
 
 
@@ -1273,9 +1286,11 @@ def the_namespace_is_deleted_at_any_moment() -> None:
         history.cluster.namespace_terminating = True
         for _ in range(10):
             history.reconcile()
-        assert "Namespace default: NamespaceTerminating" in history.status.message, passes
+        obstacles = [(one.object, one.reason) for one in history.status.obstacles]
+        assert ("Namespace default", ObstacleReason.NAMESPACE_TERMINATING) in obstacles, passes
+        assert "NamespaceTerminating" in history.status.message, passes
         assert history.status.next_step, passes
-        assert "makes claims anew" not in history.status.next_step
+        assert "get pvc" not in history.status.next_step, "no PVC can be created, so nobody is told to wait for one"
 
 
 def claims_are_deleted_whose_volumes_stay() -> None:
@@ -1485,7 +1500,7 @@ def a_new_node_lags_while_nodes_are_replaced() -> None:
     """No other is replaced before it has caught up."""
     history = opened()
     history.correct_image(IMAGES[1])
-    reconcile_until(history, lambda: "transition_node_to_trusted" in history.status.next_step)
+    reconcile_until(history, lambda: history.asks(ActionKind.TRUST_OR_REMOVE_NODES))
     [newcomer] = [pod for pod in history.processes() if pod.image == IMAGES[1]]
     leader, process = history.leader(), history.process(newcomer.name)
     assert leader is not None

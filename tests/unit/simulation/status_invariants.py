@@ -12,8 +12,16 @@ from ccf_operator.domain.presentation.obstacles import KEPT
 from ccf_operator.domain.presentation.reasons import MEANINGS
 from unit.simulation.kubernetes_model import Violation
 
-_ENDS = ("kubectl taint", "delete pod", "delete ccf", "Kubernetes Node", '"Start"')
+_ENDS = ("kubectl taint", "delete pod", "delete ccf", "out-of-service", '"Start"')
 """What ends a node, or has one ended: not to be said by an operator that is cut off itself."""
+_ENDING = (ActionKind.END_NODES, ActionKind.RELEASE_MACHINES, ActionKind.RECREATE_NETWORK)
+_OF_MEMBERS = (
+    ActionKind.OPEN_SERVICE,
+    ActionKind.ACCEPT_SERVICE,
+    ActionKind.SUBMIT_SHARES,
+    ActionKind.VOTE_ON_PROPOSAL,
+    ActionKind.ALLOW_CODE,
+)
 _DOCUMENTED = {(phase, meaning.reason.value) for meaning in MEANINGS for phase in meaning.phases}
 
 
@@ -28,12 +36,13 @@ def assert_told(status: NetworkStatus) -> None:
     assert said["Stalled"] == "False" or status.next_step
     required = status.required_action
     assert required is None or status.next_step
-    members = required is not None and required.actor is Actor.MEMBERS
-    assert members == status.next_step.startswith(("members:", "recovery members:")), status.next_step
+    if required is not None and required.kind is not ActionKind.TRUST_OR_REMOVE_NODES:  # which may be asked of either
+        assert (required.actor is Actor.MEMBERS) == (required.kind in _OF_MEMBERS), required
     if required is not None and required.kind is ActionKind.DECIDE:
         assert required.command is not None
         assert required.command in status.next_step
     if status.reason == Reason.OPERATOR_ISOLATED:
+        assert required is None or required.kind not in _ENDING, required
         assert not any(words in status.next_step for words in _ENDS), status.next_step
 
 

@@ -8,6 +8,7 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
+from ccf_operator.api.required_action import ActionKind
 from ccf_operator.domain.governance import proposals
 from ccf_operator.domain.membership import reconfiguration
 from ccf_operator.domain.membership.reconfiguration import Membership, NodeChange
@@ -51,7 +52,7 @@ def test_members_vote_once_for_a_replacement_that_the_constitution_leaves_to_the
     history = opened(alone=False)
     kill(history, names(history)[-1])
     settled_after(history)
-    assert history.status.next_step.startswith("members: vote for proposal")
+    assert history.asks(ActionKind.VOTE_ON_PROPOSAL)
     history.trust_and_remove()
     settled_after(history)
     assert history.is_whole()

@@ -8,6 +8,7 @@ from itertools import count
 import pytest
 
 from ccf_operator.api.node_status import PodState
+from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.status import Phase
 from unit.simulation import scenarios
@@ -175,7 +176,7 @@ def test_new_nodes_that_are_worse_are_rolled_back(
     ends_whole(history)
 
 
-def test_a_rollback_whose_nodes_do_not_start_stops_until_a_person_acts() -> None:
+def test_a_rollback_whose_nodes_do_not_start_stops_until_a_person_acts(wording) -> None:
     history = opened()
     history.correct_image(NEW)
     failing = new_node(history, 3)
@@ -184,7 +185,7 @@ def test_a_rollback_whose_nodes_do_not_start_stops_until_a_person_acts() -> None
     history.cluster.spoiled[IMAGES[0]] = CRASHING_IMAGE
     serves_for(history, minutes=10)
     assert phase_of(history) is RolloutPhase.STOPPED
-    assert "nodes as they were before fail, too" in history.status.message
+    assert history.status.message == wording
     failures = history.status.join_failures
     serves_for(history, minutes=10)
     assert history.status.join_failures == failures
@@ -237,7 +238,7 @@ def test_a_node_that_lags_for_long_is_replaced(image: str) -> None:
     ends_whole(history)
 
 
-def test_members_are_asked_for_one_proposal_for_each_step() -> None:
+def test_members_are_asked_for_one_proposal_for_each_step(wording) -> None:
     history = scenarios.opened()
     history.correct_image(NEW)
     history.settle()
@@ -247,12 +248,13 @@ def test_members_are_asked_for_one_proposal_for_each_step() -> None:
     rollout = history.status.rollout
     assert rollout is not None
     assert (rollout.phase, rollout.generation, rollout.done) == (RolloutPhase.REPLACING_NODE, history.generation, 0)
-    assert rollout.message.startswith("it waits for the members")
+    assert history.asks(ActionKind.TRUST_OR_REMOVE_NODES)
+    assert rollout.message == wording
     assert set(history.cluster.pods) == nodes, "nothing goes on while members do not answer"
     steps = 0
     while phase_of(history) is not RolloutPhase.COMPLETE:
         history.settle()
-        if "transition_node_to_trusted" in history.status.next_step or "remove_node" in history.status.next_step:
+        if history.asks(ActionKind.TRUST_OR_REMOVE_NODES):
             steps += 1
             history.trust_and_remove()
             commits(history)
@@ -268,7 +270,7 @@ def name_storage_class(history: History, name: str) -> None:
 
 
 @pytest.mark.parametrize("corrected", STORAGE_CLASSES, ids=["taken back", "corrected"])
-def test_a_mistyped_storage_class_stops_the_rollout_until_another_is_named(corrected: str) -> None:
+def test_a_mistyped_storage_class_stops_the_rollout_until_another_is_named(corrected: str, wording) -> None:
     history = opened()
     history.correct_image(NEW)  # an image of before is on record then, to which nothing may go back
     serves_until_rolled_out(history)
@@ -278,7 +280,9 @@ def test_a_mistyped_storage_class_stops_the_rollout_until_another_is_named(corre
         history.pass_time(130)
         history.reconcile()
     assert (phase_of(history), history.status.reason) == (RolloutPhase.STOPPED, "RolloutStopped")
-    assert "go back to storage class standard: kubectl ccf rollout abort bank" in history.status.next_step
+    assert "kubectl ccf rollout abort bank" in history.status.required_action.command
+    assert "standard" in history.status.next_step
+    assert history.status.next_step == wording
     assert (names(history), history.status.fallback) == (before, None)
     name_storage_class(history, corrected)
     serves_until_rolled_out(history)
@@ -298,7 +302,8 @@ def test_an_image_that_does_not_start_stops_the_rollout_and_others_keep_the_quor
         history.reconcile()
     assert phase_of(history) is RolloutPhase.STOPPED
     assert history.status.phase is Phase.RUNNING
-    assert "kubectl ccf rollout abort bank" in history.status.next_step
+    assert history.asks(ActionKind.END_ROLLOUT)
+    assert "kubectl ccf rollout abort bank" in history.status.required_action.command
     assert len(names(history)) == 3
     kill(history, names(history)[-1])
     for _ in range(60):

@@ -9,8 +9,9 @@ from unit.simulation.scenarios import ALL, Scenario, the_winners_disk_fills
 
 
 @pytest.mark.parametrize("scenario", ALL, ids=lambda scenario: scenario.__name__)
-def test_it_ends_well(scenario: Scenario) -> None:
-    scenario()
+def test_it_ends_well(scenario: Scenario, wording) -> None:
+    if (told := scenario()) is not None:
+        assert told == wording
 
 
 def _submit_shares(history: History) -> None:

@@ -33,54 +33,63 @@ def opening(*voted: str, missing: tuple[str, ...] = ()) -> ProposalStatus:
     )
 
 
-def test_nothing_is_claimed_of_members_who_were_not_asked_about() -> None:
+def test_nothing_is_claimed_of_members_who_were_not_asked_about(wording) -> None:
     assert proposals_so_far(None) == ""
     assert shares_so_far(None) == ""
     said = how_to_open(PLUGIN, None, "IDENTITY")
     assert "kubectl ccf ack bank -n prod" in said
     assert "kubectl ccf open bank -n prod" in said
-    assert "transition_service_to_open with IDENTITY" in said
+    assert "transition_service_to_open" in said
+    assert "IDENTITY" in said
+    assert said == wording
 
 
-def test_who_is_not_active_comes_first() -> None:
-    assert (
-        proposals_so_far(known(late=("carol",)))
-        == "; 2 of 3 members are active, not yet carol; nobody has proposed that yet"
-    )
+def test_who_is_not_active_comes_first(wording) -> None:
+    progress = proposals_so_far(known(late=("carol",)))
+    assert "carol" in progress
+    assert progress == wording
     said = how_to_open(PLUGIN, known(late=("carol",)), "IDENTITY")
-    assert said.startswith("carol: kubectl ccf ack bank -n prod")
-    assert "one after the other: kubectl ccf open bank -n prod (propose and vote" in said
-
-
-def test_an_open_proposal_is_voted_for_by_those_who_have_not() -> None:
-    governance = known(opening("alice", missing=("bob", "carol")))
-    assert proposals_so_far(governance) == (
-        "; proposal 3f2a91bc of alice to open it is open: voted alice, not yet bob, carol"
+    assert (
+        said.index("carol") < said.index("kubectl ccf ack bank -n prod") < said.index("kubectl ccf open bank -n prod")
     )
+    assert said == wording
+
+
+def test_an_open_proposal_is_voted_for_by_those_who_have_not(wording) -> None:
+    governance = known(opening("alice", missing=("bob", "carol")))
+    progress = proposals_so_far(governance)
+    assert all(data in progress for data in ("3f2a91bc", "alice", "bob", "carol"))
+    assert progress == wording
     said = how_to_open(PLUGIN, governance, "IDENTITY")
-    assert said.startswith("bob, carol: kubectl ccf vote bank 3f2a91bc yes -n prod, or kubectl ccf open bank -n prod")
-    assert f"a ballot on proposal {ID}" in said
-    assert "propose and" not in said
+    assert all(data in said for data in ("bob", "carol", ID, "kubectl ccf vote bank 3f2a91bc yes -n prod"))
+    assert "alice" not in said
+    assert said == wording
 
 
-def test_one_that_nobody_has_voted_for() -> None:
-    assert "voted nobody, not yet alice" in proposals_so_far(known(opening(missing=("alice",))))
+def test_one_that_nobody_has_voted_for(wording) -> None:
+    assert proposals_so_far(known(opening(missing=("alice",)))) == wording
 
 
-def test_a_proposal_to_do_something_else_opens_nothing() -> None:
+def test_a_proposal_to_do_something_else_opens_nothing(wording) -> None:
     other = opening("alice").model_copy(update={"opens": False})
-    assert "nobody has proposed that" in proposals_so_far(known(other))
-    assert "propose and vote" in how_to_open(PLUGIN, known(other), "IDENTITY")
+    assert proposals_so_far(known(other)) == proposals_so_far(known())
+    assert how_to_open(PLUGIN, known(other), "IDENTITY") == how_to_open(PLUGIN, known(), "IDENTITY")
+    assert proposals_so_far(known(other)) == wording
 
 
-def test_one_that_all_have_voted_on_is_withdrawn_by_its_proposer() -> None:
+def test_one_that_all_have_voted_on_is_withdrawn_by_its_proposer(wording) -> None:
     said = how_to_open(PLUGIN, known(opening("alice", "bob", "carol")), "IDENTITY")
-    assert "alice: kubectl ccf withdraw bank 3f2a91bc -n prod" in said
+    assert "kubectl ccf withdraw bank 3f2a91bc -n prod" in said
+    assert "alice" in said
+    assert said == wording
 
 
-def test_shares_are_told_as_what_they_are_a_report() -> None:
+def test_shares_are_told_as_what_they_are_a_report(wording) -> None:
     none, one = SharesStatus(threshold=2), SharesStatus(submitted=1, threshold=2, reported_by=["bob"])
-    assert shares_so_far(none) == "; 2 are needed, and nobody has reported one"
-    assert shares_so_far(one) == "; 1 of 2 are in, as members' plugins reported (bob)"
+    assert shares_so_far(none) == wording
+    assert "bob" in shares_so_far(one)
+    assert shares_so_far(one) == wording
     assert how_to_submit_shares(PLUGIN, None) == "kubectl ccf submit-share bank -n prod"
-    assert how_to_submit_shares(PLUGIN, known(shares=one)) == "alice, carol: kubectl ccf submit-share bank -n prod"
+    said = how_to_submit_shares(PLUGIN, known(shares=one))
+    assert [name for name in ("alice", "bob", "carol") if name in said] == ["alice", "carol"]
+    assert "kubectl ccf submit-share bank -n prod" in said

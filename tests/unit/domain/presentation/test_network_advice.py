@@ -22,26 +22,27 @@ def unregistered() -> NodeRecord:
 
 
 @pytest.mark.parametrize(
-    ("resolution", "search", "words", "not_words"),
+    ("resolution", "search", "in_doubt"),
     [
-        (Resolution.UNKNOWN, None, "is cluster.local the cluster's domain?", "configured for"),
-        (Resolution.UNKNOWN, "cluster.local", "is cluster.local the cluster's domain?", "configured for"),
-        (Resolution.UNKNOWN, "corp.example", "is configured for corp.example: set it to that", "is cluster.local the"),
-        (Resolution.ADDRESS, "cluster.local", "network policies", "clusterDomain"),
-        (None, None, "network policies", "clusterDomain"),
+        (Resolution.UNKNOWN, None, True),
+        (Resolution.UNKNOWN, "cluster.local", True),
+        (Resolution.UNKNOWN, "corp.example", True),
+        (Resolution.ADDRESS, "cluster.local", False),
+        (None, None, False),
     ],
 )
 def test_names_come_first_where_they_are_in_doubt(
-    resolution: Resolution | None, search: str | None, words: str, not_words: str
+    resolution: Resolution | None, search: str | None, in_doubt: bool, wording
 ) -> None:
     names = NamesView({HOST: resolution} if resolution is not None else {}, search)
     said = check_node_names(context(status(record("a"), unregistered()), names=names), [unregistered()])
-    assert words in said
-    assert not_words not in said
+    assert ("clusterDomain" in said) is in_doubt
+    assert ("corp.example" in said) is (search == "corp.example")
     assert "kubectl get networkpolicy -n default" in said
+    assert said == wording
 
 
-def test_a_wrong_cluster_domain_is_in_the_message_and_the_next_step() -> None:
+def test_a_wrong_cluster_domain_is_in_the_message_and_the_next_step(wording) -> None:
     unopened = service(opened_at=None, status="Opening")
     a = record("a", joined_at=at(0), command=Command.START)
     of = status(a, unregistered(), configuration=configuration("a"), service=unopened)
@@ -49,5 +50,7 @@ def test_a_wrong_cluster_domain_is_in_the_message_and_the_next_step() -> None:
     said = {**quorum("a", rows={"a": "Trusted"}, status="Opening"), "j": pending("j")}
     told = decide(observation(of, after=60, answers=said, names=names)).status
     assert told.reason == "Joining"
-    assert f"{HOST}:8080; that name does not resolve" in told.message
-    assert "set it to that" in told.next_step
+    assert f"{HOST}:8080" in told.message
+    assert told.message == wording
+    assert "clusterDomain" in told.next_step
+    assert "corp.example" in told.next_step

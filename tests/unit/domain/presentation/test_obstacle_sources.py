@@ -29,8 +29,13 @@ WAITS = ContainerView(waiting_reason="ImagePullBackOff", waiting_message='Back-o
 
 
 def said(of: NetworkStatus, **fields: Any) -> list[str]:
-    found = find_obstacles(given.context(of, **fields))
-    return [f"{one.source}/{one.object}/{one.reason}: {one.message}" for one in found]
+    """The source, object and reason of each obstacle."""
+    return [f"{one.source}/{one.object}/{one.reason}" for one in find_obstacles(given.context(of, **fields))]
+
+
+def message(of: NetworkStatus, **fields: Any) -> str:
+    """The messages of the obstacles, one on each line."""
+    return "\n".join(one.message for one in find_obstacles(given.context(of, **fields)))
 
 
 def pods(**fields: Any) -> dict[str, PodView]:
@@ -42,46 +47,59 @@ def test_where_all_is_well_nobody_says_anything() -> None:
 
 
 @pytest.mark.parametrize(
-    ("pod", "expected"),
+    ("pod", "expected", "data"),
     [
-        ({"ccf": WAITS}, ['Kubelet/Pod a/ImagePullBackOff: container ccf: Back-off pulling image "x"']),
+        ({"ccf": WAITS}, ["Kubelet/Pod a/ImagePullBackOff"], ["ccf", WAITS.waiting_message]),
         (
             {"stage": ContainerView(waiting_reason="CreateContainerConfigError", waiting_message="no secret")},
-            ["Kubelet/Pod a/CreateContainerConfigError: container stage: no secret"],
+            ["Kubelet/Pod a/CreateContainerConfigError"],
+            ["stage", "no secret"],
         ),
-        ({"ccf": ContainerView(waiting_reason="PodInitializing")}, []),
-        ({"stage": ContainerView(waiting_reason="ContainerCreating")}, []),
+        ({"ccf": ContainerView(waiting_reason="PodInitializing")}, [], []),
+        ({"stage": ContainerView(waiting_reason="ContainerCreating")}, [], []),
         (
             {"others": {"proxy": ContainerView(waiting_reason="CrashLoopBackOff")}},
-            ["Kubelet/Pod a/CrashLoopBackOff: container proxy: the kubelet says no more"],
+            ["Kubelet/Pod a/CrashLoopBackOff"],
+            ["proxy"],
         ),
         (
             {"scanner": ContainerView(waiting_reason="ErrImagePull", waiting_message="gone")},
-            ["Kubelet/Pod a/ImagePullBackOff: container scanner: gone"],
+            ["Kubelet/Pod a/ImagePullBackOff"],
+            ["scanner", "gone"],
         ),
-        ({"ccf": WAITS, "deleting": True}, []),
-        ({"ccf": WAITS, "owner_uid": "another"}, []),
+        ({"ccf": WAITS, "deleting": True}, [], []),
+        ({"ccf": WAITS, "owner_uid": "another"}, [], []),
     ],
+    ids=["image", "config", "initializing", "creating", "sidecar", "scanner", "deleting", "other owner"],
 )
-def test_the_scheduler_and_kubelets_are_heard(pod: dict[str, Any], expected: list[str]) -> None:
-    assert said(given.status(given.record("a")), pods=pods(**pod)) == expected
+def test_the_scheduler_and_kubelets_are_heard(
+    pod: dict[str, Any], expected: list[str], data: list[str], wording
+) -> None:
+    of = given.status(given.record("a"))
+    assert said(of, pods=pods(**pod)) == expected
+    if expected:
+        text = message(of, pods=pods(**pod))
+        assert all(part in text for part in data)
+        assert text == wording
 
 
 def test_a_pod_without_a_machine_is_in_the_way_after_ten_seconds() -> None:
     unplaced = pods(unschedulable="0/3 nodes", created_at=given.at(0))
     assert said(given.status(given.record("a")), pods=unplaced, after=9) == []
-    assert said(given.status(given.record("a")), pods=unplaced, after=10) == [
-        "Scheduler/Pod a/Unschedulable: 0/3 nodes"
-    ]
+    assert said(given.status(given.record("a")), pods=unplaced, after=10) == ["Scheduler/Pod a/Unschedulable"]
+    assert message(given.status(given.record("a")), pods=unplaced, after=10) == "0/3 nodes"
 
 
-def test_of_a_pod_whose_volume_is_on_a_cordoned_machine_that_is_named() -> None:
+def test_of_a_pod_whose_volume_is_on_a_cordoned_machine_that_is_named(wording) -> None:
     unplaced = pods(unschedulable="0/3 nodes", machine=None, created_at=given.at(-60), labels={VOLUME: "v-a"})
     of = given.status(given.record("a"), volumes=[given.volume("v-a", machine="m1")])
-    told = "Scheduler/Pod a/Cordoned: v-a was last used on machine m1, which is cordoned: 0/3 nodes"
-    assert said(of, pods=unplaced, machines={"m1": given.machine(cordoned=True)}) == [told]
-    assert said(of, pods=unplaced, machines={"m1": given.machine()}) == ["Scheduler/Pod a/Unschedulable: 0/3 nodes"]
-    assert said(of, pods=unplaced, machines=None) == ["Scheduler/Pod a/Unschedulable: 0/3 nodes"]
+    cordoned = {"m1": given.machine(cordoned=True)}
+    assert said(of, pods=unplaced, machines=cordoned) == ["Scheduler/Pod a/Cordoned"]
+    text = message(of, pods=unplaced, machines=cordoned)
+    assert all(data in text for data in ("v-a", "m1", "0/3 nodes"))
+    assert text == wording
+    assert said(of, pods=unplaced, machines={"m1": given.machine()}) == ["Scheduler/Pod a/Unschedulable"]
+    assert said(of, pods=unplaced, machines=None) == ["Scheduler/Pod a/Unschedulable"]
 
 
 def words(reason: str) -> tuple[EventView, ...]:
@@ -93,11 +111,11 @@ def test_what_events_alone_tell_is_in_the_way_of_pods_and_claims_that_are_wanted
     claims = {"v-a": given.claim("v-a", phase="Pending", volume_name=None)}
     events = {"uid-a": words("FailedMount"), "uid-v-a": words("ProvisioningFailed"), "uid-b": words("FailedMount")}
     of = given.status(given.record("a"), volumes=[given.volume("v-a")])
-    expected = [
-        "Kubelet/Pod a/FailedMount: words of FailedMount",
-        "Storage/PersistentVolumeClaim v-a/ProvisioningFailed: words of ProvisioningFailed",
-    ]
+    expected = ["Kubelet/Pod a/FailedMount", "Storage/PersistentVolumeClaim v-a/ProvisioningFailed"]
     assert said(of, pods=attaching, claims=claims, events=events) == expected
+    assert (
+        message(of, pods=attaching, claims=claims, events=events) == "words of FailedMount\nwords of ProvisioningFailed"
+    )
     assert said(of, pods=pods(), claims={"v-a": given.claim("v-a")}, events=events) == []
     another = {"v-a": given.claim("v-a", phase="Pending", volume_name=None, uid="another")}
     events["another"] = words("ProvisioningFailed")
@@ -111,19 +129,20 @@ def silent(**fields: Any) -> NetworkStatus:
     return given.status(given.record("a", **{"silence": known, **fields}))
 
 
-def test_a_node_that_runs_and_does_not_answer_is_in_the_way_after_half_a_minute() -> None:
-    told = "Network/Pod a/TimedOut: runs and does not answer at 10.0.0.1:8443 (connection timed out)"
+def test_a_node_that_runs_and_does_not_answer_is_in_the_way_after_half_a_minute(wording) -> None:
     assert said(silent(), after=29) == []
-    assert said(silent(), after=30) == [told]
+    assert said(silent(), after=30) == ["Network/Pod a/TimedOut"]
+    assert "10.0.0.1:8443" in message(silent(), after=30)
+    assert message(silent(), after=30) == wording
     assert said(silent(stop="NotNeeded"), after=30) == []
     assert said(silent(ended=given.end()), after=30) == []
 
 
-def test_a_joiner_that_nobody_has_heard_of_is_in_the_way() -> None:
+def test_a_joiner_that_nobody_has_heard_of_is_in_the_way(wording) -> None:
     joiner = given.record("j", join_target="a", join_address="a.nodes:8080", unregistered_since=given.at(0))
-    [told] = said(given.status(joiner), after=30, names=NamesView({"a.nodes": Resolution.UNKNOWN}))
-    assert told.startswith("Network/Pod j/NotHeardOf: runs, and a has heard nothing of it")
-    assert told.endswith("that name does not resolve")
+    names = NamesView({"a.nodes": Resolution.UNKNOWN})
+    assert said(given.status(joiner), after=30, names=names) == ["Network/Pod j/NotHeardOf"]
+    assert message(given.status(joiner), after=30, names=names) == wording
 
 
 def test_of_a_node_that_is_given_up_nothing_is_in_the_way() -> None:
@@ -131,12 +150,16 @@ def test_of_a_node_that_is_given_up_nothing_is_in_the_way() -> None:
 
 
 ABORTED = Ended(evidence=EndEvidence.CONTAINER_TERMINATED, at=given.START, exit_code=134, message="no such key")
-WORDS = "CCF/Pod a/Aborted: CCF gave up with exit code 134: no such key"
+ABORT = "CCF/Pod a/Aborted"
 
 
-def test_the_last_words_of_a_first_node_stand_until_there_is_a_service() -> None:
+def test_the_last_words_of_a_first_node_stand_until_there_is_a_service(wording) -> None:
     first = given.record("a", command=Command.START, ended=ABORTED)
-    assert said(given.status(first, service=given.service(public_key=None, opened_at=None))) == [WORDS]
+    unborn = given.status(first, service=given.service(public_key=None, opened_at=None))
+    assert said(unborn) == [ABORT]
+    assert "134" in message(unborn)
+    assert ABORTED.message in message(unborn)
+    assert message(unborn) == wording
     assert (
         said(
             given.status(first.model_copy(update={"stop": StopReason.REPLACED}), service=given.service(public_key=None))
@@ -154,18 +177,21 @@ def test_the_last_words_of_a_joiner_stand_until_one_has_joined() -> None:
         node="a",
         said="CCF gave up with exit code 134: no such key",
     )
-    assert said(given.status(join_failures=failed)) == [WORDS]
+    assert said(given.status(join_failures=failed)) == [ABORT]
+    assert message(given.status(join_failures=failed)) == failed.said
     assert said(given.status(join_failures=failed.model_copy(update={"said": None}))) == []
 
 
 def test_the_last_words_of_a_candidate_stand_until_there_is_a_winner() -> None:
     damaged = given.candidate("x", node="a", result=CandidateResult.DAMAGED)
     recorded = given.record("a", command=Command.RECOVER, attempt=1, ended=ABORTED)
-    assert said(given.status(recorded, attempt=given.attempt(damaged))) == [WORDS]
+    recovering = given.status(recorded, attempt=given.attempt(damaged))
+    assert said(recovering) == [ABORT]
+    assert ABORTED.message in message(recovering)
     assert said(given.status(recorded, attempt=given.attempt(damaged, winner=given.chosen_node("b")))) == []
 
 
-def test_a_container_that_was_put_before_ours_and_does_not_end_is_in_the_way() -> None:
+def test_a_container_that_was_put_before_ours_and_does_not_end_is_in_the_way(wording) -> None:
     mesh = ContainerView(running=True, started_at=given.START)
     waits = ContainerView(waiting_reason="PodInitializing")
     of = given.status(given.record("a"))
@@ -173,71 +199,77 @@ def test_a_container_that_was_put_before_ours_and_does_not_end_is_in_the_way() -
     def told(after: float, **fields: Any) -> list[str]:
         return said(of, pods=pods(**{"stage": waits, "ccf": waits, "others": {"mesh": mesh}, **fields}), after=after)
 
-    words = "container mesh was put before stage, and has neither ended nor become ready"
     assert told(29) == []
-    assert told(30) == [f"Kubelet/Pod a/ContainersNotInitialized: {words}"]
+    assert told(30) == ["Kubelet/Pod a/ContainersNotInitialized"]
     assert told(30, others={"mesh": replace(mesh, ready=True)}) == []
     assert told(30, stage=ContainerView(running=True)) == []
     find = given.context(of, pods=pods(stage=waits, ccf=waits, others={"mesh": mesh}), after=30)
     assert "logs a -c mesh" in advice(find_obstacles(find), "default")
+    assert [one.message for one in find_obstacles(find)] == wording
 
 
-def test_what_keeps_a_pod_from_being_ready_is_in_the_way_of_a_node_that_answers() -> None:
+def test_what_keeps_a_pod_from_being_ready_is_in_the_way_of_a_node_that_answers(wording) -> None:
     why = NotReady("ContainersNotReady", "containers with unready status: [mesh]", given.START)
     of, heard = given.status(given.record("a", serving=True)), given.quorum("a")
 
     def told(after: float, **fields: Any) -> list[str]:
         return said(of, pods=pods(**{"ready": False, "not_ready": why, **fields}), after=after, answers=heard)
 
-    words = "no client is led to it: containers with unready status: [mesh]"
     assert told(29) == []
-    assert told(30) == [f"Kubelet/Pod a/ContainersNotReady: {words}"]
+    assert told(30) == ["Kubelet/Pod a/ContainersNotReady"]
+    text = message(of, pods=pods(ready=False, not_ready=why), after=30, answers=heard)
+    assert why.message in text
+    assert text == wording
     assert told(30, not_ready=None) == []
     assert told(30, deleting=True) == []
     assert said(given.status(given.record("a")), pods=pods(not_ready=why), after=30, answers=heard) == []
 
 
-def test_who_needed_more_memory_than_its_limit_is_told_until_another_has_done_its_part() -> None:
+def test_who_needed_more_memory_than_its_limit_is_told_until_another_has_done_its_part(wording) -> None:
     def killed(name: str, **fields: Any) -> NodeRecord:
         pod = given.pod(name, ccf=given.ended_container(reason="OOMKilled"))
         ended = prove_node_termination(given.record(name), pod, {}, given.START, None)
         return given.record(name, ended=ended, **fields)
 
-    told = "OOMKilled: more memory was needed than the container's limit"
     part = given.status(killed("a"), configuration=given.configuration("a", "b"))
-    assert said(part) == [f"Kubelet/Pod a/{told}"]
+    assert said(part) == ["Kubelet/Pod a/OOMKilled"]
+    assert message(part) == wording
     assert said(part.model_copy(update={"configuration": given.configuration("b")})) == []
     joiner = JoinFailures(count=1, last_at=given.START, node="j", out_of_memory=True)
-    assert said(given.status(join_failures=joiner)) == [f"Kubelet/Pod j/{told}"]
+    assert said(given.status(join_failures=joiner)) == ["Kubelet/Pod j/OOMKilled"]
     tried = given.candidate("a", result=CandidateResult.UNREACHABLE, out_of_memory=True)
-    assert said(given.status(attempt=given.attempt(tried))) == [f"Kubelet/PersistentVolumeClaim v-a/{told}"]
+    assert said(given.status(attempt=given.attempt(tried))) == ["Kubelet/PersistentVolumeClaim v-a/OOMKilled"]
 
 
-def test_a_volume_that_had_no_room_for_a_joiner_is_told_until_one_has_joined() -> None:
+def test_a_volume_that_had_no_room_for_a_joiner_is_told_until_one_has_joined(wording) -> None:
     full = JoinFailures(count=1, last_at=given.START, node="j", message="j: 4 bytes are missing", full_volume="v-j")
-    told = ["Storage/PersistentVolumeClaim v-j/VolumeTooFull: no space left on it (ENOSPC): j: 4 bytes are missing"]
-    assert said(given.status(given.record("a"), join_failures=full)) == told
+    of = given.status(given.record("a"), join_failures=full)
+    assert said(of) == ["Storage/PersistentVolumeClaim v-j/VolumeTooFull"]
+    assert "ENOSPC" in message(of)
+    assert full.message in message(of)
+    assert message(of) == wording
     assert said(given.status(given.record("a"))) == []
 
 
-def test_a_candidate_that_lacked_room_is_told_once_with_the_bytes_where_it_says_them() -> None:
+def test_a_candidate_that_lacked_room_is_told_once_with_the_bytes_where_it_says_them(wording) -> None:
     ended = Ended(at=given.START, evidence=EndEvidence.CONTAINER_TERMINATED, exit_code=ExitCode.NO_ROOM)
     ended.never_ran = NeverRan.STAGE_FAILED
     recorded = given.record("a", command=Command.RECOVER, attempt=1, ended=ended)
 
-    def told(missing: int | None) -> list[str]:
+    def lacking(missing: int | None) -> NetworkStatus:
         tried = given.candidate("a", node="a", result=CandidateResult.UNREACHABLE, missing_bytes=missing)
-        return said(given.status(recorded, attempt=given.attempt(tried)))
+        return given.status(recorded, attempt=given.attempt(tried))
 
     about = "Storage/PersistentVolumeClaim v-a"
-    lacks = "too little space left on it (ENOSPC): to recover its ledger, 1,000 bytes more must be free"
-    assert told(1000) == [f"{about}/VolumeTooFull: {lacks}"]
-    assert told(None) == [f"{about}/VolumeFull: a found no space left on it (ENOSPC)"]
+    assert said(lacking(1000)) == [f"{about}/VolumeTooFull"]
+    assert "1,000" in message(lacking(1000))
+    assert said(lacking(None)) == [f"{about}/VolumeFull"]
+    for missing in (1000, None):
+        assert "ENOSPC" in message(lacking(missing))
+        assert message(lacking(missing)) == wording
 
 
-def test_a_namespace_that_goes_is_in_the_way_of_a_network_that_is_to_stay() -> None:
-    told = (
-        "APIServer/Namespace default/NamespaceTerminating: it is being deleted, and nothing can be made in it any more"
-    )
-    assert said(given.status(), namespace_terminating=True) == [told]
+def test_a_namespace_that_goes_is_in_the_way_of_a_network_that_is_to_stay(wording) -> None:
+    assert said(given.status(), namespace_terminating=True) == ["APIServer/Namespace default/NamespaceTerminating"]
+    assert message(given.status(), namespace_terminating=True) == wording
     assert said(given.status(), namespace_terminating=True, deleting=True) == []

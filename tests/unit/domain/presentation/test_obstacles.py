@@ -55,25 +55,26 @@ def test_words_are_cut() -> None:
     assert len(obstacles.shorten("x" * 9000)) == obstacles.LONGEST_MESSAGE
 
 
-@pytest.mark.parametrize(
-    ("message", "standing", "told"),
-    [
-        ("it starts", [], "it starts"),
-        ("it starts", [obstacle()], "it starts. In the way: Pod a: FailedMount (Kubelet): no"),
-        ("", [obstacle()], "In the way: Pod a: FailedMount (Kubelet): no"),
-        ("a waits: no such image", [obstacle(said="no such image")], "a waits: no such image"),
-    ],
-    ids=["none", "one", "alone", "said already"],
-)
-def test_a_message_has_what_is_in_the_way(message: str, standing: list[Obstacle], told: str) -> None:
-    assert obstacles.add_obstacles(message, standing) == told
+@pytest.mark.parametrize("message", ["it starts", ""], ids=["appended", "alone"])
+def test_a_message_has_what_is_in_the_way(message: str, wording) -> None:
+    told = obstacles.add_obstacles(message, [obstacle()])
+    assert told.startswith(message)
+    assert obstacles.describe_obstacles([obstacle()]) in told
+    assert told == wording
 
 
-def test_the_same_words_about_several_objects_are_said_once_and_many_are_counted() -> None:
+def test_a_message_is_unchanged_without_a_new_obstacle() -> None:
+    assert obstacles.add_obstacles("it starts", []) == "it starts"
+    message = "a waits: no such image"
+    assert obstacles.add_obstacles(message, [obstacle(said="no such image")]) == message
+
+
+def test_the_same_words_about_several_objects_are_said_once_and_many_are_counted(wording) -> None:
     standing = [obstacle("Pod a"), obstacle("Pod b"), obstacle("Pod c"), obstacle(said="x"), obstacle(said="y")]
-    assert obstacles.describe_obstacles(standing) == (
-        "Pod a and 2 more: FailedMount (Kubelet): no; Pod a: FailedMount (Kubelet): x; and 1 more in status.obstacles"
-    )
+    described = obstacles.describe_obstacles(standing)
+    assert described.count("FailedMount") == 2
+    assert "Pod b" not in described
+    assert described == wording
 
 
 def test_a_person_is_told_what_to_do_about_the_first() -> None:
@@ -88,11 +89,10 @@ def test_an_attempt_and_its_candidates_have_the_words() -> None:
     result = given.candidate("b", result=CandidateResult.EMPTY, detail="the volume holds no ledger")
     attempt = given.attempt(given.candidate("a"), result, message="waiting")
     attempt = obstacles.attempt_with_obstacles(attempt, [obstacle("Pod r-a")])
-    assert attempt.message == "waiting. In the way: Pod r-a: FailedMount (Kubelet): no"
-    assert [c.detail for c in attempt.candidates] == [
-        "Pod r-a: FailedMount (Kubelet): no",
-        "the volume holds no ledger",
-    ]
+    described = obstacles.describe_obstacles([obstacle("Pod r-a")])
+    assert all(data in described for data in ("Pod r-a", "FailedMount", "Kubelet"))
+    assert attempt.message == obstacles.add_obstacles("waiting", [obstacle("Pod r-a")])
+    assert [c.detail for c in attempt.candidates] == [described, "the volume holds no ledger"]
 
     attempt = obstacles.attempt_with_obstacles(attempt, [])
     assert [c.detail for c in attempt.candidates] == [None, "the volume holds no ledger"]

@@ -10,6 +10,7 @@ from ccf_operator.api.governance_status import GovernanceStatus, MembersStatus, 
 from ccf_operator.api.node_status import Command, EndEvidence, Silence, SilenceCause
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleSource
 from ccf_operator.api.operator_member_status import AwaitedProposal, OperatorMemberStatus
+from ccf_operator.api.required_action import ActionKind, Actor
 from ccf_operator.api.restore_status import OrphanedVolume, OrphanedVolumes
 from ccf_operator.api.service_status import QuorumStatus, ServiceStatus, Verdict
 from ccf_operator.api.status import JoinFailures, NetworkStatus, Phase
@@ -81,19 +82,19 @@ def test_volumes_of_an_earlier_life_block_with_the_command_that_unblocks() -> No
     unknown = OrphanedVolume(name="v-x", uid="u", shows="holds who knows what")
     summary = told(NetworkStatus(orphaned_volumes=OrphanedVolumes(token="found-1", volumes=[unknown])))
     assert (summary.phase, summary.reason) == (Phase.BLOCKED, "VolumesFound")
-    assert "v-x: holds who knows what" in summary.message
+    assert "v-x" in summary.message
+    assert unknown.shows in summary.message
     assert '"token": "found-1", "action": "Ignore"' in summary.next_step
     assert "Adopt" not in summary.next_step
     ledger = unknown.model_copy(update={"service": OLD})
     assert "Adopt" in told(NetworkStatus(orphaned_volumes=OrphanedVolumes(token="found-1", volumes=[ledger]))).next_step
 
 
-def test_while_volumes_are_read_it_says_how_many_and_no_decision() -> None:
+def test_while_volumes_are_read_it_says_how_many_and_no_decision(wording) -> None:
     volumes = [OrphanedVolume(name=f"v-{n}", uid=f"u{n}", service=OLD, being_read=n == 2) for n in range(3)]
     summary = told(NetworkStatus(orphaned_volumes=OrphanedVolumes(volumes=volumes)))
     assert (summary.phase, summary.reason) == (Phase.BLOCKED, "VolumesFound")
-    assert summary.next_step.startswith("wait")
-    assert "2 of 3 volumes" in summary.next_step
+    assert summary.next_step == wording
     assert "CCFRecoveryDecision" not in summary.next_step
 
 
@@ -125,13 +126,13 @@ def test_missing_inputs_are_told_as_long_as_they_matter(nodes: Any) -> None:
     assert "constitution" in summary.message
 
 
-def test_a_first_node_that_failed_says_how_and_names_two_commands() -> None:
+def test_a_first_node_that_failed_says_how_and_names_two_commands(wording) -> None:
     gone = FIRST.model_copy(update={"ended": end().model_copy(update={"message": "bad threshold", "exit_code": 105})})
     summary = told(status(gone, service=ServiceStatus()))
     assert (summary.phase, summary.reason) == (Phase.BLOCKED, "StartFailed")
     assert "105" in summary.message
     assert "bad threshold" in summary.message
-    assert "correct the spec" in summary.next_step
+    assert summary.next_step == wording
     assert "delete ccf" in summary.next_step
     assert "pvc" not in summary.next_step
 
@@ -150,15 +151,16 @@ def test_a_first_node_that_may_have_run_unseen_is_not_said_to_be_tried_again() -
     )
     summary = told(status(FIRST.model_copy(update={"ended": evicted}), service=ServiceStatus()))
     assert (summary.phase, summary.reason) == (Phase.BLOCKED, "StartFailed")
-    assert "(Evicted): low on memory" in summary.message
+    assert "Evicted" in summary.message
+    assert "low on memory" in summary.message
     assert "delete ccf" in summary.next_step
 
 
-def test_a_first_node_that_was_ended_may_have_served_and_has_one_command() -> None:
+def test_a_first_node_that_was_ended_may_have_served_and_has_one_command(wording) -> None:
     gone = FIRST.model_copy(update={"ended": end()})
     summary = told(status(gone, service=ServiceStatus()))
     assert (summary.phase, summary.reason) == (Phase.BLOCKED, "StartFailed")
-    assert "correct the spec" not in summary.next_step
+    assert summary.next_step == wording
     assert "delete ccf" in summary.next_step
 
 
@@ -171,42 +173,50 @@ def test_where_several_services_may_be_meant_there_is_a_command_for_each() -> No
         assert f'"action": "Adopt", "volume": "{one}"' in summary.next_step
 
 
-def test_what_a_first_node_waits_for() -> None:
+def test_what_a_first_node_waits_for(wording) -> None:
     of = status(FIRST, service=ServiceStatus())
-    assert "cannot be placed: no machine" in told(of, pods={"a": pod("a", unschedulable="no machine")}).message
+    unplaced = told(of, pods={"a": pod("a", unschedulable="no machine")}).message
+    assert "no machine" in unplaced
+    assert unplaced == wording
     stuck = pod("a", stage=ContainerView(waiting_reason="ImagePullBackOff", waiting_message="no such image"))
-    assert "ImagePullBackOff no such image" in told(of, pods={"a": stuck}).message
+    pulling = told(of, pods={"a": stuck}).message
+    assert "ImagePullBackOff" in pulling
+    assert "no such image" in pulling
 
 
-def test_a_first_node_or_a_joiner_that_runs_and_does_not_answer_is_not_told_as_starting() -> None:
+def test_a_first_node_or_a_joiner_that_runs_and_does_not_answer_is_not_told_as_starting(wording) -> None:
     silence = Silence(since=at(0), cause=SilenceCause.TIMED_OUT, address="10.0.0.1:8443", words="connection timed out")
-    told_as = "runs and does not answer at 10.0.0.1:8443 (connection timed out)"
     first = FIRST.model_copy(update={"silence": silence, "node_id": None})
     of = status(first, service=ServiceStatus())
-    assert told(of, after=29).message == "a is starting"
+    assert silence.address not in told(of, after=29).message
+    assert told(of, after=29).message == wording
     summary = told(of, after=30)
-    assert (summary.phase, summary.reason, summary.message) == (Phase.CREATING, "Starting", f"a {told_as}")
+    assert (summary.phase, summary.reason) == (Phase.CREATING, "Starting")
+    assert silence.address in summary.message
+    assert summary.message == wording
     joiner = record("j", node_id=None, silence=silence)
     summary = told(status(FIRST.model_copy(update={"joined_at": at(0)}), joiner, service=UNOPENED), after=30)
-    assert summary.message == f"1 of 3 nodes have joined; j {told_as}"
+    assert silence.address in summary.message
+    assert summary.message == wording
 
 
-def test_joiners_that_fail_are_told_of() -> None:
+def test_joiners_that_fail_are_told_of(wording) -> None:
     failures = JoinFailures(count=3, last_at=at(0), message="j: it ended (exit code 134)")
     of = status(FIRST.model_copy(update={"joined_at": at(0)}), service=UNOPENED, join_failures=failures)
     summary = told(of)
     assert (summary.phase, summary.reason) == (Phase.CREATING, "Joining")
-    assert "1 of 3" in summary.message
-    assert "3 in a row" in summary.message
-    assert "134" in summary.message
+    assert failures.message in summary.message
+    assert summary.message == wording
 
 
 @pytest.mark.parametrize("judged", [Verdict.LOST, Verdict.SUSPECTED])
-def test_nobody_is_told_to_delete_volumes_of_a_service_that_may_have_been_opened_unseen(judged: Verdict) -> None:
+def test_nobody_is_told_to_delete_volumes_of_a_service_that_may_have_been_opened_unseen(
+    judged: Verdict, wording
+) -> None:
     summary = told(status(FIRST, service=UNOPENED, quorum=verdict(judged)))
     assert "kubectl -n default delete ccf bank" in summary.next_step
     assert "pvc" not in summary.next_step
-    assert "nothing is lost" not in summary.next_step
+    assert summary.next_step == wording
 
 
 def test_lost_before_the_opening_is_blocked() -> None:
@@ -224,13 +234,14 @@ KNOWN = GovernanceStatus(
 )
 
 
-def test_who_has_voted_and_who_does_what_next_is_told_before_the_opening() -> None:
+def test_who_has_voted_and_who_does_what_next_is_told_before_the_opening(wording) -> None:
     nodes = [record(n, joined_at=at(0)) for n in "abc"]
     summary = told(status(*nodes, service=UNOPENED, governance=KNOWN))
-    assert "proposal abababab of alice to open it is open: voted nobody, not yet alice, bob" in summary.message
-    assert "carol: kubectl ccf ack bank -n default" in summary.next_step
+    assert all(data in summary.message for data in ("abababab", "alice", "bob"))
+    assert summary.message == wording
+    assert summary.next_step.index("carol") < summary.next_step.index("kubectl ccf ack bank -n default")
     assert "kubectl ccf vote bank abababab yes -n default" in summary.next_step
-    assert "ConfigMap bank-service-identity" in summary.next_step, "without the plugin, too"
+    assert "bank-service-identity" in summary.next_step, "without the plugin, too"
 
 
 def test_silence_before_the_opening_is_not_told_as_waiting_for_members() -> None:
@@ -259,12 +270,13 @@ def test_what_was_said_last_stays_for_a_while_without_a_quorum_unless_it_never_w
     assert stands_by_last_summary(context(of)) is stays
 
 
-def test_a_suspicion_says_how_to_make_it_a_proof() -> None:
+def test_a_suspicion_says_how_to_make_it_a_proof(wording) -> None:
     dark = {"m1": machine(ready=False)}
     of = status(record("a"), quorum=verdict(Verdict.SUSPECTED), configuration=configuration("a"))
     summary = told(of, machines=dark)
     assert (summary.phase, summary.reason) == (Phase.DEGRADED, "QuorumSuspected")
-    assert summary.next_step.startswith("find out whether the silent nodes' machines still run")
+    assert summary.step.required.kind is ActionKind.RELEASE_MACHINES
+    assert summary.next_step == wording
     assert "out-of-service" in summary.next_step
 
 
@@ -275,7 +287,7 @@ def test_a_node_that_waits_for_the_dead_is_not_told_as_a_machine_that_is_down() 
     assert "kubectl -n default delete pod a" in told(of, answers=said).next_step
 
 
-def test_ended_silent_and_whole() -> None:
+def test_ended_silent_and_whole(wording) -> None:
     abc = configuration("a", "b", "c")
     nodes = [record("a"), record("b"), record("c", ended=end())]
     dead = told(
@@ -285,40 +297,46 @@ def test_ended_silent_and_whole() -> None:
     assert "remove_node x" in dead.next_step
     failures = JoinFailures(count=3, last_at=at(0), message="j: it ended (exit code 0)")
     alone = told(status(*nodes, configuration=abc, quorum=verdict(Verdict.DEGRADED), join_failures=failures))
-    assert alone.message == "c ended; quorum holds; 3 in a row could not join, last j: it ended (exit code 0)"
+    assert failures.message in alone.message
+    assert alone.message == wording
     silent = told(status(*nodes[:2], record("c"), configuration=abc, quorum=verdict(Verdict.DEGRADED)))
     assert (silent.phase, silent.reason, silent.message) == (Phase.DEGRADED, "NodesSilent", "what was seen")
     whole = told(status(*nodes[:2], record("c"), configuration=abc, quorum=verdict(Verdict.HEALTHY)))
     assert (whole.phase, whole.next_step) == (Phase.RUNNING, "")
 
 
-def test_actions_that_belong_together_are_asked_for_in_one_proposal() -> None:
+def test_actions_that_belong_together_are_asked_for_in_one_proposal(wording) -> None:
     asked = MembershipChanges(trust=(record("n"),), ended=(node_id("c"),))
     summary = told(status(record("a"), record("c"), quorum=verdict(Verdict.HEALTHY)), governance=asked)
-    assert summary.next_step.startswith("members: propose and vote in one proposal: transition_node_to_trusted ")
-    assert f"remove_node {node_id('c')} (c)" in summary.next_step
+    required = summary.step.required
+    assert (required.actor, required.kind) == (Actor.MEMBERS, ActionKind.TRUST_OR_REMOVE_NODES)
+    assert f"transition_node_to_trusted {node_id('n')}" in summary.next_step
+    assert f"remove_node {node_id('c')}" in summary.next_step
+    assert summary.next_step == wording
 
 
-def with_operator_member(**fields: Any) -> str:
-    """The next step where a node has ended and another waits, and the operator has a member."""
+def with_operator_member(**fields: Any) -> PhaseSummary:
+    """The summary where a node has ended and another waits, and the operator has a member."""
     of = status(FIRST, record("b"), record("c", ended=end()), configuration=configuration("a", "b", "c"))
     of.operator_member = OperatorMemberStatus(member_id="0e", **fields)
     of.quorum = QuorumStatus(verdict=Verdict.DEGRADED)
     asked = MembershipChanges(trust=(record("j"),), ended=(node_id("c"),))
-    return told(of, governance=asked, answers=quorum("a", "b", members="abc")).next_step
+    return told(of, governance=asked, answers=quorum("a", "b", members="abc"))
 
 
 def test_members_are_not_asked_for_what_the_operator_does() -> None:
-    assert with_operator_member(usable=True) == ""
-    assert with_operator_member(usable=False).startswith("members: propose and vote in one proposal")
+    assert with_operator_member(usable=True).next_step == ""
+    required = with_operator_member(usable=False).step.required
+    assert (required.actor, required.kind) == (Actor.MEMBERS, ActionKind.TRUST_OR_REMOVE_NODES)
 
 
-def test_where_the_constitution_wants_votes_for_it_members_are_asked_for_those() -> None:
+def test_where_the_constitution_wants_votes_for_it_members_are_asked_for_those(wording) -> None:
     waits = AwaitedProposal(id="12345678" * 8, what=["remove node c"], ballots=1)
-    said = with_operator_member(usable=True, proposal=waits)
-    assert said.startswith("members: vote for proposal 12345678")
-    assert "kubectl ccf vote bank 12345678 yes -n default" in said
-    assert "1 ballot in, to remove node c" in said
+    step = with_operator_member(usable=True, proposal=waits).step
+    assert (step.required.actor, step.required.kind) == (Actor.MEMBERS, ActionKind.VOTE_ON_PROPOSAL)
+    assert "kubectl ccf vote bank 12345678 yes -n default" in step.words
+    assert "remove node c" in step.words
+    assert step.words == wording
 
 
 # Recovering
@@ -336,26 +354,27 @@ def chosen(phase: AttemptPhase, **fields: Any) -> Attempt:
 WINNER = record("r-a", volume="v-a", command=Command.RECOVER, attempt=1)
 
 
-def test_what_an_attempt_waits_for() -> None:
+def test_what_an_attempt_waits_for(wording) -> None:
     of = recovering(AttemptPhase.RECOVERING, reason="TryingAgain", message="v-a will be tried again")
     summary = told(status(attempt=of))
     assert (summary.phase, summary.reason) == (Phase.RECOVERING, "TryingAgain")
-    assert "1 of 1" in summary.message
+    assert summary.message == wording
     assert "v-a will be tried again" in summary.message
 
 
-def test_the_commands_of_an_attempt_that_waits_for_a_person() -> None:
+def test_the_commands_of_an_attempt_that_waits_for_a_person(wording) -> None:
     lost = recovering(AttemptPhase.AWAITING_APPROVAL, reason="ApprovalRequired", message="m", possible_loss=["l"])
-    assert "bring back" in told(status(attempt=lost)).next_step
+    assert told(status(attempt=lost)).next_step == wording
     ready = recovering(AttemptPhase.AWAITING_APPROVAL, reason="ApprovalRequired", message="ready")
     assert '"action": "Approve"' in told(status(attempt=ready)).next_step
+    assert told(status(attempt=ready)).next_step != told(status(attempt=lost)).next_step
 
 
-def test_after_the_choice_it_is_said_who_is_waited_for() -> None:
+def test_after_the_choice_it_is_said_who_is_waited_for(wording) -> None:
     of = chosen(AttemptPhase.JOINING)
     said = quorum("r-a", key=NEW, status="Recovering")
     j = record("j", attempt=1, planned_at=at(0))
-    assert "j join it" in told(status(WINNER, j, attempt=of), answers=said).message
+    assert told(status(WINNER, j, attempt=of), answers=said).message == wording
     left = record("r-b", volume="v-b", command=Command.RECOVER, attempt=1, stop="Loser")
     summary = told(status(WINNER, left, attempt=of), answers=said)
     assert summary.reason == "LosersRemain"
@@ -392,38 +411,46 @@ def test_what_members_must_do_next(said: str, state: str, reason: str) -> None:
     assert bool(summary.next_step) == (reason in ("AcceptService", "RecoveryShares"))
 
 
-def test_who_has_voted_and_who_does_what_next_is_told_after_a_recovery() -> None:
+def test_who_has_voted_and_who_does_what_next_is_told_after_a_recovery(wording) -> None:
     of = status(WINNER, attempt=chosen(AttemptPhase.AWAITING_MEMBERS), governance=KNOWN)
     accept = told(of, answers=quorum("r-a", key=NEW, status="Recovering", state="PartOfPublicNetwork"))
-    assert "voted nobody, not yet alice, bob" in accept.message
+    assert (accept.reason, accept.step.required.kind) == ("AcceptService", ActionKind.ACCEPT_SERVICE)
+    assert accept.message == wording
     assert "kubectl ccf vote bank abababab yes -n default" in accept.next_step
-    assert "/node/service/previous_identity, at r-a.bank-nodes.default" in accept.next_step
+    assert "/node/service/previous_identity" in accept.next_step
+    assert "r-a.bank-nodes.default" in accept.next_step
     shares = told(of, answers=quorum("r-a", key=NEW, status="WaitingForRecoveryShares", state="PartOfPublicNetwork"))
-    assert "1 of 2 are in, as members' plugins reported (alice)" in shares.message
-    assert shares.next_step.startswith("recovery members: bob: kubectl ccf submit-share bank -n default")
+    assert (shares.reason, shares.step.required.kind) == ("RecoveryShares", ActionKind.SUBMIT_SHARES)
+    assert "alice" in shares.message
+    assert shares.message == wording
+    assert "kubectl ccf submit-share bank -n default" in shares.next_step
+    assert "bob" in shares.next_step
+    assert "alice" not in shares.next_step
 
 
-def test_decryption_is_told_with_its_progress() -> None:
+def test_decryption_is_told_with_its_progress(wording) -> None:
     [said] = quorum("r-a", key=NEW, status="WaitingForRecoveryShares", state="ReadingPrivateLedger").values()
     assert said.state is not None
     far = replace(said, state=replace(said.state, last_recovered_seqno=800, recovery_target_seqno=3948))
     of = status(WINNER, attempt=chosen(AttemptPhase.AWAITING_MEMBERS))
-    assert "800 of 3948" in told(of, answers={"r-a": far}).message
+    message = told(of, answers={"r-a": far}).message
+    assert "800" in message
+    assert "3948" in message
+    assert message == wording
 
 
-def test_nodes_that_are_missing_from_a_recovered_service_are_named() -> None:
+def test_nodes_that_are_missing_from_a_recovered_service_are_named(wording) -> None:
     of = status(WINNER, record("late", attempt=1), attempt=chosen(AttemptPhase.AWAITING_MEMBERS))
     shares = quorum("r-a", key=NEW, status="WaitingForRecoveryShares", state="PartOfPublicNetwork")
     said = told(of, answers=shares).message
-    assert "of 3 nodes have joined" in said
-    assert "late came too late" in said
+    assert said == wording
 
 
-def test_nodes_that_may_have_run_while_nobody_looked_are_named_where_ends_are_awaited() -> None:
+def test_nodes_that_may_have_run_while_nobody_looked_are_named_where_ends_are_awaited(wording) -> None:
     unseen = end(EndEvidence.NEVER_STARTED)
     unseen.unseen = True
     known = record("b", ended=unseen), record("c", ended=end(EndEvidence.NEVER_STARTED))
     begun = Start(token="start-1", attempt=1, decision="drill", at=at(0), ending_since=at(0))
     summary = told(status(record("a", ended=end()), *known, start=begun), after=10**4)
-    assert summary.message.endswith("; b may still run")
+    assert summary.message == wording
     assert "out-of-service" in summary.next_step

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from typing import Any
 
@@ -10,6 +11,7 @@ import pytest
 from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.decision import Action, CCFRecoveryDecisionSpec
 from ccf_operator.api.node_status import Command, Machine, NodeRecord, Silence, SilenceCause
+from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.service_status import QuorumStatus, Verdict
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import ConnectionFailure, NodeAnswers
@@ -80,6 +82,11 @@ def told(of: NetworkStatus, **observed: Any) -> PhaseSummary:
     return summarize(ctx, view(ctx), recovering, MembershipChanges())
 
 
+def network_comes_first(text: str) -> bool:
+    """Whether the advice has the command that checks the network, before any command that ends a node."""
+    return 0 <= text.find("kubectl get networkpolicy") < first_that_ends(text)
+
+
 def first_that_ends(text: str) -> int:
     return min((text.index(one) for one in ENDS if one in text), default=len(text))
 
@@ -108,23 +115,21 @@ def test_who_lives(pod_view: PodView | None, machines: dict[str, MachineView] | 
 
 
 @pytest.mark.parametrize(
-    ("behind", "ready", "words"),
+    ("behind", "ready", "counts"),
     [
-        (
-            NAMES,
-            NAMES,
-            "3 of 3 containers are reported running on Ready machines (m1), and 3 of 3 endpoints of ",
-        ),
-        (NAMES, "a", "and 1 of 3 endpoints of Service bank are ready"),
-        ("", "", "3 of 3 containers are reported running on Ready machines (m1)"),
+        pytest.param(NAMES, NAMES, [3, 3, 3, 3], id="all endpoints ready"),
+        pytest.param(NAMES, "a", [3, 3, 1, 3], id="one endpoint ready"),
+        pytest.param("", "", [3, 3], id="no endpoints"),
     ],
 )
-def test_what_speaks_against_ending(behind: str, ready: str, words: str) -> None:
+def test_what_speaks_against_ending(behind: str, ready: str, counts: list[int], wording) -> None:
     observed_pods = {n: pod(n, labels=BEHIND if n in behind else {}, ready=n in ready) for n in NAMES}
     ctx = context(silent_service(), pods=observed_pods)
     said = evidence_of_life(ctx, ctx.status.nodes)
-    assert words in said
-    assert ("endpoint" in said) == bool(behind)
+    assert sorted(map(int, re.findall(r"\b\d+\b", said))) == sorted(counts)
+    assert "m1" in said
+    assert ("bank" in said) == bool(behind)
+    assert said == wording
 
 
 # The matrix
@@ -134,7 +139,9 @@ def test_what_speaks_against_ending(behind: str, ready: str, words: str) -> None
 @pytest.mark.parametrize("ready", [True, False])
 @pytest.mark.parametrize("machine_ready", [True, False])
 @pytest.mark.parametrize("running", [True, False])
-def test_advice_by_what_is_known(running: bool, machine_ready: bool, ready: bool, others_reached: bool) -> None:
+def test_advice_by_what_is_known(
+    running: bool, machine_ready: bool, ready: bool, others_reached: bool, wording
+) -> None:
     observed_pods = pods(ready=ready) if running else {}
     operator = OperatorView(pods=6, networks=2, unreached_since=None if others_reached else at(0))
     summary = told(silent_service(), pods=observed_pods, machines=READY if machine_ready else DARK, operator=operator)
@@ -144,30 +151,32 @@ def test_advice_by_what_is_known(running: bool, machine_ready: bool, ready: bool
         return
     assert summary.reason == "QuorumSuspected"
     assert '"Start"' in summary.next_step, "it stays possible"
+    assert network_comes_first(summary.next_step) is (running and machine_ready)
     if running and machine_ready:
-        assert summary.next_step.startswith("look at the network between the operator and the nodes first")
-        assert "Nothing is to be tainted or deleted for a, b, c while 3 of 3 containers" in summary.next_step
-        assert summary.next_step.index("Nothing is to be") < first_that_ends(summary.next_step)
-        assert ("3 of 3 endpoints of Service bank are ready" in summary.next_step) is ready
+        assert summary.step.required.kind is ActionKind.FIX_NETWORK
         assert "kubectl taint" not in summary.next_step
     elif machine_ready:
-        assert summary.next_step.startswith("a, b, c may still run: look on m1")
+        assert "crictl ps" in summary.next_step
     else:
-        assert summary.next_step.startswith("find out whether the silent nodes' machines still run")
+        assert "kubectl taint" in summary.next_step
+    assert summary.next_step == wording
 
 
-def test_of_some_whose_machines_are_dark_both_is_told_the_network_first() -> None:
+def test_of_some_whose_machines_are_dark_both_is_told_the_network_first(wording) -> None:
     observed_pods = {**pods(), "c": pod("c", machine="m2")}
     summary = told(silent_service(), pods=observed_pods, machines={"m1": machine(), "m2": machine("m2", ready=False)})
-    assert summary.next_step.index("look at the network") < summary.next_step.index("kubectl taint")
-    assert "for a, b while 2 of 3 containers" in summary.next_step
+    assert network_comes_first(summary.next_step)
+    assert "kubectl taint" in summary.next_step
+    assert summary.next_step == wording
 
 
-def test_nodes_that_all_answer_and_see_no_primary_are_cut_off_from_one_another() -> None:
+def test_nodes_that_all_answer_and_see_no_primary_are_cut_off_from_one_another(wording) -> None:
     said = {n: answers(n, configs=[config(*NAMES)]) for n in NAMES}
     summary = told(silent_service(), answers=said)
-    assert summary.next_step.startswith("look at the network between the nodes first, port 8081")
+    assert network_comes_first(summary.next_step)
+    assert "8081" in summary.next_step
     assert "kubectl taint" not in summary.next_step
+    assert summary.next_step == wording
 
 
 def test_a_minority_that_is_silent_and_lives_is_nobodys_to_give_up() -> None:
@@ -177,19 +186,19 @@ def test_a_minority_that_is_silent_and_lives_is_nobodys_to_give_up() -> None:
     said = quorum("a", "b", members=NAMES)
     summary = told(of, answers=said)
     assert summary.reason == "NodesSilent"
-    assert summary.next_step.startswith("look at the network")
+    assert network_comes_first(summary.next_step)
     assert first_that_ends(summary.next_step) == len(summary.next_step)
     dark = told(of, answers=said, pods={**pods(), "c": pod("c", machine="m2")}, machines={**READY})
     assert "kubectl taint" in dark.next_step
 
 
-def test_a_member_that_was_told_to_stop_and_of_whose_end_no_report_comes_has_a_next_step() -> None:
+def test_a_member_that_was_told_to_stop_and_of_whose_end_no_report_comes_has_a_next_step(wording) -> None:
     of = silent_service(quorum=QuorumStatus(verdict=Verdict.DEGRADED, message="a leads, without c"))
     of.nodes[2] = record("c", stop="Fenced", started_at=at(0))
     over = pod("c", phase="Failed", reason="NodeAffinity", deleting=True, ccf=ContainerView())
     summary = told(of, answers=quorum("a", "b", members=NAMES), pods={**pods(), "c": over})
-    assert "c may still run" in summary.next_step
     assert "crictl ps" in summary.next_step
+    assert summary.next_step == wording
 
 
 @pytest.mark.parametrize("left", [{}, {"c": pod("c", machine="m2", deleting=True)}], ids=["pod gone", "machine down"])
@@ -202,20 +211,22 @@ def test_so_has_one_whose_pod_or_machine_went_meanwhile(left: dict[str, PodView]
     assert "kubectl taint" in summary.next_step
 
 
-def test_where_the_pod_went_from_a_machine_that_is_well_nobody_waits_for_that_to_go_down() -> None:
+def test_where_the_pod_went_from_a_machine_that_is_well_nobody_waits_for_that_to_go_down(wording) -> None:
     of = silent_service()
     of.nodes[2] = record("c", stop="Fenced", started_at=at(0), machine=Machine(name="m1"))
     summary = told(of, pods={name: it for name, it in pods().items() if name != "c"}, machines={**READY})
-    assert "c may still run: look on m1 (crictl ps --name ccf). Their pods are gone" in summary.next_step
-    assert "down for good" not in summary.next_step
+    assert "crictl ps --name ccf" in summary.next_step
+    assert "m1" in summary.next_step
+    assert summary.next_step == wording
 
 
-def test_a_loss_that_is_in_doubt_for_such_a_node_names_it() -> None:
+def test_a_loss_that_is_in_doubt_for_such_a_node_names_it(wording) -> None:
     of = silent_service(attempt=attempt(candidate("a"), phase="Recovering", reason="LossDoubted"))
     of.nodes[2] = record("c", stop="Fenced", started_at=at(0), machine=Machine(name="m1"))
     summary = told(of, pods={name: it for name, it in pods().items() if name != "c"}, machines={**READY})
-    assert summary.next_step.startswith("if it stays so, end this attempt")
-    assert "c may still run: look on m1" in summary.next_step
+    assert summary.step.required.decision is Action.ABORT
+    assert "crictl ps" in summary.next_step
+    assert summary.next_step == wording
 
 
 # The only network
@@ -230,10 +241,12 @@ def test_of_one_network_alone_both_is_told_and_the_operator_first() -> None:
     assert "kubectl -n ops exec op-1 -- python3 -c" in summary.next_step
 
 
-def test_an_operator_that_is_cut_off_says_it_of_itself() -> None:
+def test_an_operator_that_is_cut_off_says_it_of_itself(wording) -> None:
     operator = OperatorView("op-1", "ops", "m9", pods=6, networks=2, unreached_since=at(0))
     summary = told(silent_service(), operator=operator)
-    assert summary.message.startswith("the operator on machine m9 reaches none of the 6 pods of 2 networks")
+    assert summary.reason == "OperatorIsolated"
+    assert "m9" in summary.message
+    assert summary.message == wording
     assert "spec.nodeName=m9" in summary.next_step
 
 
@@ -244,33 +257,36 @@ def starting(**fields: Any) -> NodeRecord:
     return record("a", command=Command.START, node_id=None, silence=silence(), **fields)
 
 
-def test_a_first_node_that_does_not_answer_has_a_next_step() -> None:
+def test_a_first_node_that_does_not_answer_has_a_next_step(wording) -> None:
     of = status(starting(), service=service(opened_at=None, public_key=None))
     summary = told(of)
-    assert (summary.reason, summary.message) == (
-        "Starting",
-        "a runs and does not answer at 10.0.0.1:8443 (connection timed out)",
-    )
-    assert summary.next_step.startswith("look at the network")
+    assert summary.reason == "Starting"
+    assert "10.0.0.1:8443" in summary.message
+    assert summary.message == wording
+    assert network_comes_first(summary.next_step)
     dark = told(of, machines=DARK)
-    assert dark.next_step.startswith("find out whether the silent nodes' machines still run")
+    assert not network_comes_first(dark.next_step)
+    assert "kubectl taint" in dark.next_step
 
 
 def test_an_ipv6_only_pod_network_is_told() -> None:
     of = status(starting(), service=service(opened_at=None, public_key=None))
     of.nodes[0].silence = silence("[fd00::7]")
     summary = told(of, pods={"a": pod("a", ip="fd00::7")})
-    assert "at [fd00::7]:8443" in summary.message
+    assert "[fd00::7]:8443" in summary.message
     assert "IPv4" in summary.next_step
 
 
-def test_before_the_opening_nothing_is_to_be_deleted_while_nodes_live() -> None:
+def test_before_the_opening_nothing_is_to_be_deleted_while_nodes_live(wording) -> None:
     of = silent_service(service=service(opened_at=None))
     summary = told(of)
     assert summary.reason == "QuorumSuspected"
-    assert summary.next_step.index("look at the network") < summary.next_step.index("delete ccf")
-    assert "Nothing is to be tainted or deleted" in summary.next_step
-    assert told(of, machines=DARK).next_step.startswith("kubectl -n default delete ccf")
+    assert network_comes_first(summary.next_step)
+    assert "delete ccf" in summary.next_step
+    assert summary.next_step == wording
+    dark = told(of, machines=DARK).next_step
+    assert not network_comes_first(dark)
+    assert "kubectl -n default delete ccf" in dark
     cut_off = OperatorView(pods=6, networks=2, unreached_since=at(0))
     assert first_that_ends((summary := told(of, operator=cut_off)).next_step) == len(summary.next_step)
 
@@ -278,14 +294,15 @@ def test_before_the_opening_nothing_is_to_be_deleted_while_nodes_live() -> None:
 # During a recovery
 
 
-def test_candidates_that_do_not_answer_are_told_with_where_to_look() -> None:
+def test_candidates_that_do_not_answer_are_told_with_where_to_look(wording) -> None:
     node = record("r-a", volume="v-a", command=Command.RECOVER, attempt=1, silence=silence(), node_id=None)
     of = status(node, attempt=attempt(candidate("a"), phase=AttemptPhase.RECOVERING))
     summary = told(of, pods={"r-a": pod("r-a")})
-    assert "r-a runs and does not answer at 10.0.0.1:8443 (connection timed out)" in summary.message
-    assert summary.next_step.startswith("look at the network")
+    assert "10.0.0.1:8443" in summary.message
+    assert summary.message == wording
+    assert network_comes_first(summary.next_step)
     of = status(node, attempt=attempt(candidate("a"), phase=AttemptPhase.AWAITING_APPROVAL, reason="NothingRecovered"))
-    assert told(of, pods={"r-a": pod("r-a")}).next_step.startswith("look at the network")
+    assert network_comes_first(told(of, pods={"r-a": pod("r-a")}).next_step)
 
 
 def test_a_recovered_network_that_is_not_heard_is_not_to_be_ended_first() -> None:
@@ -293,18 +310,19 @@ def test_a_recovered_network_that_is_not_heard_is_not_to_be_ended_first() -> Non
     running = attempt(phase=AttemptPhase.AWAITING_MEMBERS, winner=chosen_node("r-a"), leaderless_since=at(0))
     summary = told(status(winner, attempt=running), pods={"r-a": pod("r-a")})
     assert summary.reason == "NoPrimary"
-    assert summary.next_step.index("look at the network") < summary.next_step.index("delete pod")
+    assert network_comes_first(summary.next_step)
+    assert "delete pod" in summary.next_step
     heard = {"r-a": answers("r-a", key=NEW, configs=[config("r-a")])}
-    assert told(status(winner, attempt=running), pods={"r-a": pod("r-a")}, answers=heard).next_step.startswith(
-        "if it stays so, end the nodes that hang"
-    )
+    answering = told(status(winner, attempt=running), pods={"r-a": pod("r-a")}, answers=heard).next_step
+    assert not network_comes_first(answering)
+    assert "delete pod r-a" in answering
     cut_off = OperatorView(pods=6, networks=2, unreached_since=at(0))
     summary = told(status(winner, attempt=running), pods={"r-a": pod("r-a")}, operator=cut_off)
     assert summary.reason == "OperatorIsolated"
     assert first_that_ends(summary.next_step) == len(summary.next_step)
 
 
-def test_a_node_that_does_not_end_on_a_machine_that_is_ready_is_not_given_up_lightly() -> None:
+def test_a_node_that_does_not_end_on_a_machine_that_is_ready_is_not_given_up_lightly(wording) -> None:
     winner = record("r-a", volume="v-a", command=Command.RECOVER, attempt=1)
     left = record("r-b", volume="v-b", command=Command.RECOVER, attempt=1, stop="Loser")
     running = attempt(phase=AttemptPhase.JOINING, winner=chosen_node("r-a"), network=configuration("r-a"))
@@ -312,14 +330,14 @@ def test_a_node_that_does_not_end_on_a_machine_that_is_ready_is_not_given_up_lig
     both = {name: pod(name) for name in ("r-a", "r-b")}
     summary = told(status(winner, left, attempt=running), answers=said, pods=both)
     assert summary.reason == "LosersRemain"
-    assert summary.next_step.index("m1, which is Ready") < summary.next_step.index("kubectl taint")
-    assert "kubectl -n default describe pod r-b" in summary.next_step
+    assert summary.next_step.index("kubectl -n default describe pod r-b") < summary.next_step.index("kubectl taint")
+    assert summary.next_step == wording
 
 
 # Starting a recovery all the same
 
 
-def test_a_recovery_that_a_person_starts_is_not_refused_and_says_what_speaks_against_it() -> None:
+def test_a_recovery_that_a_person_starts_is_not_refused_and_says_what_speaks_against_it(wording) -> None:
     of = silent_service()
     observed = observation(of, after=60, pods=pods(), claims={v.name: claim(v.name) for v in of.volumes})
     token = decide(observed).status.recovery_token
@@ -327,8 +345,9 @@ def test_a_recovery_that_a_person_starts_is_not_refused_and_says_what_speaks_aga
     started = decide(replace(observed, decisions=(DecisionView("d", "uid-d", at(60), spec),)))
     [known] = started.status.decisions
     assert started.status.start is not None
-    assert "Against it speaks that 3 of 3 containers are reported running" in known.message
-    assert "3 of 3 endpoints of Service bank are ready" in known.message
+    ctx = context(of, after=60, pods=pods())
+    assert evidence_of_life(ctx, ctx.status.nodes) in known.message
+    assert known.message == wording
 
 
 def test_where_to_look_has_whole_commands() -> None:
@@ -339,11 +358,11 @@ def test_where_to_look_has_whole_commands() -> None:
         "kubectl -n default get endpointslices -l kubernetes.io/service-name=bank-nodes -o wide",
         """kubectl -n ops exec op-1 -- python3 -c "import socket; socket.create_connection(('10.0.0.1', 8443), 3)\"""",
     ):
-        assert f"({command})" in said
+        assert command in said
     assert OLD not in said
 
 
-def test_a_candidate_that_was_never_heard_has_its_result_with_the_cause() -> None:
+def test_a_candidate_that_was_never_heard_has_its_result_with_the_cause(wording) -> None:
     made = {"volume": "v-a", "generation": 1, "command": Command.RECOVER, "attempt": 1}
     node = record("r-a", silence=silence(), node_id=None, **made)
     waits = candidate("a", started_at=at(0), progress_at=at(0))
@@ -352,12 +371,15 @@ def test_a_candidate_that_was_never_heard_has_its_result_with_the_cause() -> Non
     observed = observation(of, after=4000, pods={"r-a": pod("r-a")}, answers={"r-a": TIMED_OUT})
     found = decide(observed).status.attempt
     assert found is not None
-    assert "it runs and does not answer at 10.0.0.1:8443 (connection timed out)" in (found.candidates[0].detail or "")
+    assert "10.0.0.1:8443" in found.candidates[0].detail
+    assert "connection timed out" in found.candidates[0].detail
+    assert found.candidates[0].detail == wording
 
 
-def test_what_a_person_may_decide_about_an_attempt_comes_after_the_operators_own_isolation() -> None:
+def test_what_a_person_may_decide_about_an_attempt_comes_after_the_operators_own_isolation(wording) -> None:
     node = record("r-a", volume="v-a", command=Command.RECOVER, attempt=1, silence=silence(), node_id=None)
     of = status(node, attempt=attempt(candidate("a"), phase=AttemptPhase.AWAITING_APPROVAL, reason="NothingRecovered"))
     cut_off = OperatorView(pods=6, networks=2, unreached_since=at(0))
     summary = told(of, pods={"r-a": pod("r-a")}, operator=cut_off)
-    assert summary.next_step.startswith("look at what keeps the operator from all nodes")
+    assert summary.next_step.index("kubectl get networkpolicy") < summary.next_step.index('"Abort"')
+    assert summary.next_step == wording

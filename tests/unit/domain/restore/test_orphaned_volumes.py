@@ -8,6 +8,8 @@ from ccf_operator.api.attempt_status import AttemptPhase, AttemptResult
 from ccf_operator.api.decision import Action
 from ccf_operator.api.restore_status import OrphanedVolumes
 from ccf_operator.api.status import Phase
+from ccf_operator.domain.recovery.loss_assessment import ConfigurationUnknown
+from ccf_operator.domain.recovery.loss_sentences import describe_finding
 from ccf_operator.domain.restore.volume_scan import UNPLACED
 from ccf_operator.model.labels import VOLUME_ANNOTATION
 from unit.domain.given import NEW, OLD
@@ -373,7 +375,7 @@ def test_volumes_whose_claims_say_nothing_are_read() -> None:
     assert attempt.phase is AttemptPhase.AWAITING_APPROVAL, "who the members were is not known"
 
 
-def test_a_volume_that_shows_nothing_is_read_once_and_can_be_ignored() -> None:
+def test_a_volume_that_shows_nothing_is_read_once_and_can_be_ignored(wording) -> None:
     world = World()
     world.settle()
     world.delete()
@@ -381,7 +383,8 @@ def test_a_volume_that_shows_nothing_is_read_once_and_can_be_ignored() -> None:
     world.settle()
     read = set(world.scanners)
     assert len(read) == len(world.claims)
-    assert all("shows no ledger" in v.shows for v in found(world).volumes)
+    [shows] = {v.shows for v in found(world).volumes}
+    assert shows == wording
     for _ in range(5):
         world.step()
     assert set(world.scanners) == read
@@ -390,7 +393,7 @@ def test_a_volume_that_shows_nothing_is_read_once_and_can_be_ignored() -> None:
     assert world.scanners == {}
 
 
-def test_no_token_is_shown_until_every_volume_is_read_or_given_up() -> None:
+def test_no_token_is_shown_until_every_volume_is_read_or_given_up(wording) -> None:
     world = World().running()
     world.delete()
     world.forget_annotations()
@@ -400,15 +403,16 @@ def test_no_token_is_shown_until_every_volume_is_read_or_given_up() -> None:
     world.settle()
     assert [volume.being_read for volume in found(world).volumes] == [True, False, False]
     assert found(world).token is None
-    assert "2 of 3 volumes" in world.status.next_step
+    assert world.status.next_step == wording
     decision = world.decide(Action.ADOPT, "found-early")
     world.settle()
     assert world.answer(decision) == "Refused"
-    assert "wait" in world.answered[decision][0][1]
+    assert world.answered[decision][0][1] == wording
 
     world.now += UNPLACED
     world.settle()
-    assert "no machine" in found(world).volumes[0].shows
+    assert not found(world).volumes[0].being_read
+    assert found(world).volumes[0].shows == wording
     assert token(world) in world.status.next_step
 
     dark.cut = False
@@ -416,7 +420,7 @@ def test_no_token_is_shown_until_every_volume_is_read_or_given_up() -> None:
     assert found(world).volumes[0].service is not None, "what is read after all is heard"
 
 
-def test_nothing_is_read_while_a_node_may_still_write() -> None:
+def test_nothing_is_read_while_a_node_may_still_write(wording) -> None:
     world = World().running()
     world.forget_annotations()
     world.silence(*world.living()[1:])
@@ -424,7 +428,8 @@ def test_nothing_is_read_while_a_node_may_still_write() -> None:
     before = set(world.pods)
     world.settle()
     assert (set(world.pods), world.scanners) == (before, {})
-    assert all("not read while" in v.shows for v in found(world).volumes)
+    assert not any(v.being_read for v in found(world).volumes)
+    assert [v.shows for v in found(world).volumes] == wording
 
 
 def test_a_ledger_from_elsewhere_is_recovered_from_its_certificate_alone_and_always_needs_approval() -> None:
@@ -438,7 +443,7 @@ def test_a_ledger_from_elsewhere_is_recovered_from_its_certificate_alone_and_alw
     world.settle()
     attempt = world.attempt
     assert attempt.phase is AttemptPhase.AWAITING_APPROVAL
-    assert any("not known which nodes" in loss for loss in attempt.possible_loss)
+    assert describe_finding(ConfigurationUnknown()) in attempt.possible_loss
 
 
 def outdated(world: World) -> World:
@@ -478,7 +483,7 @@ def test_where_the_status_is_older_the_newest_service_on_the_volumes_is_adopted(
     assert world.status.outdated is None
 
 
-def test_a_later_service_that_no_volume_shows_is_told_of_before_an_older_one_is_recovered() -> None:
+def test_a_later_service_that_no_volume_shows_is_told_of_before_an_older_one_is_recovered(wording) -> None:
     world = outdated(World())
     newest = world.services[-1].key
     for name, claim in list(world.claims.items()):
@@ -491,12 +496,13 @@ def test_a_later_service_that_no_volume_shows_is_told_of_before_an_older_one_is_
             del claim.generations[number]
     world.settle()
     assert world.status.reason == "StatusOutdated"
-    assert any("clients were told" in one.what for one in (world.status.outdated or pytest.fail("no")).evidence)
+    assert "ConfigMap bank-service-identity" in [one.where for one in world.status.outdated.evidence]
     world.decide(Action.ADOPT, token(world))
     world.settle()
     attempt = world.attempt
     assert attempt.phase is AttemptPhase.AWAITING_APPROVAL
-    assert any("its ledger is on none of these volumes" in one for one in attempt.possible_loss)
+    [loss] = [one for one in attempt.possible_loss if "bank-service-identity" in one]
+    assert loss == wording
     assert world.status.outdated is None
 
 

@@ -167,11 +167,11 @@ def test_in_doubt_a_person_is_asked_and_nothing_is_touched(doubt: Callable[[Obse
     assert [effect for effect in plan.effects if isinstance(effect, WORK)] == []
 
 
-def test_people_are_told_that_it_may_come_back_by_itself() -> None:
+def test_people_are_told_that_it_may_come_back_by_itself(wording) -> None:
     status = decide(silent(lost(), 1, 2)).status
     assert status.reason == "VolumesFound"
-    assert "the status of this network is gone while nodes of it run" in status.message
-    assert status.next_step.startswith("wait, or have the members open the service")
+    assert status.message == wording
+    assert status.next_step == wording
 
 
 def test_a_winner_whose_ancestors_are_not_known_is_not_taken_up() -> None:

@@ -51,16 +51,16 @@ def given_up(scanner: PodView | None, seconds: float, of: ClaimView = CLAIM) -> 
 
 
 @pytest.mark.parametrize(
-    ("scanner", "limit", "why"),
+    ("scanner", "limit", "data"),
     [
-        (None, 180, "could not be made"),
-        (scanner(), 180, "did not start within 3m"),
+        (None, 180, ""),
+        (scanner(), 180, "3m"),
         (scanner(ContainerView(waiting_reason="ImagePullBackOff")), 180, "ImagePullBackOff"),
         (scanner(phase="Failed"), 180, "Failed"),
         (scanner(unschedulable="no machine has the volume"), PLACED_AFTER, "no machine has the volume"),
-        (scanner(ContainerView(running=True, started_at=at(40))), 1840, "comes no further"),
-        (scanner(ContainerView(running=True)), 1800, "comes no further"),
-        (scanner(said({"annotation": ANNOTATION, "problems": []})), 280, "onto its claim"),
+        (scanner(ContainerView(running=True, started_at=at(40))), 1840, ""),
+        (scanner(ContainerView(running=True)), 1800, ""),
+        (scanner(said({"annotation": ANNOTATION, "problems": []})), 280, ""),
     ],
     ids=[
         "no pod can be made",
@@ -73,39 +73,49 @@ def given_up(scanner: PodView | None, seconds: float, of: ClaimView = CLAIM) -> 
         "nothing can be written onto the claim",
     ],
 )
-def test_every_wait_ends_with_a_reason(scanner: PodView | None, limit: float, why: str) -> None:
+def test_every_wait_ends_with_a_reason(scanner: PodView | None, limit: float, data: str, wording) -> None:
     assert given_up(scanner, limit) is None
-    assert why in (given_up(scanner, limit + 1) or "")
+    reason = given_up(scanner, limit + 1)
+    assert reason
+    assert data in reason
+    assert reason == wording
 
 
 @pytest.mark.parametrize(
     ("message", "why"),
     [
         ({"annotation": None, "problems": ["no generation of any ledger"]}, "no generation of any ledger"),
-        ("Traceback: MemoryError", "could not be read: Traceback"),
-        ("", "could not be read"),
+        ("Traceback: MemoryError", "Traceback"),
+        ("", ""),
     ],
     ids=["it shows nothing", "it crashed", "it was killed"],
 )
-def test_what_has_ended_without_a_word_is_not_waited_for(message: dict[str, Any] | str, why: str) -> None:
-    assert why in (given_up(scanner(said(message)), 0) or "")
+def test_what_has_ended_without_a_word_is_not_waited_for(message: dict[str, Any] | str, why: str, wording) -> None:
+    reason = given_up(scanner(said(message)), 0)
+    assert reason
+    assert why in reason
+    assert reason == wording
 
 
-def test_a_claim_that_is_being_deleted_is_not_waited_for() -> None:
-    assert given_up(None, 0, of=replace(CLAIM, deleting=True)) == "its claim is being deleted"
+def test_a_claim_that_is_being_deleted_is_not_waited_for(wording) -> None:
+    reason = given_up(None, 0, of=replace(CLAIM, deleting=True))
+    assert reason
+    assert reason == wording
 
 
 READS = scanner(ContainerView(running=True, started_at=START))
 
 
-def test_a_reading_may_last_as_long_as_it_comes_further() -> None:
+def test_a_reading_may_last_as_long_as_it_comes_further(wording) -> None:
     known = OrphanedVolume(name=CLAIM.name, uid=CLAIM.uid, reading_since=START)
     for after in range(0, 10_000, 290):
         ctx = scanning(READS, after, read={READS.name: ReadProgress(after, 10_000)})
         known.read = scan_progress(ctx, CLAIM, known)
         assert scan_failure(ctx, CLAIM, START, known.read) is None
     stuck = scanning(READS, 9_860 + 301, read={READS.name: ReadProgress(9_860, 10_000)})
-    assert "comes no further" in (scan_failure(stuck, CLAIM, START, scan_progress(stuck, CLAIM, known)) or "")
+    reason = scan_failure(stuck, CLAIM, START, scan_progress(stuck, CLAIM, known))
+    assert reason
+    assert reason == wording
 
 
 def scanning(of: PodView, after: float, **fields: Any) -> Context:

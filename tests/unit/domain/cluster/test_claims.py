@@ -74,12 +74,12 @@ def test_none_is_made(of: VolumeRecord, found: PersistentVolumeView | None, obse
     assert not [e for e in after_pass(of, found, **{"claims": {}, **observed}).effects if isinstance(e, RecreateClaim)]
 
 
-def test_one_that_was_put_back_is_read_before_it_is_used() -> None:
+def test_one_that_was_put_back_is_read_before_it_is_used(wording) -> None:
     ctx = after_pass()
     assert ctx.effects == [ScanVolume("v-a", "uid-new")]
     assert ctx.status.volumes[0].uid == "uid-v-a"
     assert ctx.claim("v-a") is None
-    assert "being read" in (ctx.status.volumes[0].note or "")
+    assert ctx.status.volumes[0].note == wording
     assert after_pass(None, VOLUME, read(OURS, scanner=ContainerView(running=True))).effects == []
 
 
@@ -93,43 +93,41 @@ def test_it_takes_the_place_of_the_old_one_when_its_volume_shows_that_it_is_the_
 
 
 @pytest.mark.parametrize(
-    ("shown", "says"),
+    "shown",
     [
-        pytest.param({"networks": [], "volumes": [], "generations": []}, "nothing of this network", id="empty"),
-        pytest.param(None, "nothing of this network", id="not read"),
-        pytest.param({**OURS, "networks": ["another"]}, "nothing of this network", id="another network"),
-        pytest.param({**OURS, "networks": [UID, "another"]}, "nothing of this network", id="two networks"),
-        pytest.param({**OURS, "volumes": ["v-b"]}, "that of v-b", id="another volume"),
-        pytest.param({**OURS, "generations": [1]}, "lacks generation 0", id="no ledger"),
-        pytest.param({**OURS, "generations": [2, 1, 0]}, "never planned", id="a generation too many"),
+        pytest.param({"networks": [], "volumes": [], "generations": []}, id="empty"),
+        pytest.param(None, id="not read"),
+        pytest.param({**OURS, "networks": ["another"]}, id="another network"),
+        pytest.param({**OURS, "networks": [UID, "another"]}, id="two networks"),
+        pytest.param({**OURS, "volumes": ["v-b"]}, id="another volume"),
+        pytest.param({**OURS, "generations": [1]}, id="no ledger"),
+        pytest.param({**OURS, "generations": [2, 1, 0]}, id="a generation too many"),
     ],
 )
-def test_it_is_never_used_where_its_volume_shows_something_else(shown: object, says: str) -> None:
+def test_it_is_never_used_where_its_volume_shows_something_else(shown: object, wording) -> None:
     ctx = after_pass(None, VOLUME, read(shown))
     assert ctx.status.volumes[0].uid == "uid-v-a"
-    assert says in (ctx.status.volumes[0].note or "")
+    assert ctx.status.volumes[0].note
+    assert ctx.status.volumes[0].note == wording
 
 
 @pytest.mark.parametrize(
-    ("of", "found", "observed", "says"),
+    ("of", "found", "observed"),
     [
-        pytest.param(known(), VOLUME, {"claims": {"v-a": replace(NEW, volume_name="pv-x")}}, "on pv-x", id="elsewhere"),
-        pytest.param(known(), replace(VOLUME, uid="x"), {}, "not the one it was", id="a volume of the same name"),
-        pytest.param(known(persistent_volume=None), VOLUME, {}, "not known which", id="nobody knows which it had"),
-        pytest.param(known(), VOLUME, {"claims": {"v-a": replace(NEW, phase="Pending")}}, "waits for", id="not bound"),
-        pytest.param(known(), VOLUME, {"claims": {"v-a": replace(NEW, deleting=True)}}, "deleted", id="goes, too"),
-        pytest.param(
-            known(), VOLUME, {"status": status(record("a"), volumes=[known()])}, "provably ended", id="a node runs"
-        ),
+        pytest.param(known(), VOLUME, {"claims": {"v-a": replace(NEW, volume_name="pv-x")}}, id="elsewhere"),
+        pytest.param(known(), replace(VOLUME, uid="x"), {}, id="a volume of the same name"),
+        pytest.param(known(persistent_volume=None), VOLUME, {}, id="nobody knows which it had"),
+        pytest.param(known(), VOLUME, {"claims": {"v-a": replace(NEW, phase="Pending")}}, id="not bound"),
+        pytest.param(known(), VOLUME, {"claims": {"v-a": replace(NEW, deleting=True)}}, id="goes, too"),
+        pytest.param(known(), VOLUME, {"status": status(record("a"), volumes=[known()])}, id="a node runs"),
     ],
 )
-def test_it_is_not_even_read(
-    of: VolumeRecord, found: PersistentVolumeView, observed: dict[str, Any], says: str
-) -> None:
+def test_it_is_not_even_read(of: VolumeRecord, found: PersistentVolumeView, observed: dict[str, Any], wording) -> None:
     """Not even a reading that says the right thing helps."""
     ctx = after_pass(of, found, read(OURS), **observed)
     assert ctx.status.volumes[0].uid == "uid-v-a"
-    assert says in (ctx.status.volumes[0].note or "")
+    assert ctx.status.volumes[0].note
+    assert ctx.status.volumes[0].note == wording
     assert not [e for e in ctx.effects if isinstance(e, ScanVolume)]
 
 

@@ -66,81 +66,53 @@ def test_nothing_is_taken_where_all_is_there() -> None:
 
 
 @pytest.mark.parametrize(
-    ("found", "pv", "reason", "says", "remedy"),
+    ("found", "pv", "reason", "remedy"),
     [
+        pytest.param(GOING, DELETE, DeletionReason.CLAIMS_TERMINATING, KEEP, id="a claim and its volume go"),
+        pytest.param(GOING, None, DeletionReason.CLAIMS_TERMINATING, KEEP, id="a claim goes, who knows more"),
+        pytest.param(GOING, RETAIN, DeletionReason.CLAIMS_TERMINATING, None, id="a claim goes, its volume stays"),
+        pytest.param(None, RETAIN, DeletionReason.VOLUMES_MISSING, AGAIN, id="gone, and its volume there"),
+        pytest.param(None, None, DeletionReason.VOLUMES_MISSING, None, id="both gone"),
+        pytest.param(claim("v-a", phase="Lost"), None, DeletionReason.VOLUMES_MISSING, "", id="volume gone"),
         pytest.param(
-            GOING, DELETE, DeletionReason.CLAIMS_TERMINATING, "would go along", KEEP, id="a claim and its volume go"
+            claim("v-a"), replace(RETAIN, deleting=True), DeletionReason.VOLUMES_TERMINATING, "", id="volume goes"
         ),
         pytest.param(
-            GOING, None, DeletionReason.CLAIMS_TERMINATING, "would go along", KEEP, id="a claim goes, who knows more"
-        ),
-        pytest.param(
-            GOING, RETAIN, DeletionReason.CLAIMS_TERMINATING, "volumes stay", "", id="a claim goes, its volume stays"
-        ),
-        pytest.param(
-            None, RETAIN, DeletionReason.VOLUMES_MISSING, "no claim for v-a", AGAIN, id="gone, and its volume there"
-        ),
-        pytest.param(None, None, DeletionReason.VOLUMES_MISSING, "no claim for v-a", "", id="both gone"),
-        pytest.param(
-            claim("v-a", phase="Lost"),
-            None,
-            DeletionReason.VOLUMES_MISSING,
-            "volumes of v-a are gone",
-            "have the members replace it",
-            id="volume gone",
-        ),
-        pytest.param(
-            claim("v-a"),
-            replace(RETAIN, deleting=True),
-            DeletionReason.VOLUMES_TERMINATING,
-            "pv-v-a",
-            "keep",
-            id="volume goes",
-        ),
-        pytest.param(
-            claim("v-a", uid="new", phase="Pending"),
-            RETAIN,
-            DeletionReason.CLAIMS_REPLACED,
-            "another claim",
-            AGAIN,
-            id="waits",
+            claim("v-a", uid="new", phase="Pending"), RETAIN, DeletionReason.CLAIMS_REPLACED, AGAIN, id="waits"
         ),
         pytest.param(
             claim("v-a", uid="new", phase="Pending"),
             replace(RETAIN, claim_uid=None),
             DeletionReason.CLAIMS_REPLACED,
-            "another claim",
-            "",
+            None,
             id="about to be bound",
         ),
         pytest.param(
-            claim("v-a", uid="new", volume_name="pv-x"),
-            RETAIN,
-            DeletionReason.CLAIMS_REPLACED,
-            "another",
-            "",
-            id="elsewhere",
+            claim("v-a", uid="new", volume_name="pv-x"), RETAIN, DeletionReason.CLAIMS_REPLACED, None, id="elsewhere"
         ),
     ],
 )
 def test_what_goes_is_named_with_the_command_that_stops_it(
-    found: ClaimView | None, pv: PersistentVolumeView | None, reason: DeletionReason, says: str, remedy: str
+    found: ClaimView | None, pv: PersistentVolumeView | None, reason: DeletionReason, remedy: str | None, wording
 ) -> None:
+    """`remedy` is the command in the advice, empty for advice without a command, and None for no advice."""
     taken = find_deletion(context_with(found, pv))
     assert taken is not None
     assert taken.reason is reason
-    assert says in taken.message
-    assert remedy in taken.remedy
-    assert bool(remedy) == bool(taken.remedy)
+    assert "v-a" in taken.message
+    assert bool(taken.remedy) is (remedy is not None)
+    assert remedy is None or remedy in taken.remedy
+    assert (taken.message, taken.remedy) == wording
 
 
-def test_a_machine_that_goes_is_named_with_what_runs_there_and_holds_no_recovery_up() -> None:
+def test_a_machine_that_goes_is_named_with_what_runs_there_and_holds_no_recovery_up(wording) -> None:
     goes = {"m1": machine("m1", deleting=True)}
     on = context_with(claim("v-a"), pods={"a": pod("a")}, machines=goes)
     taken = find_deletion(on)
     assert taken is not None
     assert taken.reason is DeletionReason.MACHINES_TERMINATING
-    assert "Node m1 with a" in taken.message
+    assert "m1" in taken.message
+    assert taken.message == wording
     assert "kubectl get node m1 -o yaml" in taken.remedy
     assert find_deletion(context_with(claim("v-a"), pods={"a": pod("a", machine="m2")}, machines=goes)) is None
     assert find_deletion(context_with(claim("v-a"), pods={"a": pod("a")}, machines={"m1": machine("m1")})) is None
@@ -152,11 +124,12 @@ def test_a_machine_that_goes_is_named_with_what_runs_there_and_holds_no_recovery
     assert deletion_blocking_recovery(gone, ["v-a"]) is None, "as if no machine went"
 
 
-def test_a_namespace_that_goes_is_all_that_is_told() -> None:
+def test_a_namespace_that_goes_is_all_that_is_told(wording) -> None:
     taken = find_deletion(context_with(GOING, DELETE, namespace_terminating=True))
     assert taken is not None
     assert taken.reason is DeletionReason.NAMESPACE_TERMINATING
-    assert "the ledgers on pv-v-a" in taken.message
+    assert "pv-v-a" in taken.message
+    assert taken.message == wording
     assert KEEP in taken.remedy
 
 

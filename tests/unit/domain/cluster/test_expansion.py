@@ -82,18 +82,20 @@ def refused() -> RefusedEffect:
 @pytest.mark.parametrize(
     ("of", "status", "reason", "says"),
     [
-        ({}, True, "Expanding", "v-a (10Gi): to 20Gi"),
-        ({"requested": "20Gi"}, True, "Expanding", "v-a (10Gi): to 20Gi"),
+        ({}, True, "Expanding", "20Gi"),
+        ({"requested": "20Gi"}, True, "Expanding", "20Gi"),
         ({"requested": "20Gi", "ended": True}, False, "None", ""),
         ({"requested": "20Gi", "capacity": "20Gi"}, False, "None", ""),
         ({"requested": "20Gi", "expansion_problem": "no quota"}, True, "Failed", "no quota"),
         ({"refusals": (refused(),)}, False, "Refused", "must support resize"),
     ],
+    ids=["not requested", "requested", "node ended", "done", "failed", "refused"],
 )
-def test_people_read_how_far_it_has_come(of: dict[str, Any], status: bool, reason: str, says: str) -> None:
+def test_people_read_how_far_it_has_come(of: dict[str, Any], status: bool, reason: str, says: str, wording) -> None:
     found = summarize_expansion(network(**of))
     assert (found.status, found.reason) == (status, reason)
     assert says in found.message
+    assert found.message == wording
     assert bool(pending_expansions(network(**of))) is (reason != "None")
 
 

@@ -48,7 +48,7 @@ def ready() -> World:
     return world
 
 
-def test_a_possible_loss_waits_for_approval_and_goes_on_with_it() -> None:
+def test_a_possible_loss_waits_for_approval_and_goes_on_with_it(wording) -> None:
     world = lost()
     attempt = awaiting(world)
     assert world.phase() is Phase.BLOCKED
@@ -67,7 +67,7 @@ def test_a_possible_loss_waits_for_approval_and_goes_on_with_it() -> None:
     assert past.approval.reason == "the rest is gone"
     assert past.approval.possible_loss == attempt.possible_loss
     assert world.status.service.approved_loss is not None
-    assert "may be used again" in world.status.message
+    assert world.status.message == wording
 
 
 def test_a_safe_choice_says_nothing_of_lost_views() -> None:
@@ -115,7 +115,7 @@ def test_an_approval_is_not_good_for_another_loss() -> None:
     assert awaiting(world).token in world.answered[decision][0][1]
 
 
-def test_a_loss_that_grows_after_the_approval_is_asked_about_anew() -> None:
+def test_a_loss_that_grows_after_the_approval_is_asked_about_anew(wording) -> None:
     world = ready()
     attempt = awaiting(world)
     world.decide(Action.APPROVE, attempt.token)
@@ -124,7 +124,7 @@ def test_a_loss_that_grows_after_the_approval_is_asked_about_anew() -> None:
     world.settle()
     assert awaiting(world).approval is not None
     assert awaiting(world).winner is None
-    assert "has approved something else" in world.status.message
+    assert world.status.message == wording
 
 
 def test_an_approval_that_was_awaited_before_an_upgrade_is_good_after_it() -> None:
@@ -224,7 +224,7 @@ def test_the_pinned_volume_is_chosen() -> None:
     assert winner_of(world).volume == last.volume
 
 
-def test_in_mode_automatic_a_pin_is_no_approval_of_what_only_others_hold() -> None:
+def test_in_mode_automatic_a_pin_is_no_approval_of_what_only_others_hold(wording) -> None:
     world = World().running()
     world.write(5)
     *_, behind = world.living()
@@ -240,7 +240,8 @@ def test_in_mode_automatic_a_pin_is_no_approval_of_what_only_others_hold() -> No
     assert attempt is not None
     world.decide(Action.PIN, attempt.token, volume=pod.volume)
     world.settle()
-    assert any("pinned" in loss for loss in awaiting(world).possible_loss)
+    assert any(pod.volume in loss for loss in awaiting(world).possible_loss)
+    assert awaiting(world).possible_loss == wording
     assert awaiting(world).winner is None
 
 
@@ -377,7 +378,7 @@ def test_old_records_are_dropped_but_never_before_they_are_answered() -> None:
     assert len(world.status.decisions) == 20
 
 
-def test_who_gives_up_a_service_is_told_which_ledgers_show_that_it_was_opened() -> None:
+def test_who_gives_up_a_service_is_told_which_ledgers_show_that_it_was_opened(wording) -> None:
     world = World().running()
     world.kill(*world.living())
     world.settle()
@@ -389,5 +390,7 @@ def test_who_gives_up_a_service_is_told_which_ledgers_show_that_it_was_opened() 
     world.decide(Action.PIN, awaiting(world).token, volume=gone)
     world.settle()
     assert world.status.reason == "MayHaveOpened"
-    shown = [loss for loss in awaiting(world).possible_loss if "was opened" in loss]
-    assert [loss.split()[0] for loss in shown] == [kept]
+    losses = awaiting(world).possible_loss
+    assert any(kept in loss for loss in losses)
+    assert not any(other in loss for loss in losses)
+    assert losses == wording

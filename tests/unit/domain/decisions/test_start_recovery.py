@@ -234,39 +234,42 @@ def test_a_start_that_comes_to_nothing_leaves_a_pause_as_it_was(ends: str) -> No
 
 
 @pytest.mark.parametrize(
-    ("of", "token", "why"),
+    ("of", "token", "data"),
     [
         (whole(), recovery_token(UID, 2, OLD), TOKEN),
         (whole(), recovery_token("another", 1, OLD), TOKEN),
-        (whole(attempt=attempt(candidate("a", node=None, generation=None), phase="Fencing")), TOKEN, "in progress"),
-        (whole(start=begun()), TOKEN, "already"),
-        (whole(service=service(opened_at=None)), TOKEN, "never been open"),
-        (whole(configuration=None), TOKEN, "configuration"),
+        (whole(attempt=attempt(candidate("a", node=None, generation=None), phase="Fencing")), TOKEN, ""),
+        (whole(start=begun()), TOKEN, "drill"),
+        (whole(service=service(opened_at=None)), TOKEN, ""),
+        (whole(configuration=None), TOKEN, "status.configuration"),
     ],
     ids=["later", "another network", "attempt", "started", "not open", "unknown"],
 )
-def test_what_cannot_be_started_is_refused_and_touches_nothing(of: NetworkStatus, token: str, why: str) -> None:
+def test_what_cannot_be_started_is_refused_and_touches_nothing(
+    of: NetworkStatus, token: str, data: str, wording
+) -> None:
     before = of.start
     plan = reconcile(of, decided(token=token), heard=NOBODY)
     state, message = answered(plan)
     assert state == "Refused"
-    assert why in message
+    assert data in message
+    assert message == wording
     assert plan.status.start is None or before is not None
 
 
 @pytest.mark.parametrize(
-    ("claims", "why"),
+    "claims",
     [
-        ({"v-a": claim("v-a")}, "1 of the 3"),
-        ({"v-a": claim("v-a"), "v-b": claim("v-b", deleting=True)}, "1 of the 3"),
-        ({n: claim(n, phase="Pending" if n == "v-c" else "Bound") for n in ("v-a", "v-b", "v-c")}, "v-c are not bound"),
+        {"v-a": claim("v-a")},
+        {"v-a": claim("v-a"), "v-b": claim("v-b", deleting=True)},
+        {n: claim(n, phase="Pending" if n == "v-c" else "Bound") for n in ("v-a", "v-b", "v-c")},
     ],
     ids=["gone", "going", "unbound"],
 )
-def test_nothing_is_ended_that_could_not_be_recovered(claims: dict[str, Any], why: str) -> None:
+def test_nothing_is_ended_that_could_not_be_recovered(claims: dict[str, Any], wording) -> None:
     state, message = answered(reconcile(whole(), decided(), claims=claims))
     assert state == "Refused"
-    assert why in message
+    assert message == wording
     late = reconcile(whole(start=begun()), claims=claims)
     assert ending(late) == []
     assert late.status.start is None
@@ -277,12 +280,9 @@ GONE: dict[str, Any] = {"claims": {"v-a": claim("v-a")}}
 
 
 @pytest.mark.parametrize("heard_of", [True, False], ids=["answered before", "not answered yet"])
-@pytest.mark.parametrize(
-    ("ends", "state", "says"),
-    [("withdrawn", "Refused", "not done: 1 of the 3"), ("called off", "Applied", "called off by enough")],
-)
+@pytest.mark.parametrize(("ends", "state"), [("withdrawn", "Refused"), ("called off", "Applied")])
 def test_the_answer_to_a_start_that_comes_to_nothing_ends_in_the_truth(
-    ends: str, state: str, says: str, heard_of: bool
+    ends: str, state: str, heard_of: bool, wording
 ) -> None:
     made = decided()
     first = reconcile(whole(), made, heard=NOBODY)
@@ -299,7 +299,8 @@ def test_the_answer_to_a_start_that_comes_to_nothing_ends_in_the_truth(
     known = known if heard_of else told(made, second)
     third = reconcile(second.status, known, *others, heard=NOBODY, after=2, **GONE)
     assert answered(third)[0] == state
-    assert answered(third)[1].startswith(says)
+    assert answered(third)[1] != answered(first)[1]
+    assert answered(third)[1] == wording
     assert third.status.decisions[-1].message == answered(third)[1]
     last = reconcile(third.status, told(known, third), *others, heard=NOBODY, after=3, **GONE)
     assert not [effect for effect in last.effects if isinstance(effect, AnswerDecision)]
@@ -313,12 +314,15 @@ def test_an_answer_of_which_nothing_is_on_record_is_left_alone() -> None:
     assert plan.status.start is None
 
 
-def test_a_person_is_told_where_the_recovery_will_ask_for_approval() -> None:
+def test_a_person_is_told_where_the_recovery_will_ask_for_approval(wording) -> None:
     unknown = status(*[record(n, machine=None) for n in "abc"], configuration=configuration("a", "b", "c"))
-    assert "ask for approval" in answered(reconcile(unknown, decided(), machines=None))[1]
+    warned = answered(reconcile(unknown, decided(), machines=None))[1]
+    assert warned == wording
     trusting = spec(recovery={"trustMachineDisks": True})
     for known, how in ((whole(), spec()), (unknown, trusting)):
-        assert "approval" not in answered(reconcile(known, decided(), machines=None, spec=how))[1]
+        message = answered(reconcile(known, decided(), machines=None, spec=how))[1]
+        assert len(message) < len(warned), "the warning about approval is left out"
+        assert message == wording
 
 
 def test_two_of_three_volumes_are_enough() -> None:

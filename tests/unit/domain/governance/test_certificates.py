@@ -141,12 +141,13 @@ def test_the_proposal_is_exact_and_the_same_all_day() -> None:
     assert json.dumps({"actions": renewals(morning)}) in describe_expiry(morning, expiring_certificates(morning))
 
 
-def test_words_tell_what_has_ended_from_what_will() -> None:
+def test_words_tell_what_has_ended_from_what_will(wording) -> None:
     ctx = context(open_until(START - DAY, ("a", START + DAY)))
     said = describe_expiry(ctx, expiring_certificates(ctx))
-    assert "the service ran out at 2025-12-31 00:00" in said
-    assert "a runs out at 2026-01-02 00:00" in said
+    assert "2025-12-31 00:00" in said
+    assert "2026-01-02 00:00" in said
     assert SERVICE in said
+    assert said == wording
 
 
 @pytest.mark.parametrize(
@@ -187,15 +188,17 @@ def test_members_read_the_command_that_renews_them() -> None:
 
 
 @pytest.mark.parametrize(
-    ("fields", "ballots", "says"),
+    ("fields", "ballots", "members_renew"),
     [
-        ({}, [], {"The operator proposes"}),
-        ({}, ["alice"], {"The operator proposes", "that of the service stays"}),
-        ({"reason": Reason.LOSS_DOUBTED}, [], {"kubectl ccf renew"}),
-        ({"phase": AttemptPhase.JOINING}, [], {"kubectl ccf renew"}),
+        pytest.param({}, [], False, id="no ballot"),
+        pytest.param({}, ["alice"], False, id="a ballot"),
+        pytest.param({"reason": Reason.LOSS_DOUBTED}, [], True, id="loss doubted"),
+        pytest.param({"phase": AttemptPhase.JOINING}, [], True, id="joining"),
     ],
 )
-def test_who_is_said_to_renew_them_in_a_recovery(fields: dict[str, Any], ballots: list[str], says: set[str]) -> None:
+def test_who_is_said_to_renew_them_in_a_recovery(
+    fields: dict[str, Any], ballots: list[str], members_renew: bool, wording
+) -> None:
     winner = chosen_node("r-a", service_certificate=certificate(START + DAY))
     opening = ProposalStatus(id="1", state="Open", actions=[], opens=True, proposer="the operator", ballots=ballots)
     of = open_until(
@@ -205,5 +208,5 @@ def test_who_is_said_to_renew_them_in_a_recovery(fields: dict[str, Any], ballots
         governance=GovernanceStatus(service=NEW, members=MembersStatus(active=2, total=2), proposals=[opening]),
     )
     found = next(c for c in updated_conditions(context(of), None) if c.type == "CertificatesExpiring")
-    phrases = ("The operator proposes", "that of the service stays", "kubectl ccf renew")
-    assert {one for one in phrases if one in found.message} == says
+    assert ("kubectl ccf renew" in found.message) is members_renew
+    assert found.message == wording

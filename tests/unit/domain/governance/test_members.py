@@ -155,7 +155,7 @@ def test_while_members_had_better_wait_an_operator_that_is_one_looks_what_it_has
 # What is kept
 
 
-def test_members_and_the_opening_are_told_by_name() -> None:
+def test_members_and_the_opening_are_told_by_name(wording) -> None:
     said = replace(ALL, proposals=(proposal(OPENING, voted=("alice",)),))
     found = kept(unopened(), governance=said)
     assert found is not None
@@ -164,7 +164,8 @@ def test_members_and_the_opening_are_told_by_name() -> None:
     assert found.members.recovery == ["alice", "bob"]
     [one] = found.proposals
     assert (one.state, one.proposer, one.opens, one.ballots, one.missing) == ("Open", "alice", True, ["alice"], ["bob"])
-    assert "open the service with key" in one.actions[0]
+    assert KEY[:8] in one.actions[0]
+    assert one.actions[0].replace(KEY[:8], "KEY") == wording
 
 
 def test_a_member_the_spec_does_not_have_is_told_by_its_id() -> None:
@@ -174,14 +175,16 @@ def test_a_member_the_spec_does_not_have_is_told_by_its_id() -> None:
     assert found.members.not_active == ["dddddddd…"]
 
 
-def test_the_operators_own_member_is_waited_for_by_nobody() -> None:
+def test_the_operators_own_member_is_waited_for_by_nobody(wording) -> None:
     opening = gov_api.transition_service_to_open(SERVICE, BEFORE)
     of_the_operator = replace(proposal(opening), proposer_id=IDS["carol"])
     said = GovernanceState((member("alice"), member("carol", "Accepted", recovers=False)), 1, (of_the_operator,))
     found = kept(recovering(), governance=said, operator_member=OperatorMemberView("s", member_id=IDS["carol"]))
     assert found is not None
     assert (found.members.active, found.members.total, found.members.not_active) == (1, 1, [])
-    assert (found.proposals[0].proposer, found.proposals[0].missing) == ("the operator", ["alice"])
+    assert found.proposals[0].missing == ["alice"]
+    assert found.proposals[0].proposer != "carol"
+    assert found.proposals[0].proposer == wording
 
 
 def test_who_has_no_share_is_not_asked_for_one() -> None:
@@ -226,7 +229,8 @@ def test_what_members_write_does_not_fill_the_status() -> None:
     found = kept(unopened(), governance=replace(ALL, proposals=(many,)))
     assert found is not None
     assert len(found.model_dump_json()) < 10_000
-    assert found.proposals[0].actions[-1] == "and 490 more"
+    assert len(found.proposals[0].actions) == 11
+    assert "490" in found.proposals[0].actions[-1]
 
 
 @pytest.mark.parametrize("written", ["\x1b[2Kharmless", "\ud800", "a\nb", "\u202ereversed"])

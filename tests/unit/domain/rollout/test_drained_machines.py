@@ -127,20 +127,21 @@ def test_a_backup_that_is_about_to_end_gets_a_successor_at_once_and_goes_before_
     assert changes.remove == (node_id("c"),)
 
 
-def test_no_node_is_started_or_trusted_for_the_sake_of_a_primary_that_is_about_to_end() -> None:
+def test_no_node_is_started_or_trusted_for_the_sake_of_a_primary_that_is_about_to_end(wording) -> None:
     assert planned(drain(evicted="a")[0]) == 0
     ctx, changes = drain("m-a", nodes=[*ABC, NEW], said=WAITS, evicted="a")
     assert (changes.trust, changes.remove, rollout_of(ctx).phase) == ((), (), RolloutPhase.WAITING)
-    assert rollout_of(ctx).message.startswith("Kubernetes is about to end a")
+    assert rollout_of(ctx).message == wording
 
 
 UNPLACED = NEW.model_copy(update={"machine": None, "state": PodState.UNSCHEDULED, "state_since": at(0)})
 
 
-def test_what_stands_in_the_way_of_a_drain_is_named() -> None:
+def test_what_stands_in_the_way_of_a_drain_is_named(wording) -> None:
     ctx, _ = drain("m-b", nodes=[*ABC, UNPLACED], after=20)
     assert rollout_of(ctx).phase is RolloutPhase.WAITING
-    assert rollout_of(ctx).message.startswith("m-b is being drained, and no other machine can take n (0/3 nodes)")
+    assert all(data in rollout_of(ctx).message for data in ("m-b", "0/3 nodes"))
+    assert rollout_of(ctx).message == wording
 
 
 def test_a_node_that_gives_up_meanwhile_does_not_stop_it() -> None:
@@ -186,12 +187,12 @@ def test_one_may_be_evicted_where_nothing_replaces_it_first() -> None:
     ("state", "kept"), [("NotCreated", 2), ("Unscheduled", 2), ("Attaching", 2), ("Pulling", 2), ("Staging", 3)]
 )
 def test_no_drain_waits_for_a_new_node_that_does_not_come_but_for_one_that_reads_a_long_ledger(
-    state: str, kept: int
+    state: str, kept: int, wording
 ) -> None:
     stuck = NEW.model_copy(update={"state": PodState(state), "state_since": at(0)})
     ctx, _ = drain("m-b", nodes=[*ABC, stuck], after=200)
     assert least(ctx) == kept
-    assert ("the drain may take its node away" in rollout_of(ctx).message) == (kept == 2)
+    assert rollout_of(ctx).message == wording
 
 
 def test_nor_for_one_that_runs_and_that_the_primary_never_hears_of() -> None:

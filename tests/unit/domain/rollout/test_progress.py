@@ -116,14 +116,15 @@ def test_an_image_that_is_refused_replaces_nothing() -> None:
     assert (planned(ctx), phase_of(ctx)) == ([], RolloutPhase.WAITING)
 
 
-def test_an_image_of_an_older_major_version_that_the_spec_goes_back_to_replaces_nothing_and_says_why() -> None:
+def test_an_image_of_an_older_major_version_that_the_spec_goes_back_to_replaces_nothing_and_says_why(wording) -> None:
     new, *old = (made_of(name, f"ccf:{number}", joined_at=at(0)) for name, number in (("a", 8), ("b", 7), ("c", 7)))
     versions = {"ccf:7": "6.0.28", "ccf:8": "7.0.22"}
     nodes = [one.model_copy(update={"ccf_version": versions[one.image or ""]}) for one in (new, *old)]
     ctx, _ = roll_out(nodes, versions=("6.0.28", "7.0.22"), image="ccf:7")
     assert (planned(ctx), phase_of(ctx)) == ([], RolloutPhase.WAITING)
     assert ctx.status.rollout is not None
-    assert "nodes of CCF 7.0.22 have joined, and nodes of ccf:7 cannot" in ctx.status.rollout.message
+    assert all(data in ctx.status.rollout.message for data in ("7.0.22", "ccf:7"))
+    assert ctx.status.rollout.message == wording
 
 
 def test_one_can_go_back_to_the_release_before_beside_a_new_node_that_runs() -> None:

@@ -96,7 +96,7 @@ def test_the_kind_of_a_failure_is_the_reason_until_the_backup_is_given_up() -> N
     assert [one.reason for one in backup_events(CCFBackupStatus(), plan.status)] == ["StoreFull"]
     given_up = decide(CCFBackupStatus(attempts=FAILURES, failures=FAILURES - 1), full)
     assert condition(given_up) == ("False", "Failed")
-    assert "StoreFull: no room" in given_up.status.conditions[0].message
+    assert all(data in given_up.status.conditions[0].message for data in ("StoreFull", "no room"))
 
 
 def test_what_has_failed_beside_one_node_is_tried_beside_another() -> None:
@@ -144,14 +144,15 @@ def test_what_cannot_be_copied_says_why() -> None:
     assert is_finished(decide(network_spec=exclusive).status), "it would keep its schedule waiting for ever"
 
 
-def test_a_pod_that_has_found_damage_stays_until_the_network_knows_of_it() -> None:
+def test_a_pod_that_has_found_damage_stays_until_the_network_knows_of_it(wording) -> None:
     found = backup_pod(dump_report(BackupReport(problem="damaged", damage="ledger_1-9")), code=1, claim="v-n1")
     begun, told = decide().status, network()
     told.volumes[1].check = LedgerCheck(at=START, generation=0, damage="ledger_1-9")
     assert decide(begun, found, now=30) == BackupPlan(begun)
     for plan in (decide(begun, found, now=30, network=told), decide(begun, found, now=600)):
         assert plan.delete == (found,)
-        assert plan.status.conditions[0].message == "damaged: ledger_1-9"
+        assert "ledger_1-9" in plan.status.conditions[0].message
+        assert plan.status.conditions[0].message == wording
 
 
 @pytest.mark.parametrize(

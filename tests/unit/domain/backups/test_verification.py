@@ -68,7 +68,8 @@ def test_a_store_that_is_away_damages_no_backup_and_is_asked_again_later() -> No
     plan = read_back(made(), BackupReport(problem="timed out", failure=Failure.STORE_UNREACHABLE))
     assert (condition(plan, BackupCondition.VERIFIED), plan.status.verified_at) == (("True", "Whole"), at(0))
     [event] = backup_events(made(), plan.status)
-    assert (event.reason, event.message) == ("VerificationFailed", "StoreUnreachable: timed out")
+    assert event.reason == "VerificationFailed"
+    assert all(data in event.message for data in ("StoreUnreachable", "timed out"))
     assert decide(plan.status, now=WEEK + 29).create is None
     assert read_back(plan.status, WHOLE, now=WEEK + 30).status.verification.problem is None
 
@@ -82,11 +83,12 @@ def test_each_request_is_answered_once_by_a_reading_that_began_after_it() -> Non
     assert decide(again.status, now=2, verify_request="second").create is None
 
 
-def test_why_no_pod_can_read_it_is_told_and_it_stays_complete() -> None:
+def test_why_no_pod_can_read_it_is_told_and_it_stays_complete(wording) -> None:
     refused = record_refusal(decide(made(), now=WEEK).status, "exceeded quota", at(WEEK))
     alone = decide(made(), now=WEEK, network=None).status
-    for status, why in ((refused, "exceeded quota"), (alone, "no CCFNetwork bank")):
+    for status, why in ((refused, "exceeded quota"), (alone, "bank")):
         assert why in (status.verification.problem or "")
+        assert status.verification.problem == wording
         assert status.conditions == made().conditions
 
 

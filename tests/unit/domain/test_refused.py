@@ -198,7 +198,7 @@ def test_a_node_serves_if_the_service_sends_clients_to_it(fields: dict[str, Any]
     assert not receives_traffic(context, context.status.nodes[0])
 
 
-def test_ready_counts_the_labels_that_are_there_and_says_why_there_are_not_more() -> None:
+def test_ready_counts_the_labels_that_are_there_and_says_why_there_are_not_more(wording) -> None:
     status = given.status(
         *(given.record(name, serving=True, joined_at=given.START) for name in "abc"),
         configuration=given.configuration("a", "b", "c"),
@@ -211,7 +211,7 @@ def test_ready_counts_the_labels_that_are_there_and_says_why_there_are_not_more(
     assert found.ready_nodes == "1/3"
     ready = next(condition for condition in found.conditions if condition.type == "Ready")
     assert (ready.status, ready.reason) == ("False", "NodesMissing")
-    assert ready.message.startswith("1 of 3 nodes serve clients")
+    assert ready.message == wording
     assert "check.corp.example" in ready.message
 
 

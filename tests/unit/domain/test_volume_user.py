@@ -52,10 +52,11 @@ def test_another_user_in_the_spec_changes_no_pod() -> None:
     assert with_volume_user(changed, status()) == changed
 
 
-def test_people_are_told_that_it_does_not_count() -> None:
+def test_people_are_told_that_it_does_not_count(wording) -> None:
     of = status(record("a"), run_as_user=1000)
     told = decide(observation(of, requested_user=2000)).status.obstacles
     assert [(one.object, one.reason) for one in told] == [("CCFNetwork bank", "OtherUser")]
     assert "2000" in told[0].message
-    assert "user 1000" in told[0].message
+    assert "1000" in told[0].message
+    assert told[0].message == wording
     assert decide(observation(of, requested_user=1000)).status.obstacles == []

@@ -124,6 +124,7 @@ def test_a_loss_that_grows_after_the_approval_is_asked_about_anew(wording) -> No
     world.settle()
     assert awaiting(world).approval is not None
     assert awaiting(world).winner is None
+    assert awaiting(world).approval.decision in world.status.message
     assert world.status.message == wording
 
 

@@ -156,7 +156,7 @@ def test_a_proposal_for_such_a_joiner_keeps_its_ballots_and_no_more_are_asked_fo
     assert ctx.status.operator_member.proposal is None
 
 
-def test_a_silent_target_that_holds_up_the_replacement_of_an_ended_node_is_pointed_out() -> None:
+def test_a_silent_target_that_holds_up_the_replacement_of_an_ended_node_is_pointed_out(wording) -> None:
     nodes = [*ABC, record("d", ended=end()), record("e"), record("j", join_target="e")]
     rows = {**dict.fromkeys("abcde", "Trusted"), "j": "Pending"}
     said = {**quorum(*"abc", members="abcde", rows=rows), "j": pending("j")}
@@ -165,7 +165,8 @@ def test_a_silent_target_that_holds_up_the_replacement_of_an_ended_node_is_point
     summary = summarize(ctx, view(ctx), None, ensure_nodes(ctx, view(ctx)))
     assert summary.reason is Reason.NODES_ENDED
     assert summary.step is not None
-    assert "deleted for e " in summary.step.words
+    assert "kubectl get networkpolicy" in summary.step.words
+    assert summary.step.words == wording
 
 
 def test_a_joiner_makes_way_once_its_silent_target_is_removed() -> None:

@@ -84,25 +84,25 @@ def test_ledgers_are_intact_once_all_were_read() -> None:
 
 
 @pytest.mark.parametrize(
-    ("storage", "named"),
-    [({"accessMode": "ReadWriteOncePod"}, "no node starts from a snapshot"), ({"scrubInterval": "0s"}, "is 0s")],
+    "storage",
+    [{"accessMode": "ReadWriteOncePod"}, {"scrubInterval": "0s"}],
+    ids=["exclusive volume", "scrubbing off"],
 )
-def test_what_nobody_reads_any_more_passes_neither_for_intact_nor_for_roomy(
-    storage: dict[str, str], named: str
-) -> None:
+def test_what_nobody_reads_any_more_passes_neither_for_intact_nor_for_roomy(storage: dict[str, str], wording) -> None:
     once = LedgerCheck.model_validate({"at": at(0), "generation": 0, "upTo": "2.5", "freeBytes": 9, "sizeBytes": 10})
     network = running(nodes=[record("a", serving=True)], volumes=[volume("v-a", check=once)])
     found = conditions(network, spec=spec(storage=storage))
     for kind, reason in (("LedgersIntact", "NotScrubbed"), ("VolumeFilling", "NotMeasured")):
         assert (found[kind].status, found[kind].reason) == ("Unknown", reason)
-        assert named in found[kind].message
+        assert found[kind].message == wording
 
 
 def test_a_node_with_a_damaged_ledger_is_ended_only_where_the_others_have_it_whole() -> None:
     damaged = {"damage": "ledger_1-9.committed: …"}
     told = ledgers(a=damaged, b={}, c=None)
     assert told.status == "False"
-    assert "v-a: ledger_1-9.committed: …" in told.message
+    assert "v-a" in told.message
+    assert damaged["damage"] in told.message
     assert "kubectl -n default delete pod a" in told.message
     assert "delete pod" not in ledgers(a=damaged, b=None, c=None).message
     assert "delete pod" not in ledgers(configuration("a", "b", "c", "d", "e"), a=damaged, b={}, c={}).message

@@ -410,14 +410,13 @@ def test_counters_below_what_the_records_show_are_raised(edited: str) -> None:
 @pytest.mark.parametrize(
     "action", [Action.START, Action.APPROVE, Action.RESUME, Action.ABORT, Action.PIN, Action.EXCLUDE]
 )
-def test_what_is_decided_from_an_old_status_is_refused(action: Action) -> None:
+def test_what_is_decided_from_an_old_status_is_refused(action: Action, wording) -> None:
     observed = told(silent(), service_key=NEW, recovery_count=1)
     spec = CCFRecoveryDecisionSpec(network="bank", token="start-0", action=action, volume=None)
     plan = decide(replace(observed, decisions=(DecisionView("word", "uid-word", at(0), spec),)))
     [answer] = [effect for effect in plan.effects if isinstance(effect, fx.AnswerDecision)]
     assert answer.state.value == "Refused"
-    assert "out of date" in answer.message
-    assert "no node was touched" in answer.message
+    assert answer.message == wording
 
 
 def test_a_pod_that_answers_is_told_from_one_on_record_by_its_uid() -> None:
@@ -459,9 +458,10 @@ def test_how_a_pod_is_let_go_whose_end_nobody_reports_is_told() -> None:
     assert "patch pod" not in decide(with_pod(silent(), BEYOND, **{**given_up, "phase": "Running"})).status.next_step
 
 
-def test_many_pieces_of_evidence_are_counted() -> None:
+def test_many_pieces_of_evidence_are_counted(wording) -> None:
     observed = replace(silent(), config_maps=frozenset(f"bank-{UID[:5]}-{n}" for n in range(100, 120)))
-    assert "and 14 more" in decide(observed).status.message
+    assert "14" in decide(observed).status.message
+    assert decide(observed).status.message == wording
 
 
 def test_what_is_being_taken_away_is_told_of_meanwhile() -> None:

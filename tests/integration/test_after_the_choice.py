@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any
 
 import pytest
 
@@ -12,6 +11,7 @@ from ccf_operator.ccf.governance.gov_api import GovernanceClient
 from integration.world.network_watch import PATIENCE, NetworkWatch
 from integration.world.proxy import Call, Severed
 from integration.world.world import NETWORK, World
+from required_actions import required
 
 
 async def asked(world: World) -> str:
@@ -45,14 +45,8 @@ async def submit(world: World, name: str) -> None:
             await talking.submit_share(member)
 
 
-async def reason(world: World, wanted: str, *, besides: str = "") -> str:
-    """Until the status gives this reason and, with `besides`, does not send anybody to that node; the next step."""
-
-    def told(watch: NetworkWatch) -> Any:
-        step = watch.status.get("nextStep", "")
-        return watch.status.get("reason") == wanted and not (besides and besides in step) and (step or " ")
-
-    return str(await world.watch.until(wanted, told))
+async def shares_requested(world: World) -> None:
+    await world.watch.until("members are asked for their shares", lambda s: required(s.status) == "SubmitShares")
 
 
 def living(world: World, *, besides: str = "") -> list[str]:
@@ -90,10 +84,17 @@ async def approve(world: World) -> None:
 async def test_after_the_vote_the_shares_are_submitted_again_at_the_new_primary(world: World) -> None:
     winner = await asked(world)
     await vote(world, winner)
-    await reason(world, "RecoveryShares")
+    await shares_requested(world)
     world.kubelet.kill(winner)
-    step = await reason(world, "RecoveryShares", besides=winner)
-    [through] = [name for name in living(world, besides=winner) if name in step]
+
+    def new_primary(watch: NetworkWatch) -> str | None:
+        """Return the node that leads now, once the status sends the members to it."""
+        if required(watch.status) != "SubmitShares":
+            return None
+        leading = (name for name in living(world, besides=winner) if world.leads(name))
+        return next((name for name in leading if name in watch.status["nextStep"]), None)
+
+    through = await world.watch.until("members are sent to the new primary", new_primary)
     await submit(world, through)
     await world.watch.until("success", lambda s: [h["result"] for h in s.status.get("history", [])] == ["Succeeded"])
     await world.watch.until("two nodes serve", lambda s: len(s.nodes(serving=True)) == 2)
@@ -122,7 +123,7 @@ async def test_a_network_that_opened_while_nobody_looked_and_was_lost_is_recover
 async def test_a_network_lost_before_it_opened_gives_way_to_the_last_open_service(world: World) -> None:
     winner = await asked(world)
     await vote(world, winner)
-    await reason(world, "RecoveryShares")
+    await shares_requested(world)
     world.kubelet.kill(*living(world))
 
     await world.watch.until("the last attempt", lambda s: s.attempt.get("number") == 3)
@@ -167,4 +168,4 @@ async def test_a_network_that_opened_before_its_members_were_asked_is_not_lost_e
     await world.recovered()
     await world.nothing_is_missing()
     assert world.watch.status["recoveries"] == 2
-    assert "opened before it was lost" in world.watch.status["history"][1]["message"]
+    assert world.watch.status["history"][1]["result"] == "Superseded"

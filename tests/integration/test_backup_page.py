@@ -32,11 +32,16 @@ async def test_the_page(world: World, terminal: Terminal, fresh_control_plane: C
     async def follow(section: str) -> str:
         return await asyncio.to_thread(terminal.follow, page.section(section), within=120)
 
+    async def names_a_backup(output: str) -> bool:
+        """Return whether the output has the name and the TxID of a backup."""
+        listed = await world.api.get(f"{world.path.rsplit('/', 2)[0]}/{labels.BACKUP_PLURAL}")
+        return any(one["metadata"]["name"] in output and one["status"]["txID"] in output for one in listed["items"])
+
     await world.operator()
     await world.open(snapshots=CHUNKS_OF_10)
     for _ in range(12):
         await world.write()
-    assert "whole up to" in await follow("Make a backup")
+    assert await names_a_backup(await follow("Make a backup"))
     only_in_the_scheduled_one = await world.write()
     for _ in range(12):
         await world.write()
@@ -46,7 +51,7 @@ async def test_the_page(world: World, terminal: Terminal, fresh_control_plane: C
     await world.api.patch(schedule, {"spec": {"retention": {"keepLast": 25}}})  # its status wakes nobody
     made = "kubectl wait --for=jsonpath='{.status.verified.name}' ccfbs/bank-hourly --timeout=1m"
     await asyncio.to_thread(terminal.run, made)
-    assert "whole up to" in await follow("Verify it again")
+    assert await names_a_backup(await follow("Verify it again"))
     spec = {**world.watch.versions[-1]["spec"], "nodes": 1}
     manifest = {
         "apiVersion": labels.API_VERSION,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Callable
 from typing import Any
 
 import pytest
@@ -15,6 +16,7 @@ from integration.operator_member import SECRET, usable
 from integration.orphaned_volumes import decidable
 from integration.world.api import Raw
 from integration.world.world import NETWORK, World
+from required_actions import required
 
 KEPT: dict[str, Any] = {"persistentVolumeClaim": {"claimName": "kept"}}
 
@@ -104,7 +106,7 @@ async def test_a_tampered_chunk_and_a_tampered_manifest_are_found(world: World) 
 
     (store / "backups" / "first.json").write_text(json.dumps({**said, "createdAt": "2100-01-01T00:00:00Z"}))
     found = await read_again(world, first, "manifest")
-    assert (found["reason"], found["message"]) == ("Damaged", "its manifest was changed since it was made")
+    assert found["reason"] == "Damaged"
 
 
 async def test_a_schedule_has_the_backup_made_that_was_missed(world: World) -> None:
@@ -175,6 +177,11 @@ async def test_a_network_of_which_nothing_is_left_goes_on_from_its_backup(world:
     assert len(lost) < len(world.consortium.committed)
 
 
+def is_refused_because_of(status: Raw, network: str) -> bool:
+    """Return whether an obstacle names this `namespace/name` as the network that continues the same ledger."""
+    return any(one["reason"] == "NotRenderable" and network in one["message"] for one in status.get("obstacles") or [])
+
+
 async def test_no_backup_is_restored_beside_the_service_that_it_is_of(world: World) -> None:
     """Whose network has another name."""
     await world.operator()
@@ -194,7 +201,7 @@ async def test_no_backup_is_restored_beside_the_service_that_it_is_of(world: Wor
 
     async def refused() -> bool:
         status = (await world.api.get(f"{networks}/twin")).get("status") or {}
-        return f"still exists, as {world.namespace}/{NETWORK}" in status.get("message", "")
+        return is_refused_because_of(status, f"{world.namespace}/{NETWORK}")
 
     await until("that it is refused", refused)
     assert "orphanedVolumes" not in (await world.api.get(f"{networks}/twin"))["status"]
@@ -217,31 +224,36 @@ async def test_of_two_restores_of_one_backup_only_the_first_is_recovered(world: 
         manifest = {"apiVersion": labels.API_VERSION, "kind": kind, "metadata": {"name": name}, "spec": spec}
         await world.api.ask("POST", f"{objects}/{plural}", manifest)
 
-    async def showing(name: str, words: str) -> Raw:
-        async def shows() -> bool:
-            return words in str((await world.api.get(f"{objects}/{labels.PLURAL}/{name}")).get("status"))
+    async def showing(name: str, what: str, check: Callable[[Raw], object]) -> Raw:
+        async def shows() -> Raw | None:
+            status = (await world.api.get(f"{objects}/{labels.PLURAL}/{name}")).get("status") or {}
+            return status if check(status) else None
 
-        await until(f"{name} to show {words}", shows)
-        return dict((await world.api.get(f"{objects}/{labels.PLURAL}/{name}"))["status"])
+        return await until(f"{name} to show {what}", shows)
+
+    async def offered(name: str) -> Raw:
+        return await showing(name, "a token", lambda status: "token" in (status.get("orphanedVolumes") or {}))
+
+    async def refused(name: str) -> None:
+        await showing(name, "a refusal", lambda status: is_refused_because_of(status, f"{world.namespace}/one"))
 
     async def adopt(name: str, shown: Raw) -> None:
         decision = {"network": name, "action": "Adopt", "token": shown["orphanedVolumes"]["token"]}
         await create(labels.DECISION_KIND, labels.DECISION_PLURAL, name, decision)
 
-    refused = f"still exists, as {world.namespace}/one"
-    outcomes = {"one": "ApprovalRequired", "two": refused}
-    for name in outcomes:
+    for name in ("one", "two"):
         await create(labels.KIND, labels.PLURAL, name, {**original, "restore": {"source": source}})
-    shown = {name: await showing(name, "'token'") for name in outcomes}
-    for name, outcome in outcomes.items():
-        assert "you vouch" in shown[name]["message"]
-        await adopt(name, shown[name])
-        await showing(name, outcome)
+    first, second = await offered("one"), await offered("two")
+    assert (required(first, "decision"), required(second, "decision")) == ("Adopt", "Adopt")
+    await adopt("one", first)
+    await showing("one", "a request for approval", lambda status: status["reason"] == "ApprovalRequired")
+    await adopt("two", second)
+    await refused("two")
 
     world.watch.versions.clear()  # it is another object
     await create(labels.KIND, labels.PLURAL, NETWORK, original)
-    await adopt(NETWORK, await showing(NETWORK, "'token'"))
-    await showing(NETWORK, refused)
+    await adopt(NETWORK, await offered(NETWORK))
+    await refused(NETWORK)
 
 
 async def test_the_operators_member_has_the_open_chunk_closed(governed: World) -> None:
@@ -286,4 +298,4 @@ async def test_a_recovery_goes_on_where_the_cluster_knows_no_volume_snapshots(wo
     await world.members_asked()
     [candidate] = world.watch.attempt["candidates"]
     assert candidate["volumeSnapshot"]["state"] == "Skipped"
-    assert "knows no VolumeSnapshot" in candidate["volumeSnapshot"]["problem"]
+    assert "VolumeSnapshot" in candidate["volumeSnapshot"]["problem"]

@@ -102,7 +102,7 @@ async def test_a_survivor_whose_address_another_has_taken_is_not_believed(world:
         await world.watch.until(
             "a note, and that it does not serve",
             lambda s: (
-                any("not the node" in one.get("note", "") for one in s.nodes())
+                any(one.get("note") for one in s.nodes(name=survivor, silence=None))
                 and not s.nodes(name=survivor, serving=True)
             ),
         )

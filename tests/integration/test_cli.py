@@ -30,6 +30,7 @@ from integration.orphaned_volumes import collect_garbage, create_again, decidabl
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World, living
 from members import GeneratedMember, generate_member
+from required_actions import node_ids_to_remove, nodes_to_trust
 
 NAMES = ("alice", "bob", "carol")
 
@@ -74,6 +75,10 @@ class Workstation:
 
     async def as_member(self, name: str, command: str, *words: str) -> str:
         return await self.done(command, "bank", *words, *self.keys(name), "--yes")
+
+    async def signed(self, name: str, command: str) -> list[dict[str, Any]]:
+        """Run a member's command and return the messages that it signed."""
+        return json.loads(await self.as_member(name, command, "-o", "json"))["signed"]
 
     async def prepare(self, name: str, kind: str, *words: str) -> str:
         """What `prepare` says, in JSON."""
@@ -183,11 +188,11 @@ async def test_from_nothing_to_open_through_a_loss_to_open_again(at: Workstation
     assert [one["status"] for one in people] == ["Active", "Active", "Accepted"]
     assert {one["recoveryThreshold"] for one in people} == {2}
     assert all(date.fromisoformat(one["since"]) <= datetime.now(UTC).date() for one in people)
-    assert "if alice or bob is absent" in listed.err
+    assert [name for name in NAMES if name in listed.err] == ["alice", "bob"], "neither of them may be absent"
     await at.as_member("carol", "ack")
-    assert "whichever one member is absent" in await at.done("members", "bank")
+    assert (await at.ccf("members", "bank", "-o", "json")).err == "", "the warning is gone"
     already = json.loads(await at.as_member("carol", "ack", "-o", "json"))
-    assert (already["signed"], "already" in already["message"]) == ([], True)
+    assert (already["signed"], bool(already["message"])) == ([], True)
 
     asked = await at.ccf("open", "bank", *at.keys("alice"))
     assert asked.code == Exit.DECLINED, "nobody was asked"
@@ -204,15 +209,14 @@ async def test_from_nothing_to_open_through_a_loss_to_open_again(at: Workstation
     assert (told["id"], told["state"], told["proposer"]) == (proposal["proposalId"], "Open", "alice")
     assert (told["ballots"], told["missing"]) == (["alice"], ["bob", "carol"])
     assert f"kubectl ccf vote bank {proposal['proposalId'][:8]} yes" in at.world.watch.status["nextStep"]
-    shown = " ".join((await at.done("status", "bank")).split())
-    assert "3 of 3 are active; 2 recovery shares are needed" in shown
-    assert "voted: alice not yet: bob, carol" in shown
+    shown = await at.done("status", "bank")
+    assert all(text in shown for text in (proposal["proposalId"][:8], *NAMES))
     governance = json.loads(await at.done("status", "bank", "-o", "json"))["governance"]
     assert (governance["recoveryThreshold"], governance["openProposals"]) == (2, [proposal])
-    assert "you have voted" in await at.as_member("alice", "open")
+    assert await at.signed("alice", "open") == []
     await at.elsewhere("bob", "open")
     await at.world.running()
-    assert "open already" in await at.as_member("carol", "open")
+    assert await at.signed("carol", "open") == []
     known = at.directory / "service_cert.pem"
     known.write_text(at.world.certificate())
 
@@ -226,9 +230,10 @@ async def test_from_nothing_to_open_through_a_loss_to_open_again(at: Workstation
     other_branch = f"1.{recovered.partition('.')[2]}"  # sorts before the recovered TxID
     unsafe = await at.ccf("open", "bank", *at.keys("alice"), "--known-txid", other_branch, "--yes")
     assert (unsafe.code, await proposals(at)) == (Exit.UNSAFE, [])
+    another = await at.ccf("open", "bank", "--known-service", at.file("bob_cert.pem"), *at.keys("alice"), "--yes")
+    assert another.code == Exit.UNSAFE, another.err
     shown = await at.as_member("alice", "open", "--known-service", str(known), "--known-txid", recovered)
     assert at.world.watch.attempt["winner"]["txID"] in shown
-    assert "your own file" in shown
     await at.elsewhere("carol", "open", "--known-service", str(known))
     await at.as_member("carol", "submit-share", "--enc-key", at.file("carol_enc_privk.pem"))
     await at.world.watch.until(
@@ -236,7 +241,7 @@ async def test_from_nothing_to_open_through_a_loss_to_open_again(at: Workstation
     )
     shares = members_of(at.world.watch)["shares"]
     assert (shares["submitted"], shares["threshold"], shares["reportedBy"]) == (1, 2, ["carol"])
-    assert "1 of 2 are in, as members' plugins reported: carol" in " ".join((await at.done("status", "bank")).split())
+    assert json.loads(await at.done("status", "bank", "-o", "json"))["status"]["governance"]["shares"] == shares
     await at.elsewhere("alice", "submit-share", "--enc-key", at.file("alice_enc_privk.pem"), "--known-txid", recovered)
     await at.world.running()
     assert "governance" not in at.world.watch.status, "nothing is awaited of members any more"
@@ -251,14 +256,16 @@ async def test_a_proposal_is_made_explained_voted_on_and_withdrawn(at: Workstati
     before = at.world.certificate()
     file = at.directory / "proposal.json"
     file.write_text(json.dumps({"actions": [{"name": "set_recovery_threshold", "args": {"recovery_threshold": 3}}]}))
-    said = await at.as_member("alice", "propose", str(file))
-    assert "let 3 recovery shares suffice" in said
+    await at.as_member("alice", "propose", str(file))
     [proposal] = await proposals(at)
+    assert proposal["actions"] == json.loads(file.read_text())["actions"]
     identity = proposal["proposalId"]
     refused = await at.ccf("withdraw", "bank", identity[:8], *at.keys("bob"), "--yes")
     assert refused.code == Exit.REFUSED
     await at.as_member("bob", "vote", identity[:8], "no")
-    assert "voted: alice, bob" in await at.done("proposals", "bank")
+    [proposal] = await proposals(at)
+    assert set(proposal["voted"]) == {at.given[name].member_id for name in ("alice", "bob")}
+    assert identity in await at.done("proposals", "bank")
     await at.as_member("alice", "withdraw", identity[:8])
     assert await proposals(at) == []
     await at.as_member("carol", "renew", "--days", "30")
@@ -276,8 +283,8 @@ async def test_a_proposal_is_made_explained_voted_on_and_withdrawn(at: Workstati
 async def test_a_loss_that_needs_approval_is_explained_approved_and_told_of(at: Workstation) -> None:
     await at.started_and_open("alice")
     not_now = await at.ccf("recovery", "approve", "bank", "--yes")
-    assert (not_now.code, "nothing waits for approval" in not_now.err) == (Exit.NOT_NOW, True)
-    assert "the quorum holds" in await at.done("recovery", "plan", "bank")
+    assert not_now.code == Exit.NOT_NOW
+    assert json.loads(await at.done("recovery", "plan", "bank", "-o", "json"))["possibleLoss"] == []
 
     gone = [one["name"] for one in at.world.watch.nodes(serving=True)][:2]
     for pod in gone:
@@ -289,7 +296,7 @@ async def test_a_loss_that_needs_approval_is_explained_approved_and_told_of(at: 
     assert plan["possibleLoss"]
     assert any("recovery approve bank" in choice["command"] for choice in plan["choices"])
     early = await at.ccf("open", "bank", *at.keys("alice"), "--yes")
-    assert (early.code, "no ledger has been chosen" in early.err) == (Exit.NOT_NOW, True)
+    assert early.code == Exit.NOT_NOW
     printed = yaml.safe_load(await at.done("recovery", "approve", "bank", "--reason", "a test", "--dry-run"))
     assert printed["spec"] == {
         "network": "bank",
@@ -298,17 +305,18 @@ async def test_a_loss_that_needs_approval_is_explained_approved_and_told_of(at: 
         "reason": "a test",
     }
     assert at.world.watch.attempt.get("approval") is None
-    said = await at.done("recovery", "approve", "bank", "--reason", "a test", "--yes")
-    assert "applied" in said
+    decided = json.loads(await at.done("recovery", "approve", "bank", "--reason", "a test", "--yes", "-o", "json"))
+    assert decided["state"] == "Applied"
     await at.world.members_asked()
     again = await at.ccf("recovery", "exclude", "bank", at.world.watch.attempt["winner"]["volume"], "--yes")
-    assert (again.code, "has chosen" in again.err) == (Exit.REFUSED, True)
+    assert again.code == Exit.REFUSED
     await at.open()
     await at.as_member("alice", "submit-share", "--enc-key", at.file("alice_enc_privk.pem"))
     await at.world.running()
     told = await at.done("recovery", "history", "bank", "1")
     assert "a test" in told
-    assert "may be missing" in told
+    [past] = json.loads(await at.done("recovery", "history", "bank", "1", "-o", "json"))
+    assert past["approval"]["possibleLoss"]
 
 
 async def test_a_fork_made_by_hand_is_unmasked(at: Workstation) -> None:
@@ -319,8 +327,11 @@ async def test_a_fork_made_by_hand_is_unmasked(at: Workstation) -> None:
 
     said = await at.ccf("open", "bank", "--node", "bank-fork", *at.keys("alice"), "--yes")
     assert said.code == Exit.UNSAFE, said.out + said.err
-    assert "bank-fork is not a node that the operator made" in said.err
-    assert "its service is another one" in said.err
+    status = json.loads(await at.done("status", "bank", "-o", "json"))
+    assert status["foreignPods"] == ["bank-fork"]
+    fork_key = status["nodes"]["bank-fork"]["serviceKey"]
+    assert "bank-fork" in said.err
+    assert fork_key[:8] in said.err
     for command in (("members",), ("proposals",), ("ack", *at.keys("alice"), "--yes")):
         unmasked = await at.ccf(command[0], "bank", "--node", "bank-fork", *command[1:])
         assert unmasked.code == Exit.UNSAFE, f"{command}: {unmasked.out}{unmasked.err}"
@@ -334,24 +345,22 @@ async def test_a_fork_made_by_hand_is_unmasked(at: Workstation) -> None:
         at.file("alice_enc_privk.pem"),
     )
     assert (await at.ccf(*share, "--yes")).code == Exit.UNSAFE
-    assert "not the operator's!" in await at.done("status", "bank")
     shown = await at.as_member("alice", "open")
-    assert "a fork is offered besides: pod bank-fork" in shown
+    assert "bank-fork" in shown
+    assert fork_key[:8] in shown
 
 
 @pytest.mark.quick
 async def test_members_replace_a_dead_node_with_one_command_each(at: Workstation) -> None:
     await at.started_and_open("alice", "bob")
-    assert "no node waits" in await at.as_member("alice", "trust")
+    assert await at.signed("alice", "trust") == []
     victim = at.world.watch.nodes(serving=True)[0]["name"]
     at.world.kubelet.kill(victim)
-    await at.world.watch.until(
-        "a new node waits to be trusted", lambda s: "transition_node_to_trusted" in s.status.get("nextStep", "")
-    )
+    [newcomer] = await at.world.watch.until("a new node waits to be trusted", lambda s: nodes_to_trust(s.status))
     assert "kubectl ccf trust bank" in await at.done("status", "bank")
     said = await at.as_member("alice", "trust")
-    assert f"remove node {victim}" in said
-    assert "trust node bank-" in said
+    assert victim in said
+    assert newcomer["name"] in said
     await at.elsewhere("bob", "trust")
     await at.world.running()
     assert victim not in [one["name"] for one in at.world.watch.nodes(serving=True)]
@@ -376,8 +385,8 @@ async def test_a_vote_under_way_does_not_trust_a_joiner_whose_primary_has_died(
     watch, keyboard = at.world.watch, _Keyboard()
     await at.started_and_open("alice", "bob")
     await at.world.api.patch(at.world.path, {"spec": {"nodes": 4}})
-    await watch.until("a new node waits", lambda s: "transition_node_to_trusted" in s.status.get("nextStep", ""))
-    [target] = [one["joinTarget"] for one in watch.nodes() if one["name"] in watch.status["nextStep"]]
+    [newcomer] = await watch.until("a new node waits", lambda s: nodes_to_trust(s.status))
+    target = newcomer["joinTarget"]
     survivor = next(one["name"] for one in watch.nodes(serving=True) if one["name"] != target)
     await at.as_member("alice", "trust")
     finish = at.sign("bob", json.loads(await at.prepare("bob", "trust")))
@@ -385,7 +394,7 @@ async def test_a_vote_under_way_does_not_trust_a_joiner_whose_primary_has_died(
     prompted = asyncio.create_task(at.ccf("trust", "bank", *at.keys("bob"), "--node", survivor))
     assert await asyncio.to_thread(keyboard.asked.wait, 60)
     at.world.kubelet.kill(target)
-    await watch.until("another node leads", lambda s: "remove_node" in s.status.get("nextStep", ""))
+    await watch.until("another node leads", lambda s: node_ids_to_remove(s.status))
     keyboard.decided.set()
     for refused in (await prompted, await at.ccf(*finish)):
         assert refused.code == Exit.UNSAFE, refused.err

@@ -12,10 +12,20 @@ from typing import Any
 import pytest
 from pydantic import BaseModel
 
-from ccf_operator.api import owned_keys
-from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.api import ccf_settings, owned_keys
+from ccf_operator.api.cel_rules import PATTERNS
+from ccf_operator.api.spec import (
+    ALTERNATIVE_NAME_PATTERN,
+    IMAGE_PATTERN,
+    QUANTITY_PATTERN,
+    SUBJECT_NAME_PATTERN,
+    CCFNetworkSpec,
+    Recovery,
+)
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.kube.gateway import Gateway
+from ccf_operator.model.durations import DURATION_PATTERN
+from integration.cel_messages import message_of
 from integration.conftest import REPOSITORY
 from integration.control_plane import ControlPlane
 from integration.manifests import member, minimal, without_share
@@ -64,93 +74,96 @@ def test_free_form_member_data_and_null_are_taken(create_network: Create) -> Non
 
 
 REFUSED: dict[str, tuple[dict[str, Any], str]] = {
-    "name too long": (minimal("b" * 41), "at most 40 lower-case letters"),
-    "name with a dot": (minimal("bank.one"), "at most 40 lower-case letters"),
-    "name that begins with a digit": (minimal("1bank"), "beginning with a letter"),
+    "name too long": (minimal("b" * 41), message_of("", "metadata.name")),
+    "name with a dot": (minimal("bank.one"), message_of("", "metadata.name")),
+    "name that begins with a digit": (minimal("1bank"), message_of("", "metadata.name")),
     "no nodes": (minimal(nodes=0), "greater than or equal to 1"),
     "too many nodes": (minimal(nodes=10), "less than or equal to 9"),
     "no members": (minimal(members=[]), "at least 1 item"),
     "two members of one name": (minimal(members=[member("alice"), member("alice")]), "Duplicate value"),
     "no source of a certificate": (
         minimal(members=[{**member("alice"), "certificate": {}}]),
-        "write exactly one of configMapKeyRef: {name: <ConfigMap>, key: <key>} and value",
+        message_of(".spec.members[].certificate", "configMapKeyRef"),
     ),
     "two sources of a certificate": (
         minimal(members=[{**member("alice"), "certificate": {**member("alice")["certificate"], "value": PEM}}]),
-        "write exactly one of configMapKeyRef",
+        message_of(".spec.members[].certificate", "configMapKeyRef"),
     ),
     "a file name as PEM": (
         minimal(members=[{**member("alice"), "certificate": {"value": "alice_cert.pem"}}]),
-        "to name a file of a ConfigMap write configMapKeyRef",
+        message_of(".spec.members[].certificate", "BEGIN"),
     ),
     "a certificate as encryption key": (
         minimal(members=[{**member("alice"), "encryptionPublicKey": {"value": PEM}}]),
-        "-----BEGIN PUBLIC KEY-----",
+        message_of(".spec.members[].encryptionPublicKey", "BEGIN"),
     ),
-    "nobody could recover": (minimal(members=[without_share("alice")]), "give at least one member an encryption"),
+    "nobody could recover": (minimal(members=[without_share("alice")]), message_of(".spec", "members.exists(m, (")),
     "only a member who takes no part": (
         minimal(members=[member("alice", recoveryRole="NonParticipant")]),
-        "give at least one member an encryptionPublicKey",
+        message_of(".spec", "members.exists(m, ("),
     ),
     "threshold above the shares": (
         minimal(members=[member("alice"), without_share("bob")], recoveryThreshold=2),
-        "lower it, or give more members an encryptionPublicKey",
+        message_of(".spec", "recoveryThreshold"),
     ),
     "owners do not count towards the threshold": (
         minimal(members=[member("alice"), member("bob", recoveryRole="Owner")], recoveryThreshold=2),
-        "lower it, or give more members an encryptionPublicKey",
+        message_of(".spec", "recoveryThreshold"),
     ),
     "role without key": (
         minimal(members=[member("alice"), without_share("bob", recoveryRole="Owner")]),
-        "add encryptionPublicKey or leave recoveryRole out",
+        message_of(".spec.members[]"),
     ),
     "a certificate that lasts longer than the service allows": (
         minimal(serviceConfiguration={"maximumNodeCertificateValidityDays": 90}),
-        "certificates.nodeValidityDays is more than serviceConfiguration.maximumNodeCertificateValidityDays allows",
+        message_of(".spec", "nodeValidityDays"),
     ),
     "unknown mode": (minimal(recovery={"mode": "Auto"}), '"Automatic", "Manual", "Disabled"'),
-    "duration without unit": (minimal(recovery={"quorumLossWindow": "30"}), "for example 30s, 10m or 500ms"),
-    "size without sense": (minimal(storage={"size": "10 GB"}), "for example 10Gi"),
-    "chunk size in Kubernetes' units": (minimal(ledger={"chunkSize": "5Mi"}), "for example 5MB"),
-    "image with a space": (minimal(image="a b"), "write an image reference without spaces"),
+    "duration without unit": (minimal(recovery={"quorumLossWindow": "30"}), PATTERNS[DURATION_PATTERN]),
+    "size without sense": (minimal(storage={"size": "10 GB"}), PATTERNS[QUANTITY_PATTERN]),
+    "chunk size in Kubernetes' units": (minimal(ledger={"chunkSize": "5Mi"}), PATTERNS[ccf_settings.DATA_SIZE_PATTERN]),
+    "image with a space": (minimal(image="a b"), PATTERNS[IMAGE_PATTERN]),
     "election before the message": (
         minimal(consensus={"messageTimeout": "5s", "electionTimeout": "1s"}),
-        "electionTimeout must be longer than messageTimeout",
+        message_of(".spec.consensus"),
     ),
     "retention without scrubbing": (
         minimal(storage={"retention": "KeepLineages", "scrubInterval": "0s"}),
-        "only scrubbing removes anything",
+        message_of(".spec.storage"),
     ),
     "retention on volumes of one pod": (
         minimal(storage={"retention": "KeepLineages", "accessMode": "ReadWriteOncePod"}),
-        "only scrubbing removes anything",
+        message_of(".spec.storage"),
     ),
-    "messages without pause": (minimal(consensus={"messageTimeout": "0s"}), "write for example messageTimeout: 100ms"),
+    "messages without pause": (minimal(consensus={"messageTimeout": "0s"}), message_of(".spec.consensus")),
     "a soft limit above CCF's hard one": (
         minimal(clientInterface={"maxOpenSessionsSoft": 2000}),
-        "maxOpenSessionsHard must be greater than maxOpenSessionsSoft",
+        message_of(".spec.clientInterface"),
     ),
     "a name without its kind": (
         minimal(certificates={"subjectAltNames": ["bank.example"]}),
-        "for example dNSName:bank.example",
+        PATTERNS[ALTERNATIVE_NAME_PATTERN],
     ),
-    "a subject without CN": (minimal(serviceSubjectName="Bank"), "a subject that begins with CN="),
+    "a subject without CN": (minimal(serviceSubjectName="Bank"), PATTERNS[SUBJECT_NAME_PATTERN]),
     "a label that the operator goes by": (
         minimal(pods={"labels": {"ccf.dev/network": "x"}}),
-        "choose a key of your own, for example example.com/team",
+        message_of(".spec.pods", "labels"),
     ),
     "an annotation of the operator's": (
         minimal(pods={"annotations": {"ccf.dev/network-uid": "x"}}),
-        "annotations that begin with ccf.dev/ are the operator's",
+        message_of(".spec.pods", "annotations"),
     ),
-    "a user in the security context": (minimal(pods={"securityContext": {"fsGroup": 0}}), "write it in pods.runAsUser"),
+    "a user in the security context": (
+        minimal(pods={"securityContext": {"fsGroup": 0}}),
+        message_of(".spec.pods.securityContext", "fsGroup"),
+    ),
     "groups in the security context": (
         minimal(pods={"securityContext": {"supplementalGroups": [109]}}),
-        "beside securityContext",
+        message_of(".spec.pods.securityContext", "supplementalGroups"),
     ),
     "a profile without its name": (
         minimal(pods={"securityContext": {"seccompProfile": {"type": "Localhost"}}}),
-        "type: Localhost with localhostProfile",
+        message_of(".spec.pods.securityContext.seccompProfile"),
     ),
     "two ways of spreading over the same": (
         minimal(pods={"topologySpreadConstraints": [{"topologyKey": "rack"}, {"topologyKey": "rack", "maxSkew": 2}]}),
@@ -184,9 +197,10 @@ def test_every_key_that_the_operator_owns_is_refused_with_the_reason(control_pla
         for parent in parents:
             place = place.setdefault(parent, {})
         place[name] = values[kind]
-        reasons.append(f"leave {name} out: {owned_keys.why_owned(key)}")
+        reasons.append((name, owned_keys.why_owned(key)))
     done = control_plane.kubectl("create", "--dry-run=server", "-f", "-", stdin=json.dumps(manifest))
-    assert [reason for reason in reasons if reason not in done.stderr] == []
+    lines = done.stderr.splitlines()
+    assert [(name, why) for name, why in reasons if not any(name in line and why in line for line in lines)] == []
 
 
 @pytest.mark.parametrize("field", ["image", "members", "constitution"])
@@ -203,30 +217,30 @@ def test_owners_alone_suffice_with_a_threshold_of_one(create_network: Create) ->
 
 
 CHANGES: dict[str, tuple[dict[str, Any], str]] = {
-    "members": ({"members": [member("alice"), member("bob")]}, "governance proposal (set_member, remove_member)"),
-    "member data": ({"members": [member("alice", data={"x": 2})]}, "governance proposal (set_member, remove_member)"),
+    "members": ({"members": [member("alice"), member("bob")]}, message_of("", "spec.members")),
+    "member data": ({"members": [member("alice", data={"x": 2})]}, message_of("", "spec.members")),
     "constitution": (
         {"constitution": {"configMapRef": {"name": "another"}}},
-        "governance proposal (set_constitution)",
+        message_of("", "spec.constitution"),
     ),
-    "threshold": ({"recoveryThreshold": None}, "governance proposal (set_recovery_threshold)"),
+    "threshold": ({"recoveryThreshold": None}, message_of("", "recoveryThreshold")),
     "access mode": (
         {"storage": {"storageClassName": "fast", "accessMode": "ReadWriteOncePod"}},
-        "accessMode cannot change",
+        message_of("", "accessMode"),
     ),
     "smaller volumes": (
         {"storage": {"storageClassName": "fast", "size": "9.5Gi"}},
-        "volumes can grow but never shrink",
+        message_of("", "storage.size"),
     ),
-    "user": ({"pods": {"runAsUser": 2000}}, "runAsUser cannot change"),
-    "subject": ({"serviceSubjectName": "CN=Bank"}, "serviceSubjectName is only what the service starts with"),
+    "user": ({"pods": {"runAsUser": 2000}}, message_of("", "runAsUser")),
+    "subject": ({"serviceSubjectName": "CN=Bank"}, message_of("", "serviceSubjectName")),
     "claims of signatures": (
         {"coseSignatures": {"issuer": "a", "subject": "b"}},
-        "coseSignatures are only what the service starts with",
+        message_of("", "coseSignatures"),
     ),
     "limits of the service": (
         {"serviceConfiguration": {"recentCoseProposalsWindowSize": 7}},
-        "serviceConfiguration is only what the service starts with",
+        message_of("", "serviceConfiguration"),
     ),
 }
 
@@ -436,4 +450,4 @@ def test_the_examples_are_taken(control_plane: ControlPlane, namespace: str, exa
 
 def test_every_part_is_explained(control_plane: ControlPlane) -> None:
     explained = control_plane.kubectl("explain", "ccfnetwork.spec.recovery.mode").stdout
-    assert "Automatic: recover once the loss is proven" in " ".join(explained.split())
+    assert Recovery.model_fields["mode"].description in " ".join(explained.split())

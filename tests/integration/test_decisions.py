@@ -11,9 +11,11 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.decision import Action
+from ccf_operator.api.decision_cel_rules import DECISION_RULES
 from ccf_operator.domain.presentation.commands import decision_command
 from ccf_operator.kube.gateway import Gateway, Outcome
 from ccf_operator.model import labels
+from integration.cel_messages import message_of
 from integration.control_plane import ControlPlane
 from integration.manifests import minimal
 from integration.objects import until
@@ -22,6 +24,7 @@ from unit.domain.given import observation, status
 
 Raw = dict[str, Any]
 Create = Callable[[Raw], Raw]
+NEEDS_VOLUME = message_of(".spec", "|| has(self.volume)", DECISION_RULES)
 
 
 def decision(action: str = "Approve", **fields: Any) -> Raw:
@@ -40,9 +43,9 @@ def _create(control_plane: ControlPlane, namespace: str, manifest: Raw) -> subpr
 @pytest.mark.parametrize(
     ("manifest", "said"),
     [
-        (decision("Exclude"), "say which volume"),
-        (decision("Pin"), "say which volume"),
-        (decision("Approve", volume="v"), "only Exclude, Pin and Adopt are about a volume"),
+        (decision("Exclude"), NEEDS_VOLUME),
+        (decision("Pin"), NEEDS_VOLUME),
+        (decision("Approve", volume="v"), message_of(".spec", "!has(self.volume)", DECISION_RULES)),
         (decision("Hope"), "Unsupported value"),
         (decision(token=""), "should be at least 1 chars long"),
         (decision(reason="x" * 1001), "may not be more than 1000"),
@@ -60,7 +63,7 @@ def test_a_decision_cannot_be_changed(control_plane: ControlPlane, namespace: st
     patch = '{"spec":{"action":"Abort"}}'
     done = control_plane.kubectl("patch", "-n", namespace, "ccfrd/one", "--type=merge", "-p", patch)
     assert done.returncode != 0
-    assert "create another CCFRecoveryDecision" in done.stderr
+    assert message_of(".spec", "self == oldSelf", DECISION_RULES) in done.stderr
 
 
 @pytest.mark.quick
@@ -120,8 +123,8 @@ async def test_the_operator_answers_a_decision_that_comes_too_late(
 
         answer = await until("an answer", answered)
         assert answer["state"] == "Refused"
-        assert answer["message"] == "no attempt is in progress"
         network = await gateway.get_network(namespace, "bank")
         assert network is not None
         assert [d["name"] for d in network["status"]["decisions"]] == ["one"]
+        assert answer["message"] == network["status"]["decisions"][0]["message"] != ""
         assert network["status"]["decisions"][0]["manager"] == "kubectl-create"

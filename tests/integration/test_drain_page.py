@@ -54,7 +54,7 @@ async def test_the_page(governed: World, terminal: Terminal) -> None:
     await run(f"MACHINE={machine}")
     drain, progress, over = page.section("Drain a machine")
     await run(drain.text)
-    assert f"for machines that are drained: {machine}" in await run(progress.text)
+    assert machine in await run(progress.text)
     await world.watch.until("that it is complete", complete)
     await run(over.text)
 

@@ -10,8 +10,10 @@ from typing import Any
 
 import pytest
 
+from ccf_operator.model import labels
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
+from required_actions import required
 
 pytestmark = pytest.mark.usefixtures("controllers")
 
@@ -77,7 +79,7 @@ def delete_claims(world: World) -> None:
 
 
 def follow(world: World, step: str) -> None:
-    """Run the commands about volumes that a next step names."""
+    """Run the commands about volumes in `nextStep`: KeepVolumes has no `requiredAction.command`."""
     commands = re.findall(r"kubectl (patch pv [^;']*'[^']*')", step)
     assert commands, step
     for command in commands:
@@ -92,6 +94,18 @@ def condition(watch: NetworkWatch, kind: str) -> dict[str, Any]:
 def recoverable(watch: NetworkWatch) -> tuple[str, str]:
     found = condition(watch, "Recoverable")
     return found.get("status", ""), found.get("reason", "")
+
+
+def scanned(watch: NetworkWatch) -> set[str]:
+    """Return the PVCs whose scanner pods have finished."""
+    return {
+        volume["persistentVolumeClaim"]["claimName"]
+        for pod in watch.pods.values()
+        if pod["metadata"]["labels"].get(labels.ROLE) == labels.Role.SCANNER.value
+        and pod["status"]["phase"] in ("Succeeded", "Failed")
+        for volume in pod["spec"]["volumes"]
+        if "persistentVolumeClaim" in volume
+    }
 
 
 async def bound(world: World) -> dict[str, str]:
@@ -119,13 +133,14 @@ async def test_a_volume_that_is_deleted_under_its_claim_is_told_while_it_goes_an
     await world.api.ask("DELETE", path)
     await world.watch.until(
         "that it goes, and what to do",
-        lambda s: recoverable(s) == ("False", "VolumesTerminating") and "keep the claims" in s.status["nextStep"],
+        lambda s: recoverable(s) == ("False", "VolumesTerminating") and required(s.status) == "KeepVolumes",
     )
     assert volumes[claim] in condition(world.watch, "Recoverable")["message"]
 
     await world.api.patch(path, {"metadata": {"finalizers": None}})
     await world.watch.until("that it is gone", lambda s: recoverable(s) == ("False", "VolumesMissing"))
-    assert f"the volumes of {claim} are gone" in condition(world.watch, "Recoverable")["message"]
+    assert world.watch.status["deletion"]["objects"] == [claim]
+    assert claim in condition(world.watch, "Recoverable")["message"]
     await world.running()
 
     world.kubelet.kill(*world.majority())
@@ -149,18 +164,15 @@ async def test_claims_put_back_on_volumes_that_were_emptied_are_not_used_and_it_
 
     await world.watch.until("claims anew", lambda s: s.status["nextStep"].count("claimRef") == 3)
     follow(world, world.watch.status["nextStep"])
-    words = "shows nothing of this network: it is not used"
-    await world.watch.until(
-        f"that {kept} is taken, and the others are read and not taken",
-        lambda s: (
-            {one["name"]: words in one["note"] for one in s.status["volumes"] if one.get("note")}
-            == dict.fromkeys(emptied, True)
-        ),
-    )
-    assert words in condition(world.watch, "Recoverable")["message"]
-    await world.watch.until(
-        "that it is left to people", lambda s: s.status.get("reason") in ("ApprovalRequired", "VolumesTaken")
-    )
+    await world.watch.until("that the emptied volumes are read", lambda s: scanned(s) >= set(emptied))
+    await world.watch.until("that approval is required", lambda s: s.status.get("reason") == "ApprovalRequired")
+
+    results = {one["volume"]: one.get("result") for one in world.watch.attempt["candidates"]}
+    assert results == {kept: "Recovered", **dict.fromkeys(emptied, "Unreachable")}
+    notes = {one["name"]: one["note"] for one in world.watch.status["volumes"] if one.get("note")}
+    assert sorted(notes) == emptied
+    assert recoverable(world.watch) == ("False", "ClaimsReplaced")
+    assert all(note in condition(world.watch, "Recoverable")["message"] for note in notes.values())
     assert world.watch.attempt.get("winner") is None
 
 
@@ -175,10 +187,9 @@ async def test_a_machine_whose_node_object_goes_is_told_with_what_runs_there(wor
 
     await world.watch.until(
         "that it is said, and what to do",
-        lambda s: (
-            recoverable(s) == ("False", "MachinesTerminating") and f"kubectl get node {machine}" in s.status["nextStep"]
-        ),
+        lambda s: recoverable(s) == ("False", "MachinesTerminating") and required(s.status) == "KeepVolumes",
     )
-    assert f"Node {machine} with {pod}" in condition(world.watch, "Recoverable")["message"]
+    assert world.watch.status["deletion"]["objects"] == sorted([machine, pod])
+    assert f"kubectl get node {machine}" in world.watch.status["nextStep"]
     await world.running()
     await world.write()

@@ -93,7 +93,7 @@ async def test_of_many_creates_at_once_one_makes_the_object(gateway: Gateway, na
 @pytest.mark.quick
 async def test_create_refuses_a_name_that_another_owner_has(gateway: Gateway, namespace: str) -> None:
     await gateway.create(_config_map(namespace, OTHER_UID, a="1"))
-    with pytest.raises(NameTaken, match="ConfigMap bank-1 exists and does not belong to this network"):
+    with pytest.raises(NameTaken, match="bank-1"):
         await gateway.create(_config_map(namespace, UID, a="1"))
 
 

@@ -51,8 +51,8 @@ async def test_the_page(world: World, terminal: Terminal, grant: Callable[[], No
 
     await follow("Make the member")
     *_, shown = await follow("Give the key to the operator")
-    assert "the operator proposes as member" in shown
-    assert "acknowledge the service's state" in shown
+    assert member_id((tmp_path / "keys/operator_cert.pem").read_text()) in shown
+    assert '"lastSigned"' in shown
     await world.watch.until("the first key is used", is_member(tmp_path / "keys/operator_cert.pem"))
 
     victim, _ = await lose_one(world)

@@ -13,6 +13,7 @@ import pytest
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
 from pages import Reading
+from required_actions import required
 from terminal import Terminal
 
 MERGE = "application/merge-patch+json"
@@ -100,6 +101,7 @@ async def test_a_storage_class_that_does_not_allow_it_is_told_and_harms_nothing(
 
     await world.watch.until("it is told", lambda s: condition(s, "VolumesExpanding")["reason"] == "Refused")
     assert "must support resize" in condition(world.watch, "VolumesExpanding")["message"]
-    await world.watch.until("what to do", lambda s: "allowVolumeExpansion" in s.status["nextStep"])
+    await world.watch.until("what to do", lambda s: required(s.status) == "RemoveObstacle")
+    assert world.watch.status["obstacles"][0]["reason"] == "ExpansionNotAllowed"
     await world.write()
     assert condition(world.watch, "Ready")["status"] == "True"

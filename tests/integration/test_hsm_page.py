@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import subprocess
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -15,6 +16,7 @@ from integration.control_plane import ControlPlane
 from integration.world.world import living
 from members import GeneratedMember, generate_member
 from pages import Reading
+from required_actions import required
 from terminal import Terminal
 
 PIN = "5678"
@@ -89,8 +91,10 @@ async def test_the_page(
         await workstation.bob("kubectl ccf ack bank")
         acknowledge, again, opening = page.section("Sign")
         assert "sha384" in await workstation.alice(acknowledge.text)
-        assert "the member is active" in await workstation.alice(again.text)
-        assert "1 ballot in" in await workstation.alice(opening.text)
+        await workstation.alice(again.text)
+        await workstation.alice(opening.text)
+        [proposal] = json.loads(await workstation.alice("kubectl ccf proposals bank -o json 2>/dev/null"))
+        assert proposal["voted"] == [alice.member_id]
         await workstation.bob("kubectl ccf open bank")
         await world.running(1)
 
@@ -99,8 +103,9 @@ async def test_the_page(
         await world.members_asked()
         await workstation.bob("kubectl ccf open bank")
         accept, share = page.section("After a recovery")
-        assert "is accepted" in await workstation.alice(accept.text)
-        assert "keep them to yourself" in await workstation.alice(share.text)
+        await workstation.alice(accept.text)
+        await world.watch.until("shares are requested", lambda s: required(s.status) == "SubmitShares")
+        await workstation.alice(share.text)
         await world.running(1)
     page.finish()
     left = {file.name for file in workstation.directory.glob("submit*")}

@@ -7,6 +7,7 @@ import pytest
 from ccf_operator.model import labels
 from integration.manifests import IMAGE
 from integration.world.world import World
+from required_actions import required
 
 
 @pytest.mark.parametrize("version", ["6.0.28", "7.0.0-dev5", "7.0.0", "7.0.22"])
@@ -58,7 +59,7 @@ async def test_an_older_release_recovers_no_ledger_until_somebody_allows_it(worl
     await world.write()
     await world.watch.until("what the nodes are made of is on record", lambda s: "currentRevision" in s.status)
     await world.api.patch(world.path, {"spec": {"image": "registry.example/ccf-simulator:7.0.0"}})
-    await world.watch.until("it is refused", lambda s: "allowDowngrade" in s.status.get("nextStep", ""))
+    await world.watch.until("it is refused", lambda s: required(s.status) == "FixInputs")
     world.kubelet.kill(*world.majority())
     await world.recovered()
     await world.nothing_is_missing()

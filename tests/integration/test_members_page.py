@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import json
-import re
 from collections.abc import AsyncIterator
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 import pytest
 import pytest_asyncio
@@ -17,6 +17,7 @@ from integration.control_plane import ControlPlane
 from integration.world.world import World, living
 from members import GeneratedMember, generate_member
 from pages import Reading
+from required_actions import nodes_to_trust
 from terminal import Terminal
 
 THRESHOLD = {"actions": [{"name": "set_recovery_threshold", "args": {"recovery_threshold": 1}}]}
@@ -39,11 +40,14 @@ class Members:
         return await self.alice(commands) + await self.bob(commands)
 
 
-def proposed(said: str) -> str:
-    """The beginning of the id of the proposal that was made."""
-    found = re.search(r"proposal ([0-9a-f]{8})… is open", said)
-    assert found is not None, said
-    return found[1]
+async def proposals(members: Members, *options: str) -> list[dict[str, Any]]:
+    return json.loads(await members.alice(f"kubectl ccf proposals bank -o json {' '.join(options)} 2>/dev/null"))
+
+
+async def open_proposal(members: Members) -> str:
+    """Return the ID of the only open proposal."""
+    [proposal] = await proposals(members)
+    return proposal["proposalId"]
 
 
 @pytest_asyncio.fixture
@@ -95,21 +99,23 @@ async def test_the_page(world: World, members: Members) -> None:
     world.kubelet.kill(*world.majority())
     await world.members_asked()
     accept, share = page.section("After a recovery")
-    assert "your own file" in await members.both(accept.text)
+    assert world.watch.attempt["winner"]["txID"] in await members.both(accept.text)
     await members.both(share.text)
     await world.running()
 
     look, propose, trust, renew = page.section("Everyday governance")
-    his = proposed(await members.bob("kubectl ccf propose bank proposal.json"))
-    assert "voted: alice, bob" in await members.alice(
-        look.text.replace("3f2a91", his) + "kubectl ccf proposals bank -a"
-    )
+    await members.bob("kubectl ccf propose bank proposal.json")
+    his = await open_proposal(members)
+    await members.alice(look.text.replace("3f2a91", his[:8]))
     ask, take_back = propose.text.splitlines()
-    hers = proposed(await members.alice(ask))
-    assert "withdrawn" in await members.alice(take_back.replace("7b01c4", hers))
+    await members.alice(ask)
+    hers = await open_proposal(members)
+    await members.alice(take_back.replace("7b01c4", hers[:8]))
+    states = {one["proposalId"]: one["state"] for one in await proposals(members, "--all")}
+    assert (states[his], states[hers]) == ("Accepted", "Withdrawn")
 
     world.kubelet.kill(world.watch.nodes(serving=True)[0]["name"])
-    await world.watch.until("a node waits to be trusted", lambda s: "transition_node" in s.status.get("nextStep", ""))
+    await world.watch.until("a node waits to be trusted", lambda s: nodes_to_trust(s.status))
     await members.both(trust.text)
     await world.running()
 

@@ -8,6 +8,7 @@ import pytest
 
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
+from required_actions import required
 
 WORDS = "mount failed: exit status 32"
 
@@ -39,7 +40,8 @@ async def test_volumes_of_candidates_that_cannot_be_mounted_are_told_until_they_
     assert WORDS in status["message"]
     assert WORDS in status["attempt"]["message"]
     assert WORDS in next(one["message"] for one in status["conditions"] if one["type"] == "Ready")
-    assert "describe pod" in status["nextStep"]
+    assert required(status) == "RemoveObstacle"
+    assert required(status, "targets")[0] in {one["object"] for one in told(world.watch, "FailedMount")}
 
     world.kubelet.trouble.unmountable = None
     await world.recovered()
@@ -66,7 +68,9 @@ async def test_a_claim_that_gets_no_volume_has_its_controllers_words_until_it_ha
     [one] = told(world.watch, reason)
     assert (one["source"], one["object"].split()[0]) == ("Storage", "PersistentVolumeClaim")
     assert words in world.watch.status["message"]
-    assert world.watch.status["nextStep"].endswith(remedy)
+    assert required(world.watch.status) == "RemoveObstacle"
+    assert required(world.watch.status, "targets") == [one["object"]]
+    assert remedy in world.watch.status["nextStep"]
 
     world.kubelet.trouble.unprovisioned.clear()
     await world.watch.until("members are asked to open", lambda s: s.status.get("phase") == "AwaitingOpen")

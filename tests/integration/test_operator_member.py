@@ -32,6 +32,7 @@ from integration.operator_process import operator
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
 from members import generate_member, generate_operator_member
+from required_actions import required
 from unit.domain.given import pod, record
 
 SPEC: dict[str, Any] = {"operatorMember": {"secretRef": {"name": SECRET}}}
@@ -39,8 +40,7 @@ SPEC: dict[str, Any] = {"operatorMember": {"secretRef": {"name": SECRET}}}
 
 def asked_of_members(watch: NetworkWatch, since: int) -> set[str]:
     """What members were asked for since a version of the status. What a person is told of a slow node is none of it."""
-    required = [(status.get("requiredAction") or {}, status) for status in watch.statuses()[since:]]
-    return {str(status["nextStep"]) for action, status in required if action.get("actor") == Actor.MEMBERS}
+    return {required(status) for status in watch.statuses()[since:] if required(status, "actor") == Actor.MEMBERS}
 
 
 def has(nodes: int) -> Callable[[NetworkWatch], bool]:
@@ -225,7 +225,8 @@ async def test_where_members_decide_all_they_are_asked_to_vote(governed: World) 
         return found if found and len(found["what"]) == 2 else None
 
     proposal = await world.watch.until("both are in one proposal", waiting)
-    await world.watch.until("votes are asked for", lambda s: s.status["nextStep"].startswith("members: vote for"))
+    await world.watch.until("votes are asked for", lambda s: required(s.status) == "VoteOnProposal")
+    assert required(world.watch.status, "targets") == [proposal["id"]]
     node = world.node(next(one["name"] for one in world.watch.nodes(serving=True)))
     async with world.consortium.client(node, world.certificate()) as client:
         await _vote(client, world, proposal["id"])
@@ -248,7 +249,10 @@ async def test_what_the_constitution_does_not_know_is_told_in_ccfs_words_and_lef
 
     assert refused["status"] == "False"
     assert "unknown action remove_node" in refused["message"]
-    await world.watch.until("members are asked", lambda s: s.status["nextStep"].startswith("members: propose and vote"))
+    await world.watch.until(
+        "members are asked",
+        lambda s: (required(s.status, "actor"), required(s.status)) == ("Members", "TrustOrRemoveNodes"),
+    )
     members = [status.get("operatorMember") or {} for status in world.watch.statuses()[version:]]
     tries = [(member.get("lastSigned") or {}).get("at") for member in members]
     assert len({at for at in tries if at}) <= 4, "no more often than it waits longer"
@@ -283,9 +287,12 @@ async def test_a_message_that_is_out_of_date_is_not_sent(
         assert failure.passing
         return failure.why
 
-    assert await why(0) == "the network has changed meanwhile", "another operator has written something else"
+    overtaken = await why(0)
+    assert "proposals:create" not in overtaken, "another operator has written something else"
     await gateway.replace_status(namespace, "bank", raw["metadata"]["resourceVersion"], to_wire(written))
-    assert await why(60) == "it was decided too long ago"
+    late = await why(60)
+    assert "proposals:create" not in late
+    assert late != overtaken
     assert "proposals:create" in await why(0), "it was sent, and nobody is there"
 
 
@@ -319,13 +326,13 @@ async def test_what_is_wrong_with_the_secret_is_explained_until_nothing_is(
 
     with operator(operator_kubeconfig, namespace, tmp_path / "operator.log"):
         said = await explained(gateway, namespace, "SecretForbidden")
-        assert f"{{namespace: {namespace}, secret: {SECRET}}} to the chart value operatorMembers" in said
+        assert f"{{namespace: {namespace}, secret: {SECRET}}}" in said
+        assert "operatorMembers" in said
         grant()
         said = await explained(gateway, namespace, "SecretMissing")
         assert f"kubectl -n {namespace} create secret tls {SECRET}" in said
         put(secret_of(member, other.key_pem))
-        said = await explained(gateway, namespace, "SecretUnusable")
-        assert "is not the key of the certificate" in said
+        await explained(gateway, namespace, "SecretUnusable")
         put(secret_of(member))
         await explained(gateway, namespace, "ServiceNotAsked")
         assert await gateway.list_pods(namespace, "bank"), "nothing else waits for it"

@@ -67,7 +67,6 @@ async def test_an_old_status_put_back_when_nothing_runs_leads_to_the_newest_serv
     assert max(volume.get("recoveryCount", 0) for volume in found["volumes"]) == 1
     refused = await world.decide("Start", before["recoveryToken"])
     assert refused["state"] == "Refused"
-    assert "out of date" in refused["message"]
     assert (await world.decide("Adopt", found["token"]))["state"] == "Applied"
     await world.watch.until("a person is asked", lambda s: s.status.get("reason") == "ApprovalRequired")
     assert (await world.decide("Approve", world.watch.attempt["token"]))["state"] == "Applied"

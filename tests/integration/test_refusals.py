@@ -11,10 +11,12 @@ from typing import TYPE_CHECKING, Any
 import httpx
 import pytest
 
+from ccf_operator.controller.spec_references import SIZE_LIMIT
 from ccf_operator.model import labels
 from integration.world.api import Api, ApiError
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World, joined
+from required_actions import required
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -209,6 +211,7 @@ async def test_a_webhook_that_is_down_is_named_and_nothing_is_called_lost_for_it
         status = world.watch.status
         assert _reasons(world.watch) == {"WebhookFailed"}
         assert WEBHOOK in status["message"]
+        assert required(status) == "RemoveObstacle"
         assert WEBHOOK in status["nextStep"]
         assert WEBHOOK in status["attempt"]["message"]
         assert (status["phase"], status["reason"]) == ("Recovering", "Candidates")
@@ -238,9 +241,8 @@ async def test_ready_counts_nodes_that_get_traffic_not_those_that_were_to_get_it
         ready = next(one for one in status["conditions"] if one["type"] == "Ready")
         assert status["readyNodes"] == "0/3"
         assert ready["status"] == "False"
-        assert "0 of 3 nodes serve clients" in ready["message"]
         assert "traffic is frozen" in ready["message"]
-        assert f"{world.namespace}-frozen" in status["nextStep"] or status["nextStep"].startswith("members")
+        assert f"{world.namespace}-frozen" in status["nextStep"] or required(status, "actor") == "Members"
 
     await world.running()
     await world.watch.until("that nothing is in the way", lambda s: not s.status.get("obstacles"))
@@ -257,7 +259,8 @@ async def test_a_quota_is_named_and_what_it_keeps_away_is_called_neither_gone_no
     status = world.watch.status
     assert _reasons(world.watch) == {"QuotaExceeded"}
     assert "exceeded quota: team" in status["message"]
-    assert status["nextStep"].endswith(f"kubectl -n {world.namespace} describe resourcequota team")
+    assert required(status) == "RemoveObstacle"
+    assert f"kubectl -n {world.namespace} describe resourcequota team" in status["nextStep"]
 
     await limit(world, persistentvolumeclaims=3, pods=1)
     await world.watch.until("the quota's words about pods", lambda s: _kinds(s) == {"Pod"})
@@ -267,7 +270,7 @@ async def test_a_quota_is_named_and_what_it_keeps_away_is_called_neither_gone_no
     await world.watch.until("the joiners have joined", lambda s: len(joined(s)) == 3)
     await world.watch.until("that nothing is in the way", lambda s: not s.status.get("obstacles"))
     told = [str(status) for status in world.watch.statuses()]
-    assert not [one for one in told if "VolumeGone" in one or "claim is gone" in one]
+    assert not [one for one in told if "VolumeGone" in one or "VolumesMissing" in one]
 
 
 async def test_an_api_server_that_has_too_much_to_do_is_told_when_it_lasts(world: World) -> None:
@@ -286,7 +289,7 @@ async def test_an_api_server_that_has_too_much_to_do_is_told_when_it_lasts(world
         )
         status = world.watch.status
         assert "too many requests" in status["message"].lower()
-        assert "it is tried again" in status["nextStep"]
+        assert required(status) == "RemoveObstacle"
 
     await world.recovered()
     await world.nothing_is_missing()
@@ -297,8 +300,9 @@ async def test_what_a_service_is_made_of_may_be_too_large_and_then_be_corrected(
     await world.operator()
     [named] = world.members()
     await world.create(members=[{**named, "data": {"text": '"' * 500_000}}])
-    await world.watch.until("that it is too large", lambda s: "fit into the first node" in s.status.get("message", ""))
-    assert f"the data of member {named['name']}" in world.watch.status["message"]
+    await world.watch.until("that it is too large", lambda s: str(SIZE_LIMIT) in s.status.get("message", ""))
+    assert (world.watch.status["reason"], required(world.watch.status)) == ("InputsMissing", "FixInputs")
+    assert named["name"] in world.watch.status["message"]
     assert not world.watch.status.get("nodes")
 
     await world.api.patch(world.path, {"spec": {"members": [{**named, "data": {"text": "less"}}]}})

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from integration.world import impostors
 from integration.world.world import World
+from required_actions import required
 
 
 async def test_nodes_whose_pods_are_rejected_go_on_and_their_end_is_what_their_kubelets_report(world: World) -> None:
@@ -15,7 +16,7 @@ async def test_nodes_whose_pods_are_rejected_go_on_and_their_end_is_what_their_k
     world.kubelet.reject(*lost)
     await world.watch.until(
         "that they are heard all the same",
-        lambda s: all("still runs" in (one.get("note") or "") for one in s.nodes() if one["name"] in lost),
+        lambda s: required(s.status) == "EndNodes" and set(required(s.status, "targets")) == set(lost),
     )
     await world.consortium.write(world.node(lost[0]), world.certificate())
     await world.trigger_pass()

@@ -10,6 +10,7 @@ from integration.orphaned_volumes import create_again, decidable
 from integration.world.api import Raw
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import NETWORK, World
+from required_actions import required
 
 KINDS = {
     "Pod": "api/v1/{}/pods",
@@ -105,8 +106,8 @@ async def test_all_names_that_others_have_are_named_at_once(world: World) -> Non
 
     await world.watch.until("it is blocked", blocked)
     for name in ("Service bank", "Service bank-nodes", "ConfigMap bank-service-identity"):
-        assert name in world.watch.status["message"]
-        assert name.lower().replace(" ", "/") in world.watch.status["nextStep"]
+        assert name in required(world.watch.status, "targets")
+        assert name.lower().replace(" ", "/") in required(world.watch.status, "command")
 
     for one in ("services/bank", "services/bank-nodes", "configmaps/bank-service-identity"):
         await world.api.ask("DELETE", f"{path}/{one}")

@@ -15,6 +15,7 @@ from integration.world.consortium import NotWritten
 from integration.world.network_watch import PATIENCE
 from integration.world.world import World
 from members import generate_operator_member
+from required_actions import required
 from simulator.quote import host_data
 from simulator.versions import Build
 
@@ -60,7 +61,7 @@ async def test_three_nodes_are_upgraded_under_writes_and_nobody_is_asked(governe
     assert await replace_all(world, NEW_IMAGE) > 3
     assert not before & {one["name"] for one in world.watch.nodes(serving=True)}
     assert {one["image"] for one in world.watch.nodes(serving=True)} == {NEW_IMAGE}
-    assert not [status["nextStep"] for status in world.watch.statuses()[version:] if status.get("requiredAction")]
+    assert not [status["requiredAction"] for status in world.watch.statuses()[version:] if status.get("requiredAction")]
     assert max(len(status["configuration"]["nodes"]) for status in world.watch.statuses()[version:]) <= 4
     await world.at_rest()
     await world.nothing_is_missing()
@@ -79,7 +80,7 @@ async def test_a_recovery_does_not_wait_for_a_mistyped_image_and_the_rollout_goe
     world.kubelet.kill(*world.majority())
     await world.recovered()
     assert {one["image"] for one in world.watch.nodes(serving=True)} == before
-    assert any(f"and not of {mistyped}" in status.get("message", "") for status in world.watch.statuses())
+    assert any(it["fallback"]["insteadOf"]["image"] == mistyped for it in world.watch.statuses() if "fallback" in it)
 
     await world.nothing_is_missing()
 
@@ -94,8 +95,11 @@ async def test_code_that_is_not_allowed_waits_for_the_members(governed: World) -
     await world.open(1, image="registry.example/ccf-simulator:7.0.0", ccfVersion=None, governance=MEMBER)
     [first] = world.watch.nodes(serving=True)
     await world.api.patch(world.path, {"spec": {"image": NEWEST_OF_7}})
-    await world.watch.until("members are asked", lambda s: "add_virtual_host_data" in s.status.get("nextStep", ""))
-    await world.watch.until("with its value", lambda s: host_data(Build.of("7.0.22")) in s.status.get("nextStep", ""))
+    await world.watch.until("members are asked", lambda s: required(s.status) == "AllowCode")
+    await world.watch.until(
+        "with its value", lambda s: host_data(Build.of("7.0.22")) in (required(s.status, "command") or "")
+    )
+    assert "add_virtual_host_data" in required(world.watch.status, "command")
     await world.consortium.allow_code(world.node(first["name"]), world.certificate(), NEWEST_OF_7)
     await world.watch.until("the node is replaced", complete)
 

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
+from required_actions import required
 
 DESTROYS = ("kubectl taint", "delete pod", "delete ccf", '"Start"')
 
 
-def _first_that_ends(text: str) -> int:
-    return min((text.index(one) for one in DESTROYS if one in text), default=len(text))
+def _obstacles(watch: NetworkWatch, reason: str) -> list[dict[str, str]]:
+    return [one for one in watch.status.get("obstacles") or [] if one["reason"] == reason]
 
 
 async def test_an_operator_that_reaches_no_node_of_an_open_service_leaves_it_alone(world: World) -> None:
@@ -21,13 +23,10 @@ async def test_an_operator_that_reaches_no_node_of_an_open_service_leaves_it_alo
     await world.watch.until("it is suspected", lambda s: s.status["quorum"]["verdict"] == "Suspected")
     operator.clock.advance(60)
     await world.trigger_pass()
-    await world.watch.until("the silence is told", lambda s: "does not answer at" in s.status["message"])
+    await world.watch.until("the silence is told", lambda s: _obstacles(s, "Refused"))
     told = world.watch.status
-    assert "(connection refused)" in told["message"]
-    assert told["nextStep"].startswith("look at the network between the operator and the nodes first")
-    assert "3 of 3 containers are reported running on Ready machines" in told["nextStep"]
-    assert "3 of 3 endpoints of Service bank are ready" in told["nextStep"]
-    assert told["nextStep"].index("Nothing is to be tainted") < _first_that_ends(told["nextStep"])
+    assert (required(told), required(told, "command")) == ("FixNetwork", None)
+    assert set(required(told, "targets")) == {one["name"] for one in world.watch.nodes()}
     assert {one["source"] for one in told["obstacles"]} == {"Network"}
     await world.write()
 
@@ -53,9 +52,10 @@ async def test_a_wrong_cluster_domain_is_said(world: World) -> None:
     )
     operator.clock.advance(30)
     await world.trigger_pass()
-    await world.watch.until("it is told", lambda s: "has heard nothing of it" in s.status["message"])
+    await world.watch.until("it is told", lambda s: _obstacles(s, "NotHeardOf"))
     await world.watch.until("names are suspected", lambda s: "clusterDomain" in s.status["nextStep"])
     told = world.watch.status
     assert (told["phase"], told["reason"]) == ("Creating", "Joining")
-    assert ".svc.wrong.invalid:8444; " in told["message"]
-    assert _first_that_ends(told["nextStep"]) == len(told["nextStep"])
+    assert ".svc.wrong.invalid:8444" in told["message"]
+    assert required(told) == "FixNetwork"
+    assert not [command for command in DESTROYS if command in told["nextStep"]]

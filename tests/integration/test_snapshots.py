@@ -18,6 +18,7 @@ from integration.objects import until
 from integration.world.api import Raw
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
+from required_actions import nodes_to_trust
 
 EVERY_10 = {"txCount": 10}
 
@@ -141,7 +142,7 @@ async def add_node(world: World) -> Raw:
     """To a service that has a snapshot; the pod of its backfill is held."""
     world.kubelet.trouble.held_roles.add(labels.Role.BACKFILL.value)
     await world.api.patch(world.path, {"spec": {"nodes": 4}})
-    await world.watch.until("it asks to be trusted", lambda s: "node_to_trusted" in s.status.get("nextStep", ""))
+    await world.watch.until("it asks to be trusted", lambda s: nodes_to_trust(s.status))
     [new] = world.watch.nodes(joinedAt=None)
     await world.consortium.trust(world.node(world.majority()[0]), world.certificate(), new["nodeId"])
     await world.watch.until("it has caught up", lambda s: s.nodes(name=new["name"], serving=True))

@@ -39,7 +39,9 @@ async def test_the_page(world: World, terminal: Terminal) -> None:
     await world.write()
 
     [begin] = page.section("Name the new image")
-    assert "0 of 3 nodes" in await run(begin.text)
+    assert NEW_IMAGE in await run(begin.text)
+    rollout = await world.watch.until("the rollout has begun", lambda s: s.status.get("rollout"))
+    assert (rollout["done"], rollout["total"]) == (0, 3)
     step, over = page.section("Let the members decide")
     await _follow_until_complete(world, terminal, step)
     assert (await run(over.text)).count(NEW_IMAGE) >= 3

@@ -234,7 +234,7 @@ class World:
 
     def majority(self) -> list[str]:
         """The leader and so many more that no quorum is left."""
-        living = sorted(self.watch.nodes(serving=True), key=lambda one: not self._leads(one["name"]))
+        living = sorted(self.watch.nodes(serving=True), key=lambda one: not self.leads(one["name"]))
         return [one["name"] for one in living[: len(living) // 2 + 1]]
 
     def files(self) -> dict[str, str]:
@@ -246,7 +246,8 @@ class World:
             if file.is_file()
         }
 
-    def _leads(self, name: str) -> bool:
+    def leads(self, name: str) -> bool:
+        """Return whether a node considers itself the primary."""
         node = self.node(name)
         return node.consensus is not None and node.consensus.is_primary
 

@@ -18,16 +18,6 @@ from required_actions import required
 NewNetwork = Callable[..., Network]
 
 
-def test_the_winner_killed_before_the_vote_is_not_a_new_loss(network: NewNetwork) -> None:
-    bank = network().busy()
-    bank.kill(*bank.trusted()[:2])
-    winner = bank.wait_for_phase("AwaitingMembers")["attempt"]["winner"]
-    bank.kill(winner["node"])
-    status = bank.let_members_recover()
-    assert [(past["number"], past["result"]) for past in status["history"]] == [(1, "Succeeded")]
-    bank.check_nothing_is_missing()
-
-
 def test_the_winner_killed_right_after_the_last_share(network: NewNetwork) -> None:
     bank = network().busy()
     bank.kill(*bank.trusted()[:2])

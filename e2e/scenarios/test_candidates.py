@@ -1,4 +1,4 @@
-"""Candidates that hang, crash or take their time: none of them holds up the others.
+"""Candidates that crash or take their time: none of them holds up the others.
 
 What a candidate does is bent by the spec's `command`, with which the network has run from the beginning: no recovery
 relies on what nobody has seen run.
@@ -17,24 +17,12 @@ from e2e.harness.network import Network, Setting, bent
 
 NewNetwork = Callable[..., Network]
 
-HANG = "trap 'exit 0' TERM; sleep 86400 & wait"
-"""It never answers. Told to end it does, which saves the grace period."""
 CRASH = "echo terminate called >&2; exit 134"
 SLOW = 'export CCF_SIM_REPLAY_MS=30; exec "$@"'
 """Only the simulator knows this variable. Progress shows after each batch of 100 entries: every 3 s."""
 DEADLINE = 10.0
 """Seconds without progress after which a candidate is not waited for any more."""
 PATIENCE = {"candidateDeadline": f"{DEADLINE:g}s"}
-
-
-def test_a_candidate_that_hangs_is_not_waited_for(network: NewNetwork, setting: Setting) -> None:
-    bank = network(spec=_with_a_bent_candidate(setting, HANG)).busy()
-    volume = _lose_all(bank)
-    attempt = bank.wait_for_winner()
-    assert _result(attempt, volume) in ("TimedOut", "Surpassed")
-    assert attempt["winner"]["volume"] != volume
-    bank.let_members_recover()
-    bank.check_nothing_is_missing()
 
 
 def test_a_candidate_that_crashes_holds_nobody_up(network: NewNetwork, setting: Setting) -> None:

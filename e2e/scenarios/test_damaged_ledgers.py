@@ -119,6 +119,7 @@ def test_a_damaged_ledger_is_never_chosen(network: NewNetwork, operator: Operato
     bank.check_nothing_is_missing()
 
 
+@pytest.mark.extended
 @pytest.mark.alone
 def test_a_volume_of_an_earlier_service_is_never_chosen(
     network: NewNetwork, operator: Operator, tmp_path: Path

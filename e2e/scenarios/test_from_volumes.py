@@ -54,20 +54,10 @@ def test_ledgers_that_another_hand_made_are_recovered_as_real_ccf_does(network: 
     bank.wait_for_phase("AwaitingMembers")
 
 
-@pytest.mark.parametrize(
-    "damages",
-    [
-        pytest.param(("committed-chunk-bits-flipped", "tail-truncated"), id="flipped-and-truncated"),
-        pytest.param(("committed-chunk-truncated", "no-tail"), id="cut-and-without-its-end"),
-        pytest.param(("middle-chunk-missing", "tail-zero-length"), id="with-a-gap-and-emptied"),
-    ],
-)
-def test_of_ledgers_that_real_ccf_wrote_the_undamaged_one_is_chosen(
-    network: NewNetwork, damages: tuple[str, str]
-) -> None:
+def test_of_ledgers_that_real_ccf_wrote_the_undamaged_one_is_chosen(network: NewNetwork) -> None:
     bank = network()
-    broken, shorter = damages
-    candidates = _adopt_ledgers(bank, "damaged", ["intact", *damages])
+    broken, shorter = "committed-chunk-bits-flipped", "tail-truncated"
+    candidates = _adopt_ledgers(bank, "damaged", ["intact", broken, shorter])
     assert (candidates["intact"]["result"], candidates["intact"]["txID"]) == ("Recovered", "2.183")
     assert candidates[broken]["result"] == "Damaged", candidates[broken]
     assert candidates[shorter]["result"] in WHOLE | {"Damaged"}

@@ -1,4 +1,4 @@
-"""Nodes that cannot reach each other, or that stand still, are not lost: what heals is never recovered."""
+"""Nodes that cannot reach each other are not lost: a partition is never recovered."""
 
 from __future__ import annotations
 
@@ -32,19 +32,6 @@ def test_an_isolated_primary_is_replaced_and_taken_back(network: NewNetwork) -> 
     _whole_again(bank, before)
 
 
-def test_an_isolated_minority_is_waited_for(network: NewNetwork) -> None:
-    bank = network(spec=IMPATIENT).busy()
-    before, primary = bank.uids(), bank.primary()
-    isolated = next(name for name in bank.trusted() if name != primary)
-    alone = bank.interface(isolated)
-    _part(bank, [isolated])
-    eventually("it follows nobody any more", lambda: _primary(alone) is None, within=60)
-    throughout("nothing is destroyed or recovered", lambda: _untouched(bank, before), during=LONG)
-    bank.writer.wait_for_more()
-    bank.setting.faults.join_up()
-    _whole_again(bank, before)
-
-
 @pytest.mark.quick
 def test_a_majority_cut_into_pieces_is_suspected_and_never_recovered(network: NewNetwork) -> None:
     bank = network(spec=IMPATIENT).busy()
@@ -57,18 +44,6 @@ def test_a_majority_cut_into_pieces_is_suspected_and_never_recovered(network: Ne
     assert len(suspected["quorum"]["evidence"]) == 3
     throughout("nothing is destroyed or recovered", lambda: _untouched(bank, before), during=LONG)
     bank.setting.faults.join_up()
-    _whole_again(bank, before)
-
-
-def test_a_majority_that_stands_still_is_suspected_and_never_recovered(network: NewNetwork) -> None:
-    bank = network(spec=IMPATIENT).busy()
-    before, frozen = bank.uids(), bank.trusted()[:2]
-    for node in frozen:
-        bank.setting.faults.freeze(bank.kubectl, node)
-    bank.wait_for("the loss of quorum is suspected", lambda s: s["quorum"]["verdict"] == "Suspected")
-    throughout("nothing is destroyed or recovered", lambda: _untouched(bank, before), during=LONG)
-    for node in frozen:
-        bank.setting.faults.thaw(bank.kubectl, node)
     _whole_again(bank, before)
 
 

@@ -45,10 +45,3 @@ class Mortal:
         started.set()
         await died.wait()
         await now[0].kill()
-
-
-class DiesAtSteps(Mortal):
-    """Dies at each new phase of the network or its attempt, once it is written."""
-
-    def dies_of(self, call: Call) -> str | None:
-        return super().dies_of(call) if call.method == "PUT" and call.path.endswith("/status") else None

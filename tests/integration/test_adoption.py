@@ -5,18 +5,15 @@ from __future__ import annotations
 import pytest
 
 from integration.orphaned_volumes import collect_garbage, create_again, decidable
-from integration.world.api import Raw
 from integration.world.audit import pods_made_twice
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
 
 
-@pytest.mark.parametrize(
-    "spec", [{}, {"image": "registry.example/ccf-simulator:7.0.22_CoseOnly", "ccfVersion": None}], ids=["dual", "COSE"]
-)
-async def test_a_network_deleted_and_created_again_is_recovered_from_its_volumes(world: World, spec: Raw) -> None:
+async def test_a_network_deleted_and_created_again_is_recovered_from_its_volumes(world: World) -> None:
+    """The ledger has COSE signatures only. `test_restored_objects.py` adopts one with both kinds of signature."""
     await world.operator()
-    await world.open(**spec)
+    await world.open(image="registry.example/ccf-simulator:7.0.22_CoseOnly", ccfVersion=None)
     for _ in range(3):
         await world.write()
     await world.delete()

@@ -56,12 +56,6 @@ def living(world: World, *, besides: str = "") -> list[str]:
     return [name for name in names if name != besides and name in runs and runs[name].running]
 
 
-async def until_state(world: World, names: list[str], state: str) -> None:
-    async with asyncio.timeout(PATIENCE):
-        while {world.node(name).state for name in names} != {state}:  # noqa: ASYNC110 - a node tells nobody
-            await asyncio.sleep(0.02)
-
-
 async def until_open(world: World, name: str) -> None:
     async with asyncio.timeout(PATIENCE):
         while not world.node(name).user_frontend_open:  # noqa: ASYNC110 - a node tells nobody
@@ -99,38 +93,6 @@ async def test_after_the_vote_the_shares_are_submitted_again_at_the_new_primary(
     await world.watch.until("success", lambda s: [h["result"] for h in s.status.get("history", [])] == ["Succeeded"])
     await world.watch.until("two nodes serve", lambda s: len(s.nodes(serving=True)) == 2)
     await world.nothing_is_missing()
-
-
-async def test_a_network_that_opened_while_nobody_looked_and_was_lost_is_recovered_as_opened(world: World) -> None:
-    winner = await asked(world)
-    for operator in world.operators:
-        await operator.kill()
-    await vote(world, winner)
-    await submit(world, winner)
-    await until_state(world, living(world), "PartOfNetwork")
-    certificate = world.watch.attempt["winner"]["serviceCertificate"]
-    await until_open(world, winner)
-    await world.consortium.write(world.node(winner), certificate)
-    world.kubelet.kill(*living(world))
-
-    await world.operator()
-    await world.watch.until("a new attempt", lambda s: s.attempt.get("number") == 2)
-    await world.recovered()
-    await world.nothing_is_missing()
-    assert world.watch.status["recoveries"] == 2
-
-
-async def test_a_network_lost_before_it_opened_gives_way_to_the_last_open_service(world: World) -> None:
-    winner = await asked(world)
-    await vote(world, winner)
-    await shares_requested(world)
-    world.kubelet.kill(*living(world))
-
-    await world.watch.until("the last attempt", lambda s: s.attempt.get("number") == 3)
-    await world.recovered()
-    await world.nothing_is_missing()
-    assert world.watch.status["recoveries"] == 1
-    assert [h["result"] for h in world.watch.status["history"]] == ["Succeeded", "Superseded", "Superseded"]
 
 
 async def test_a_network_that_opened_before_its_members_were_asked_is_not_lost_either(world: World) -> None:

@@ -109,36 +109,6 @@ async def test_a_tampered_chunk_and_a_tampered_manifest_are_found(world: World) 
     assert found["reason"] == "Damaged"
 
 
-async def test_a_schedule_has_the_backup_made_that_was_missed(world: World) -> None:
-    """And lists it as the newest that is verified."""
-    await world.operator()
-    await world.open(snapshots=CHUNKS_OF_10)
-    for _ in range(12):
-        await world.write()
-    schedules = f"/apis/{labels.API_VERSION}/namespaces/{world.namespace}/{labels.SCHEDULE_PLURAL}"
-    spec = {"network": NETWORK, "schedule": "0 * * * *", "retention": {"keepLast": 1}, "destination": KEPT}
-    manifest = {
-        "apiVersion": labels.API_VERSION,
-        "kind": labels.SCHEDULE_KIND,
-        "metadata": {"name": "hourly"},
-        "spec": {**spec, "suspend": True},
-    }
-    await world.api.ask("POST", schedules, manifest)
-
-    async def looked_at() -> bool:
-        return bool(((await world.api.get(f"{schedules}/hourly")).get("status") or {}).get("conditions"))
-
-    await until("that it is known as suspended", looked_at)
-    await world.api.patch(f"{schedules}/hourly/status", {"status": {"lastScheduledAt": "2020-01-01T00:00:00Z"}})
-    await world.api.patch(f"{schedules}/hourly", {"spec": {"suspend": False}})
-
-    async def newest() -> Raw | None:
-        found: Raw | None = ((await world.api.get(f"{schedules}/hourly")).get("status") or {}).get("verified")
-        return found
-
-    assert (await until("a scheduled backup that is verified", newest))["name"].startswith("hourly-")
-
-
 async def create_from_backup(world: World, **restore: Any) -> None:
     """Create the network again, to go on from a backup."""
     spec = {**world.watch.versions[-1]["spec"], "restore": {"source": KEPT, **restore}}

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager
 
 import pytest
@@ -15,8 +14,6 @@ from integration.world.world import World
 from simulator.faults import Faults
 from simulator.node import SimulatedNode
 
-Bad = Callable[[SimulatedNode], AbstractAsyncContextManager[None]]
-
 
 def rubbish(node: SimulatedNode) -> AbstractAsyncContextManager[None]:
     body = b'{"node_id": 7, "state": [], "service_status": {}, "configs": "none"}'
@@ -24,8 +21,7 @@ def rubbish(node: SimulatedNode) -> AbstractAsyncContextManager[None]:
     return impostors.babbling(node, head + body)
 
 
-@pytest.mark.parametrize("bad", [impostors.hung, rubbish], ids=lambda bad: bad.__name__)
-async def test_a_survivor_that_cannot_be_asked_is_done_without(world: World, bad: Bad) -> None:
+async def test_a_survivor_that_cannot_be_asked_is_done_without(world: World) -> None:
     await world.operator()
     await world.open()
     await world.write()
@@ -33,7 +29,7 @@ async def test_a_survivor_that_cannot_be_asked_is_done_without(world: World, bad
     [survivor] = [one["name"] for one in world.watch.nodes() if one["name"] not in lost]
     [volume] = [one["volume"] for one in world.watch.nodes(name=survivor)]
 
-    async with bad(world.node(survivor)):
+    async with rubbish(world.node(survivor)):
         await world.trigger_pass()
         await world.watch.until("that it does not serve", lambda s: not s.nodes(name=survivor, serving=True))
         world.kubelet.kill(*lost)

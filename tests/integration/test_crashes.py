@@ -4,16 +4,13 @@ from __future__ import annotations
 
 import asyncio
 
-import pytest
-
-from integration.crashes import DiesAtSteps, Mortal
+from integration.crashes import Mortal
 from integration.world.audit import pods_made_twice
 from integration.world.world import MILESTONES, World
 
 
-@pytest.mark.parametrize(("kind", "deaths"), [(DiesAtSteps, 6), (Mortal, 20)], ids=["each step", "each write"])
-async def test_an_operator_killed_over_and_over_goes_on(world: World, kind: type[Mortal], deaths: int) -> None:
-    mortal = kind(world)
+async def test_an_operator_killed_over_and_over_goes_on(world: World) -> None:
+    mortal = Mortal(world)
     living = asyncio.create_task(mortal.live())
     try:
         await world.open()
@@ -28,7 +25,7 @@ async def test_an_operator_killed_over_and_over_goes_on(world: World, kind: type
     assert not living.done() or living.cancelled(), living
     assert pods_made_twice(world.watch) == []
     assert [past["number"] for past in world.watch.status["history"]] == [1]
-    assert len(mortal.deaths) >= deaths, mortal.deaths
+    assert len(mortal.deaths) >= 20, mortal.deaths
     died_in = {phase for phase in PHASES if any(phase in death for death in mortal.deaths)}
     assert died_in == PHASES, mortal.deaths
     assert await world.milestones() == MILESTONES

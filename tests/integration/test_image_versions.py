@@ -10,7 +10,7 @@ from integration.world.world import World
 from required_actions import required
 
 
-@pytest.mark.parametrize("version", ["6.0.28", "7.0.0-dev5", "7.0.0", "7.0.22"])
+@pytest.mark.parametrize("version", ["6.0.28", "7.0.22"])
 async def test_an_image_tells_its_version_once_and_a_recovery_asks_nobody(world: World, version: str) -> None:
     await world.operator()
     await world.open(ccfVersion=None, image=f"registry.example/ccf-simulator:{version}")

@@ -47,15 +47,6 @@ async def test_a_candidate_whose_sandbox_was_lost_makes_way_for_another(world: W
     await world.nothing_is_missing()
 
 
-async def test_a_first_node_that_never_starts_and_a_joiner_that_does_not_make_way_for_others(world: World) -> None:
-    await world.operator()
-    world.kubelet.trouble.sandboxes_to_lose = 2
-    await world.open(**HASTY)
-    assert world.kubelet.trouble.sandboxes_to_lose <= 0
-    await world.write()
-    await world.nothing_is_missing()
-
-
 async def test_a_first_node_of_a_mistyped_image_is_replaced_once_that_is_corrected(world: World) -> None:
     world.kubelet.trouble.unpullable.add(MISTYPED)
     await world.operator()

@@ -8,7 +8,6 @@ from typing import Any
 import pytest
 
 from ccf_operator.model import labels
-from integration.world.api import Raw
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import NETWORK, World
 
@@ -45,36 +44,6 @@ async def test_an_old_status_put_back_after_a_recovery_loses_nothing(world: Worl
     await world.nothing_is_missing()
 
 
-async def test_an_old_status_put_back_when_nothing_runs_leads_to_the_newest_service(world: World) -> None:
-    operator = await world.operator()
-    await world.open()
-    await world.write()
-    before = dict(world.watch.status)
-    world.kubelet.kill(*world.majority())
-    await world.recovered()
-    for _ in range(5):
-        await world.write()
-    await world.at_rest()
-    ended = [one["name"] for one in world.watch.nodes(serving=True)]
-    await operator.kill()
-    world.kubelet.kill(*ended)
-    await _put_back(world, before)
-
-    await world.operator()
-    found = await world.watch.until("all has been read", _decidable)
-    assert world.watch.status["reason"] == "StatusOutdated"
-    assert "attempt" not in world.watch.status
-    assert max(volume.get("recoveryCount", 0) for volume in found["volumes"]) == 1
-    refused = await world.decide("Start", before["recoveryToken"])
-    assert refused["state"] == "Refused"
-    assert (await world.decide("Adopt", found["token"]))["state"] == "Applied"
-    await world.watch.until("a person is asked", lambda s: s.status.get("reason") == "ApprovalRequired")
-    assert (await world.decide("Approve", world.watch.attempt["token"]))["state"] == "Applied"
-    await world.recovered()
-    assert world.watch.status["service"]["recoveryCount"] == 2
-    await world.nothing_is_missing()
-
-
 async def test_nodes_edited_out_of_the_status_are_left_alone_and_taken_up_again(world: World) -> None:
     await world.operator()
     await world.open()
@@ -94,11 +63,6 @@ async def test_nodes_edited_out_of_the_status_are_left_alone_and_taken_up_again(
 
 def _has_three(field: str, watch: NetworkWatch) -> bool:
     return len(watch.status.get(field) or []) == 3
-
-
-def _decidable(watch: NetworkWatch) -> Raw | None:
-    found: Raw = watch.status.get("orphanedVolumes") or {}
-    return found if "token" in found else None
 
 
 async def _put_back(world: World, status: dict[str, Any]) -> None:

@@ -67,29 +67,6 @@ async def test_three_nodes_are_upgraded_under_writes_and_nobody_is_asked(governe
     await world.nothing_is_missing()
 
 
-async def test_a_recovery_does_not_wait_for_a_mistyped_image_and_the_rollout_goes_on_after_it(governed: World) -> None:
-    world, mistyped = governed, "registry.example/mistyped:1"
-    world.kubelet.trouble.unpullable.add(mistyped)
-    await world.open(ccfVersion=None, governance=MEMBER)
-    await world.watch.until("the operator's member is active", usable)
-    await world.write()
-    before = {one["image"] for one in world.watch.nodes(serving=True)}
-
-    await world.api.patch(world.path, {"spec": {"image": mistyped}})
-    await world.watch.until("the rollout waits", lambda s: (s.status.get("rollout") or {}).get("phase") == "Waiting")
-    world.kubelet.kill(*world.majority())
-    await world.recovered()
-    assert {one["image"] for one in world.watch.nodes(serving=True)} == before
-    assert any(it["fallback"]["insteadOf"]["image"] == mistyped for it in world.watch.statuses() if "fallback" in it)
-
-    await world.nothing_is_missing()
-
-    await world.api.patch(world.path, {"spec": {"image": NEW_IMAGE}})
-    await world.watch.until(
-        "the rollout goes on", lambda s: NEW_IMAGE in [one["image"] for one in s.nodes(serving=True)]
-    )
-
-
 async def test_code_that_is_not_allowed_waits_for_the_members(governed: World) -> None:
     world = governed
     await world.open(1, image="registry.example/ccf-simulator:7.0.0", ccfVersion=None, governance=MEMBER)

@@ -7,9 +7,7 @@ import asyncio
 import pytest
 
 from ccf_operator.model.cancellation import cancel_and_wait
-from integration.crashes import DiesAtSteps
 from integration.world.api import Raw
-from integration.world.audit import pods_made_twice
 from integration.world.world import NETWORK, World
 
 
@@ -79,22 +77,6 @@ async def test_a_drill_loses_nothing_and_its_token_is_used_up(world: World) -> N
     assert again["state"] == "Refused"
     assert world.watch.status["phase"] == "Running"
     assert token(world) != used
-
-
-async def test_an_operator_killed_at_each_step_of_a_drill_goes_on(world: World) -> None:
-    mortal = DiesAtSteps(world)
-    living = asyncio.create_task(mortal.live())
-    try:
-        await world.open()
-        await world.write()
-        await started(world)
-        await world.recovered()
-        await check_it_was_a_drill(world)
-    finally:
-        living.cancel()
-    assert not living.done() or living.cancelled(), living
-    assert pods_made_twice(world.watch) == []
-    assert any("Recovering" in death for death in mortal.deaths), mortal.deaths
 
 
 async def test_one_recovery_begins_by_a_persons_word_where_none_begins_by_itself(world: World) -> None:

@@ -1936,6 +1936,40 @@ spec:
                   - since
                   - source
                 x-kubernetes-list-type: atomic
+              unexpectedAnswers:
+                description: Current answers of CCF nodes that the operator cannot use, at most three for each node. After
+                  one minute, the node also appears in `obstacles`.
+                type: array
+                items:
+                  description: An answer of a CCF node that the operator cannot use, and that is not normal for the node's
+                    situation.
+                  type: object
+                  properties:
+                    node:
+                      description: Name of the node and its pod.
+                      type: string
+                    endpoint:
+                      description: Method and path of the request, such as `GET /node/state`.
+                      type: string
+                    statusCode:
+                      description: HTTP status code. Absent if the node did not respond.
+                      type: integer
+                      format: int64
+                    code:
+                      description: CCF's error code, such as `FrontendNotOpen`, if there is one.
+                      type: string
+                    message:
+                      description: CCF's message, or why the operator cannot use the answer. Shortened.
+                      type: string
+                    since:
+                      description: Since when the node has answered unexpectedly, on any endpoint.
+                      type: string
+                      format: date-time
+                  required:
+                  - endpoint
+                  - node
+                  - since
+                x-kubernetes-list-type: atomic
               deletion:
                 description: What is being taken away underneath the network, or is gone, while it needs that.
                 type: object

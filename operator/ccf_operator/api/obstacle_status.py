@@ -68,6 +68,7 @@ class ObstacleReason(StrEnum):
     OTHER_USER = "OtherUser"
     ABORTED = "Aborted"
     REFUSED = "Refused"
+    UNEXPECTED_ANSWER = "UnexpectedAnswer"
     TIMED_OUT = "TimedOut"
     NO_REPLY = "NoReply"
     UNREACHABLE = "Unreachable"
@@ -75,6 +76,17 @@ class ObstacleReason(StrEnum):
     TLS = "TLS"
     PROTOCOL = "Protocol"
     NOT_HEARD_OF = "NotHeardOf"
+
+
+class UnexpectedAnswer(StatusModel):
+    """An answer of a CCF node that the operator cannot use, and that is not normal for the node's situation."""
+
+    node: str = Field(description="Name of the node and its pod.")
+    endpoint: str = Field(description="Method and path of the request, such as `GET /node/state`.")
+    status_code: int | None = Field(default=None, description="HTTP status code. Absent if the node did not respond.")
+    code: str = Field(default="", description="CCF's error code, such as `FrontendNotOpen`, if there is one.")
+    message: str = Field(default="", description="CCF's message, or why the operator cannot use the answer. Shortened.")
+    since: Moment = Field(description="Since when the node has answered unexpectedly, on any endpoint.")
 
 
 class Obstacle(StatusModel):

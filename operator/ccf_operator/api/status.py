@@ -24,7 +24,7 @@ from ccf_operator.api.deletion_status import ReportedDeletion
 from ccf_operator.api.governance_status import GovernanceStatus
 from ccf_operator.api.image_status import ImageRecord
 from ccf_operator.api.node_status import NodeRecord
-from ccf_operator.api.obstacle_status import Obstacle
+from ccf_operator.api.obstacle_status import Obstacle, UnexpectedAnswer
 from ccf_operator.api.operator_member_status import OperatorMemberStatus, ProposedSnapshot
 from ccf_operator.api.required_action import RequiredAction
 from ccf_operator.api.restore_status import Adopted, OrphanedVolumes, Outdated
@@ -176,6 +176,11 @@ class NetworkStatus(RenamedStatusModel):
         default_factory=list,
         description="What the API server, the scheduler, a kubelet, CCF or the network says is in the way; each is "
         "gone when it has healed.",
+    )
+    unexpected_answers: list[UnexpectedAnswer] = Field(
+        default_factory=list,
+        description="Current answers of CCF nodes that the operator cannot use, at most three for each node. After one "
+        "minute, the node also appears in `obstacles`.",
     )
     deletion: ReportedDeletion | None = Field(
         default=None, description="What is being taken away underneath the network, or is gone, while it needs that."

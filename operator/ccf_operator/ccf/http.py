@@ -16,6 +16,7 @@ from ccf_operator.ccf import response_parsing
 from ccf_operator.ccf.pinned_tls import PeerIdentity, handshake_only
 from ccf_operator.model import names
 from ccf_operator.model.identity import BadCertificate
+from ccf_operator.model.text import printable_line
 
 LARGEST_ANSWER = 4 * 1024 * 1024
 TAKEN_OVER_SECONDS = 1.0
@@ -158,7 +159,7 @@ async def _read_response(reader: asyncio.StreamReader) -> Response:
 
 def refusal(answer: Response) -> str:
     """An answer that is none of those expected, in a sentence."""
-    return f"status {answer.status}: {answer.text[:200].decode(errors='replace')}"
+    return f"status {answer.status}: {printable_line(answer.text[:200].decode(errors='replace'), 200)}"
 
 
 def why(error: BaseException) -> str:

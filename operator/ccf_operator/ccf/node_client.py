@@ -19,13 +19,16 @@ from ccf_operator.ccf.http import CONNECTION_FAILURES, NodeConnection, Response,
 from ccf_operator.ccf.node_responses import ConnectionFailure, NodeAnswers
 from ccf_operator.ccf.pinned_tls import NotTheNode, PeerIdentity
 from ccf_operator.ccf.states import IN_A_SERVICE
+from ccf_operator.ccf.unusable_answer import RequestFailed, UnusableAnswer
+
+_SUCCESS = (200, 204)
 
 
-class RemoveRefused(Exception):
+class RemoveRefused(RequestFailed):
     """The node did not remove the row."""
 
 
-class SnapshotRefused(Exception):
+class SnapshotRefused(RequestFailed):
     """The node makes no snapshot."""
 
 
@@ -47,18 +50,19 @@ async def ask(
     identity = PeerIdentity(expected_node_id)
     found: dict[str, Any] = {}
     problems: list[str] = []
-    impostor = False
+    unusable: list[UnusableAnswer] = []
+    impostor, path = False, ""
     silence: ConnectionFailure | None = None
     try:
         with pool.connection(host, port, identity) as connection:
             async with asyncio.timeout(timeout):
-                for question in _QUESTIONS:
-                    try:
-                        found |= _read(question, await connection.get(question.path), found)
-                    except response_parsing.Unreadable as error:
-                        problems.append(f"{question.path}: {error}")
+                for path in _READERS:
+                    reading = await _get(connection, path, found)
+                    found |= reading.fields
+                    problems += filter(None, [reading.problem])
+                    unusable += filter(None, [reading.unusable])
                     if not _denies_itself(found, identity):
-                        so_far(_answers(identity, found, problems))
+                        so_far(_answers(identity, found, problems, unusable))
     except NotTheNode as error:
         impostor = True
         problems.append(str(error))
@@ -68,10 +72,14 @@ async def ask(
     except CONNECTION_FAILURES as error:
         problems.append(why(error))
         silence = connection_failure(error, identity)
+    if silence is not None and found:
+        unusable.append(UnusableAnswer.of(f"GET {path}", None, problems[-1]))
     if _denies_itself(found, identity):
-        problems.append(f"/node/state: says it is node {found['state'].node_id[:8]}")
+        claim = f"says it is node {found['state'].node_id[:8]}"
+        problems.append(f"/node/state: {claim}")
+        unusable = [UnusableAnswer.of("GET /node/state", 200, claim)]
         found.clear()
-    said = replace(_answers(identity, found, problems), silence=silence if not found else None)
+    said = replace(_answers(identity, found, problems, unusable), silence=silence if not found else None)
     return replace(said, reached=False, impostor=True, certificate_expires_at=None) if impostor else said
 
 
@@ -80,12 +88,15 @@ def _denies_itself(found: Mapping[str, Any], identity: PeerIdentity) -> bool:
     return state is not None and state.node_id != identity.proven
 
 
-def _answers(identity: PeerIdentity, found: Mapping[str, Any], problems: list[str]) -> NodeAnswers:
+def _answers(
+    identity: PeerIdentity, found: Mapping[str, Any], problems: list[str], unusable: list[UnusableAnswer]
+) -> NodeAnswers:
     return NodeAnswers(
         reached=identity.proven is not None,
         problem="; ".join(problems),
         node_id=identity.proven,
         certificate_expires_at=identity.certificate_expires_at,
+        unusable=tuple(unusable),
         **found,
     )
 
@@ -101,9 +112,15 @@ async def remove_row(
 
     A row that does not exist (any more) is success. Raises RemoveRefused with the reason otherwise.
     """
-    request = _Command("DELETE", f"/node/network/nodes/{node_id}", (200, 204, 404))
-    if (problem := await _send(request, host, port, expected_node_id, timeout)) is not None:
-        raise RemoveRefused(problem)
+    request = _Command("DELETE", f"/node/network/nodes/{node_id}")
+    failure = await _send(request, host, port, expected_node_id, timeout)
+    if failure is not None and failure.status == 404:
+        # CCF also answers 404 for an endpoint that it lacks, so only the list shows that the row is gone.
+        answers = await ask(host, port, expected_node_id=expected_node_id, timeout=timeout)
+        if node_id not in answers.removable:
+            return
+    if failure is not None:
+        raise RemoveRefused(failure)
 
 
 async def create_snapshot(
@@ -116,41 +133,61 @@ async def create_snapshot(
 
     Raises SnapshotRefused with the reason, also where the interface lacks the feature `SnapshotCreate`.
     """
-    request = _Command("POST", "/node/snapshot:create", (200, 204))
-    if (problem := await _send(request, host, port, expected_node_id, timeout)) is not None:
-        raise SnapshotRefused(problem)
+    request = _Command("POST", "/node/snapshot:create")
+    if (failure := await _send(request, host, port, expected_node_id, timeout)) is not None:
+        raise SnapshotRefused(failure)
 
 
 class _Command(NamedTuple):
     method: str
     path: str
-    done: tuple[int, ...]
-    """Statuses that mean success."""
 
 
-async def _send(command: _Command, host: str, port: int, expected_node_id: str, seconds: float) -> str | None:
+async def _send(
+    command: _Command, host: str, port: int, expected_node_id: str, seconds: float
+) -> UnusableAnswer | None:
     """Why the node has not done it; None if it has."""
+    endpoint = " ".join(command)
     try:
         with closing(NodeConnection(host, port, PeerIdentity(expected_node_id))) as connection:
             async with asyncio.timeout(seconds):
                 answer = await connection.request(command.method, command.path)
     except TimeoutError:
-        return f"no answer within {seconds:g} s"
+        return UnusableAnswer.of(endpoint, None, f"no answer within {seconds:g} s")
     except (*CONNECTION_FAILURES, NotTheNode, response_parsing.Unreadable) as error:
-        return why(error)
-    return None if answer.status in command.done else refusal(answer)
+        return UnusableAnswer.of(endpoint, None, why(error))
+    return None if answer.status in _SUCCESS else UnusableAnswer.error(endpoint, *answer)
 
 
-class _Question(NamedTuple):
-    path: str
-    read: Callable[[Response], Mapping[str, Any]]
+class Reading(NamedTuple):
+    """What one response adds to a poll."""
+
+    fields: Mapping[str, Any]
+    unusable: UnusableAnswer | None = None
+    problem: str = ""
 
 
-def _read(question: _Question, answer: Response, found: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Read one answer. A node that has shown that it is not in a service may refuse what needs its store."""
-    state = found.get("state")
+async def _get(connection: NodeConnection, path: str, found: Mapping[str, Any]) -> Reading:
+    try:
+        answer = await connection.get(path)
+    except response_parsing.Unreadable as error:
+        return Reading({}, UnusableAnswer.unreadable(f"GET {path}", None, error), f"{path}: {error}")
+    return read_answer(path, answer, found)
+
+
+def read_answer(path: str, answer: Response, found: Mapping[str, Any]) -> Reading:
+    """Read one response, given the fields `found` earlier in the poll.
+
+    A node that has shown that it is not in a service may refuse what needs its store. Every error response is returned
+    as unusable even so: only the caller knows whether the node should be in a service by now.
+    """
+    endpoint, state = f"GET {path}", found.get("state")
+    refused = None if answer.status in _SUCCESS else UnusableAnswer.error(endpoint, *answer)
     is_starting = found.get("store_not_ready") or (state is not None and state.state not in IN_A_SERVICE)
-    return {} if is_starting and _is_store_not_ready(answer) else question.read(answer)
+    try:
+        return Reading({} if is_starting and _is_store_not_ready(answer) else _READERS[path](answer), refused)
+    except response_parsing.Unreadable as error:
+        return Reading({}, refused or UnusableAnswer.unreadable(endpoint, answer.status, error), f"{path}: {error}")
 
 
 def _is_store_not_ready(answer: Response) -> bool:
@@ -211,15 +248,16 @@ def _commit(answer: Response) -> Mapping[str, Any]:
     return _reading("commit", response_parsing.parse_commit)(answer)
 
 
-_QUESTIONS = (
-    _Question("/node/state", _state),
-    _Question("/node/network", _reading("network", response_parsing.parse_network, 404)),
-    _Question("/node/consensus", _consensus),
-    _Question("/node/commit", _commit),
-    _Question("/node/ready/app", _ready("ready_app")),
-    _Question("/node/ready/gov", _ready("ready_gov")),
-    _Question("/node/network/nodes", _reading("nodes", response_parsing.parse_nodes, 404)),
-    _Question("/node/network/removable_nodes", _reading("removable", response_parsing.parse_removable, 404)),
-    _Question("/node/service/previous_identity", _previous_identity),
-    _Question("/node/version", _reading("version", response_parsing.parse_version)),
-)
+_READERS: Mapping[str, Callable[[Response], Mapping[str, Any]]] = {
+    "/node/state": _state,
+    "/node/network": _reading("network", response_parsing.parse_network, 404),
+    "/node/consensus": _consensus,
+    "/node/commit": _commit,
+    "/node/ready/app": _ready("ready_app"),
+    "/node/ready/gov": _ready("ready_gov"),
+    "/node/network/nodes": _reading("nodes", response_parsing.parse_nodes, 404),
+    "/node/network/removable_nodes": _reading("removable", response_parsing.parse_removable, 404),
+    "/node/service/previous_identity": _previous_identity,
+    "/node/version": _reading("version", response_parsing.parse_version),
+}
+"""The endpoints of a poll, in the order in which they are requested."""

@@ -12,6 +12,7 @@ from datetime import datetime
 
 from ccf_operator.api.node_status import Command, SilenceCause
 from ccf_operator.ccf.states import StartupState
+from ccf_operator.ccf.unusable_answer import UnusableAnswer
 from ccf_operator.model.txid import TxID
 
 
@@ -136,6 +137,8 @@ class NodeAnswers:
     trusted and has installed its snapshot, and a Recover node until it has replayed the public ledger."""
     has_no_consensus: bool = False
     """Whether the node answered `/node/consensus` with 404. A missing answer leaves this false."""
+    unusable: tuple[UnusableAnswer, ...] = ()
+    """Every error response and unreadable body of this poll, including those that are normal for a starting node."""
 
     def startup_state(self, command: Command | None) -> str | None:
         """Return the node's startup state on any CCF release, or None if the answers do not show it.

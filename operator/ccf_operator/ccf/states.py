@@ -1,6 +1,7 @@
 """CCF's own words for the states that something here depends on (CCF facts §1 and §6).
 
 What CCF says is kept as the text it sent, and compared with these: a word that a later version adds is no error.
+Each enum lists every value that CCF has, because `unknown_values` reports any other one in the status.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from enum import StrEnum
 class StartupState(StrEnum):
     """How far a node is by its own word: `state` of `/node/state`."""
 
+    UNINITIALIZED = "Uninitialized"
     INITIALIZED = "Initialized"
     PENDING = "Pending"
     READING_PUBLIC_LEDGER = "ReadingPublicLedger"
@@ -50,6 +52,7 @@ class MembershipState(StrEnum):
     """What a node is to its consensus: `membership_state` of `/node/consensus`."""
 
     ACTIVE = "Active"
+    RETIRED = "Retired"
 
 
 class LeadershipState(StrEnum):
@@ -57,6 +60,9 @@ class LeadershipState(StrEnum):
 
     LEADER = "Leader"
     FOLLOWER = "Follower"
+    PRE_VOTE_CANDIDATE = "PreVoteCandidate"
+    CANDIDATE = "Candidate"
+    NONE = "None"
 
 
 class MemberStatus(StrEnum):
@@ -72,6 +78,9 @@ class VotingState(StrEnum):
     OPEN = "Open"
     ACCEPTED = "Accepted"
     REJECTED = "Rejected"
+    WITHDRAWN = "Withdrawn"
+    FAILED = "Failed"
+    DROPPED = "Dropped"
 
 
 class TransactionStatus(StrEnum):

@@ -66,7 +66,7 @@ from ccf_operator.domain.effects import (
     SignAsMember,
     Withdraw,
 )
-from ccf_operator.domain.observation import Observation, PodView, RefusedEffect
+from ccf_operator.domain.observation import NodeRequest, Observation, PodView, RefusedEffect, RequestFailure
 from ccf_operator.domain.restore.from_backup import LedgerOrigin, continues_ledger, is_recovering_adopted
 from ccf_operator.domain.service_identity import IdentityView
 from ccf_operator.kube.errors import Conflict, KubeError, MadeOtherwise, NameTaken, Newer, Unavailable, retry_after
@@ -198,6 +198,11 @@ class Executor:
         """What was refused at its last try and is still asked for."""
         return self._refusals.standing
 
+    @property
+    def request_failures(self) -> Mapping[NodeRequest, RequestFailure | None]:
+        """The outcome of the last request of each kind to a node."""
+        return dict(self._refusals.request_failures)
+
     def next_try(self) -> float:
         """Seconds until something that was refused is to be tried again."""
         due = self._refusals.next_due()
@@ -230,6 +235,7 @@ class Executor:
             passing = is_event or isinstance(
                 error, (Unavailable, Conflict, RemoveRefused, SnapshotRefused, NotSigned, ClaimWouldGo)
             )
+            self._refusals.record_answer(effect, error)
             if not isinstance(error, NameTaken | ClaimWouldGo):
                 self._refusals.refuse(
                     refusal(effect, error, observation, passing=passing),

@@ -266,6 +266,7 @@ class NetworkLoop:
                 self.executor.published,
                 self.executor.refusals,
                 self.monitor.committed if self.monitor is not None else None,
+                self.executor.request_failures,
             )
 
     async def _rest(self, network: SteadyNetwork, last: LastPass) -> None:

@@ -38,12 +38,14 @@ from ccf_operator.domain.observation import (
     ClaimView,
     DecisionView,
     MachineView,
+    NodeRequest,
     Observation,
     OperatorMemberView,
     OperatorView,
     PersistentVolumeView,
     PodView,
     RefusedEffect,
+    RequestFailure,
     ShareReport,
     SpecReferences,
     VolumeSnapshotView,
@@ -147,6 +149,7 @@ class Observer:
         published: frozenset[PublishEvent] = frozenset(),
         refusals: tuple[RefusedEffect, ...] = (),
         committed: HighWaterMark | None = None,
+        request_failures: Mapping[NodeRequest, RequestFailure | None] | None = None,
     ) -> Observation:
         """The observation that belongs to a network object just read; the rest is what the executor knows, and what was
         heard to be `committed` since the last pass.
@@ -204,6 +207,7 @@ class Observer:
             decisions=decisions,
             published=published,
             refusals=refusals,
+            request_failures=request_failures or {},
             operator_member=operator_member,
             operator=self._how_far_it_reaches(network, pods, answers),
             names=self._resolving.what_is_known(names_to_resolve(status.nodes)),

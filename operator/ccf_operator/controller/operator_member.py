@@ -23,7 +23,9 @@ from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.cose import digest_of
 from ccf_operator.ccf.governance.gov_api import GovernanceClient, GovernanceError, Member
 from ccf_operator.ccf.pinned_tls import NotTheNode, PeerIdentity, ProvenTransport
+from ccf_operator.ccf.response_parsing import Unreadable, as_object, required
 from ccf_operator.ccf.states import VotingState
+from ccf_operator.ccf.unusable_answer import RequestFailed, UnusableAnswer
 from ccf_operator.domain.effects import AcknowledgeState, Propose, SignAsMember, Withdraw
 from ccf_operator.domain.observation import OperatorMemberView
 from ccf_operator.kube.errors import Forbidden, KubeError
@@ -42,7 +44,7 @@ CERTIFICATE, KEY = "tls.crt", "tls.key"
 """Keys of a Secret of type kubernetes.io/tls."""
 
 
-class NotSigned(Exception):
+class NotSigned(RequestFailed):
     """What was to be signed was not, or CCF did not take it."""
 
 
@@ -101,9 +103,12 @@ class OperatorMember:
             # The service takes no message at all where it has no primary.
             if not error.may_have_been_done and error.status != HTTPStatus.SERVICE_UNAVAILABLE:
                 self._refused = {message.token: str(error)}  # of the last message: no other is asked about
-            raise NotSigned(str(error)) from error
+            raise NotSigned(error.answer if error.status != HTTPStatus.OK else str(error)) from error
+        except Unreadable as error:
+            raise NotSigned(UnusableAnswer.unreadable(_endpoint(message), HTTPStatus.OK, error)) from error
         except (TimeoutError, NotTheNode, BadCertificate) as error:
-            raise NotSigned(str(error) or f"no answer within {SIGN_SECONDS:g} s") from error
+            problem = str(error) or f"no answer within {SIGN_SECONDS:g} s"
+            raise NotSigned(UnusableAnswer.of(_endpoint(message), None, problem)) from error
         self._refused.pop(message.token, None)
         return outcome
 
@@ -118,7 +123,8 @@ class OperatorMember:
         match message:
             case AcknowledgeState():
                 reply = await client.send(gov_api.state_digest_update(member, created_at=now))
-                await client.send(gov_api.acknowledgement(member, reply["stateDigest"], created_at=now))
+                digest = required(as_object(reply), "stateDigest", str)
+                await client.send(gov_api.acknowledgement(member, digest, created_at=now))
                 return "acknowledged"
             case Withdraw(proposal_id=proposal_id):
                 await client.withdraw(member, proposal_id)
@@ -147,6 +153,16 @@ class OperatorMember:
                 "FILE",
             )
         return _member_in(raw, secret)
+
+
+def _endpoint(message: SignAsMember) -> str:
+    match message:
+        case AcknowledgeState():
+            return f"POST /gov/members/state-digests/{message.member_id}"
+        case Withdraw():
+            return f"POST /gov/members/proposals/{message.proposal_id}:withdraw"
+        case Propose():
+            return "POST /gov/members/proposals:create"
 
 
 def _member_in(raw: Raw, secret: str) -> Member:

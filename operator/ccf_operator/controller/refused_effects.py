@@ -12,6 +12,7 @@ from dataclasses import dataclass, field, replace
 
 from ccf_operator.api.obstacle_status import ObstacleSource
 from ccf_operator.ccf.node_client import RemoveRefused, SnapshotRefused
+from ccf_operator.ccf.unusable_answer import RequestFailed
 from ccf_operator.domain.effects import (
     AcknowledgeState,
     AnnotateClaim,
@@ -43,7 +44,7 @@ from ccf_operator.domain.effects import (
     ShowVolume,
     Withdraw,
 )
-from ccf_operator.domain.observation import Observation, RefusedEffect
+from ccf_operator.domain.observation import NodeRequest, Observation, RefusedEffect, RequestFailure
 from ccf_operator.kube.errors import KubeError, MadeOtherwise
 from ccf_operator.kube.refusal_reasons import reason_of
 
@@ -68,6 +69,9 @@ class RefusedEffects:
 
     clock: Callable[[], float] = time.monotonic
     _standing: dict[Hashable, _Refused] = field(default_factory=dict)
+    request_failures: dict[NodeRequest, RequestFailure | None] = field(default_factory=dict)
+    """The outcome of the last request of each kind to a node. It outlives `keep`, because snapshots and signed messages
+    are not asked for in every reconcile."""
 
     @property
     def standing(self) -> tuple[RefusedEffect, ...]:
@@ -97,6 +101,11 @@ class RefusedEffects:
         pause = min(_pause(tries, passing=refusal.passing), longest)
         self._standing[key] = _Refused(refusal, dependencies, tries, self.clock() + max(pause, least_pause))
 
+    def record_answer(self, effect: Effect, error: Exception) -> None:
+        """Record how a node answered a request that failed. Other errors change nothing."""
+        if isinstance(error, RequestFailed) and error.answer is not None and (sent := _request(effect)) is not None:
+            self.request_failures[sent[0]] = RequestFailure(sent[1], error.answer)
+
     def forget(self, effect: Effect) -> None:
         """Note that an effect is not refused (any more)."""
         if not _has_its_own_backoff(effect):
@@ -105,6 +114,8 @@ class RefusedEffects:
     def done(self, effect: Effect) -> None:
         """Note that an effect has changed something: others of its kind may, too, and are tried at once."""
         self.forget(effect)
+        if (sent := _request(effect)) is not None:
+            self.request_failures[sent[0]] = None
         for other in self._standing.values():
             if type(other.refusal.effect) is type(effect):
                 other.due = self.clock()
@@ -113,6 +124,18 @@ class RefusedEffects:
         """Seconds until the next try; None where nothing is refused."""
         now = self.clock()
         return min((max(0.0, one.due - now) for one in self._standing.values()), default=None)
+
+
+def _request(effect: Effect) -> tuple[NodeRequest, str] | None:
+    """Return the request that an effect sends to a node, and the name of that node."""
+    match effect:
+        case DeleteRetiredNode():
+            return NodeRequest.REMOVE_ROW, effect.through
+        case CreateSnapshot():
+            return NodeRequest.CREATE_SNAPSHOT, effect.through
+        case AcknowledgeState() | Propose() | Withdraw():
+            return NodeRequest.SIGN, effect.through
+    return None
 
 
 def _pause(tries: int, *, passing: bool) -> float:

@@ -18,6 +18,7 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.failure_log import refused_attestation
 from ccf_operator.ccf.governance.state import GovernanceState
 from ccf_operator.ccf.node_responses import NodeAnswers
+from ccf_operator.ccf.unusable_answer import UnusableAnswer
 from ccf_operator.contract.volume_annotation import VolumeAnnotation, read_annotation
 from ccf_operator.domain.effects import Effect, PublishEvent
 from ccf_operator.domain.service_identity import IdentityView
@@ -356,6 +357,22 @@ class RefusedEffect:
     made_otherwise: bool = False
 
 
+class NodeRequest(StrEnum):
+    """A request with which the operator asks a node to change something."""
+
+    REMOVE_ROW = "RemoveRow"
+    CREATE_SNAPSHOT = "CreateSnapshot"
+    SIGN = "Sign"
+
+
+@dataclass(frozen=True)
+class RequestFailure:
+    """The node that did not carry out a request, and its answer."""
+
+    node: str
+    answer: UnusableAnswer
+
+
 @dataclass(frozen=True)
 class Observation:
     """What one pass has observed of one network.
@@ -407,6 +424,8 @@ class Observation:
     """Events that this operator knows to have been published, or refused for good."""
     refusals: tuple[RefusedEffect, ...] = ()
     """Effects that this operator was refused when it last tried them, as far as they were still asked for."""
+    request_failures: Mapping[NodeRequest, RequestFailure | None] = field(default_factory=dict)
+    """The outcome of the last request of each kind. None means success. A kind is absent until it is first sent."""
     events: Mapping[str, tuple[EventView, ...]] = field(default_factory=dict)
     """What Events say of pods and claims that have not come further for a while, by the UIDs of these."""
     governance: GovernanceState | None = None

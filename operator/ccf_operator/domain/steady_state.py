@@ -67,7 +67,7 @@ def steady_network(context: ReadOnlyContext) -> SteadyNetwork | None:
         return None
     if status.quorum.verdict is not Verdict.HEALTHY or status.pending_events or observation.refusals:
         return None
-    if any(decision.state is None for decision in observation.decisions):
+    if status.unexpected_answers or any(decision.state is None for decision in observation.decisions):
         return None
     if _may_have_to_propose(context) or _keeps_snapshot_interval(context):
         return None

@@ -45,7 +45,9 @@ from ccf_operator.ccf.governance.messages import NO, YES, Action, Message, Reque
 from ccf_operator.ccf.governance.signing import sign1
 from ccf_operator.ccf.response_parsing import Unreadable, as_object, required
 from ccf_operator.ccf.states import TransactionStatus, VotingState
+from ccf_operator.ccf.unusable_answer import UnusableAnswer
 from ccf_operator.ccf.versions import GOVERNANCE_API
+from ccf_operator.model.text import printable_line
 
 __all__ = [
     "NO",
@@ -133,12 +135,18 @@ def recovery_share(member: Member, encrypted_share: str, *, created_at: int) -> 
     return member.sign(messages.recovery_share(member.member_id, share, created_at))
 
 
+LONGEST_ERROR = 4000
+"""Characters of an error's text. It can include a constitution's stack trace, and it is written to the status."""
+
+
 class GovernanceError(Exception):
     """CCF refused, or could not be asked. `status` 0: there was no answer."""
 
     def __init__(self, request: str, status: int, code: str, message: str) -> None:
-        super().__init__(f"{request}: {f'{status} ' if status else ''}{code}: {message}")
+        said = f"{request}: {f'{status} ' if status else ''}{code}: {message}"
+        super().__init__(printable_line(said, LONGEST_ERROR))
         self.status, self.code, self.message = status, code, message
+        self.answer = UnusableAnswer.of(request, status or None, message, code)
 
     @property
     def may_have_been_done(self) -> bool:
@@ -346,8 +354,9 @@ class GovernanceClient:
 
 
 def _proposal(answer: Answer) -> Proposal:
-    body = answer.body
-    return Proposal(body["proposalId"], body["proposalState"], int(body["ballotCount"]), answer.transaction_id)
+    body = as_object(answer.body)
+    identity, state = required(body, "proposalId", str), required(body, "proposalState", str)
+    return Proposal(identity, state, required(body, "ballotCount", int), answer.transaction_id)
 
 
 def _json(response: httpx.Response) -> Any:

@@ -15,9 +15,11 @@ from ccf_operator.ccf.connection_pool import NO_REUSE, ConnectionPool
 from ccf_operator.ccf.governance import parsing
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.ccf.governance.state import GovernanceState, MemberState, ProposalRow, ProposalState
-from ccf_operator.ccf.http import CONNECTION_FAILURES, NodeConnection, Response, refusal, why
+from ccf_operator.ccf.http import CONNECTION_FAILURES, NodeConnection, Response, why
 from ccf_operator.ccf.pinned_tls import NotTheNode, PeerIdentity
-from ccf_operator.ccf.states import VotingState
+from ccf_operator.ccf.states import MemberStatus, ServiceState, VotingState
+from ccf_operator.ccf.unknown_values import first_unknown
+from ccf_operator.ccf.unusable_answer import RequestFailed, UnusableAnswer
 from ccf_operator.ccf.versions import GOVERNANCE_API
 
 
@@ -83,15 +85,13 @@ async def ask_governance(
     said = GovernanceState()
     try:
         with pool.connection(host, port, PeerIdentity(expected_node_id)) as connection:
+            node = _Node(connection)
             async with asyncio.timeout(timeout):
-                async for so_far in _all_of(_Node(connection)):
+                async for so_far in _all_of(node):
                     said = so_far
-    except TimeoutError:
-        return replace(said, problem=f"no complete answer within {timeout:g} s")
-    except (response_parsing.Unreadable, NotTheNode) as error:
-        return replace(said, problem=str(error))
-    except CONNECTION_FAILURES as error:
-        return replace(said, problem=why(error))
+    except (RequestFailed, response_parsing.Unreadable, TimeoutError, NotTheNode, *CONNECTION_FAILURES) as error:
+        failure = node.failure(error, timeout)
+        return replace(said, problem=str(failure), unusable=(failure, *said.unusable))
     return said
 
 
@@ -100,30 +100,48 @@ async def _all_of(records: Records) -> AsyncIterator[GovernanceState]:
     said = GovernanceState(members=await read_members(records))
     yield said
     members = [member.member_id for member in said.members]
-    for row in await read_proposals(records):
+    rows = await read_proposals(records)
+    for row in rows:
         if row.state == VotingState.OPEN:
             found = await read_proposal(records, row, members)
             said = replace(said, proposals=(*said.proposals, found))
             yield said
     status, threshold = await read_service_info(records)
-    yield replace(said, service_status=status, recovery_threshold=threshold)
+    unknown = (
+        *first_unknown("/gov/service/members", "status", MemberStatus, (one.status for one in said.members)),
+        *first_unknown("/gov/members/proposals", "proposalState", VotingState, (row.state for row in rows)),
+        *first_unknown("/gov/service/info", "status", ServiceState, [status]),
+    )
+    yield replace(said, service_status=status, recovery_threshold=threshold, unusable=unknown)
 
 
-@dataclass(frozen=True)
+@dataclass
 class _Node:
+    """Reads one endpoint at a time, so a failure belongs to the last request."""
+
     connection: NodeConnection
+    _endpoint: str = ""
+    _status: int | None = None
 
     async def get(self, path: str) -> object:
-        answer = await self._ask(path)
-        if answer.status != 200:
-            raise response_parsing.Unreadable(f"{path}: {refusal(answer)}")
-        return answer.json()
+        return (await self._ask(path, 200)).json()
 
     async def exists(self, path: str) -> bool:
-        answer = await self._ask(path)
-        if answer.status not in (200, 404):
-            raise response_parsing.Unreadable(f"{path}: {refusal(answer)}")
-        return answer.status == 200
+        return (await self._ask(path, 200, 404)).status == 200
 
-    async def _ask(self, path: str) -> Response:
-        return await self.connection.get(f"{path}?api-version={GOVERNANCE_API}")
+    def failure(self, error: Exception, timeout: float) -> UnusableAnswer:
+        """Describe the error that ended the reading."""
+        if isinstance(error, RequestFailed) and error.answer is not None:
+            return error.answer
+        if isinstance(error, response_parsing.Unreadable):
+            return UnusableAnswer.unreadable(self._endpoint, self._status, error)
+        problem = f"no complete answer within {timeout:g} s" if isinstance(error, TimeoutError) else why(error)
+        return UnusableAnswer.of(self._endpoint, None, problem)
+
+    async def _ask(self, path: str, *usable: int) -> Response:
+        self._endpoint, self._status = f"GET {path}", None
+        answer = await self.connection.get(f"{path}?api-version={GOVERNANCE_API}")
+        self._status = answer.status
+        if answer.status not in usable:
+            raise RequestFailed(UnusableAnswer.error(self._endpoint, answer.status, answer.text))
+        return answer

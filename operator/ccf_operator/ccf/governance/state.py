@@ -8,6 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from ccf_operator.ccf.governance.messages import Action
+from ccf_operator.ccf.unusable_answer import UnusableAnswer
 
 
 @dataclass(frozen=True)
@@ -58,3 +59,5 @@ class GovernanceState:
     proposals: tuple[ProposalState, ...] = ()
     problem: str = ""
     service_status: str | None = None
+    unusable: tuple[UnusableAnswer, ...] = ()
+    """The answer that ended the reading, and any unknown enum values."""

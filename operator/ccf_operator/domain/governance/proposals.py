@@ -326,11 +326,15 @@ def _is_alive(context: ReadOnlyContext, record: NodeRecord) -> bool:
     return said.node_id == record.node_id and context.startup_state(record) == StartupState.PENDING
 
 
+def next_signature_at(last: LastSigned) -> datetime:
+    """Return when the operator signs the same message again, if it is still needed then."""
+    return last.at + wait_after(last.tries, FIRST_WAIT, LONGEST_WAIT)
+
+
 def _sign(context: ReadOnlyContext, own: Mutable[OperatorMemberStatus], message: SignAsMember) -> list[Change]:
     before = own.last_signed
     again = before if before is not None and before.token == message.token else None
-    wait = wait_after(again.tries, FIRST_WAIT, LONGEST_WAIT) if again is not None else BREATH
-    if before is not None and context.now - before.at < wait:
+    if before is not None and context.now < (next_signature_at(again) if again is not None else before.at + BREATH):
         return []
     what = _in_words(context, message)
     own.last_signed = LastSigned(

@@ -306,6 +306,14 @@ ADVICE: tuple[Advice, ...] = (
         "nothing, if it passes: it is tried again",
     ),
     Advice(
+        _CCF,
+        ObstacleReason.UNEXPECTED_ANSWER,
+        "For more than a minute, a CCF node has returned an error, an unreadable response or an unknown value. "
+        "`status.unexpectedAnswers` has the endpoint and CCF's status code and message.",
+        "check that this operator supports the node's CCF version, and read the node's log: "
+        "kubectl -n {namespace} logs {name} -c ccf",
+    ),
+    Advice(
         _NETWORK,
         ObstacleReason.TIMED_OUT,
         "A node runs, and packets to it are lost: a network policy or the pod network drops them.",

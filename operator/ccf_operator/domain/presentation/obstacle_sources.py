@@ -7,7 +7,7 @@ from datetime import timedelta
 
 from ccf_operator.api.attempt_status import CandidateResult
 from ccf_operator.api.node_status import NodeRecord
-from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource
+from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource, UnexpectedAnswer
 from ccf_operator.ccf.failure_log import could_not_write_ledger
 from ccf_operator.contract.layout import STAGE
 from ccf_operator.domain.context import ReadOnlyContext
@@ -16,6 +16,7 @@ from ccf_operator.domain.membership.known_to_primary import describe_unregistere
 from ccf_operator.domain.membership.volume_room import missing_room
 from ccf_operator.domain.nodes import unresponsive
 from ccf_operator.domain.nodes.termination import describe_ccf_failure, found_no_room
+from ccf_operator.domain.nodes.unexpected_answers import as_unusable, overdue_answers, request_of
 from ccf_operator.domain.nodes.unresponsive import REPORTED_AFTER
 from ccf_operator.domain.nodes.volume_use import volume_use
 from ccf_operator.domain.observation import PodView, is_scrubber
@@ -45,11 +46,13 @@ def find_obstacles(context: ReadOnlyContext) -> list[Obstacle]:
 
 
 def refusal_events(context: ReadOnlyContext) -> Iterator[Event]:
-    """What the API server says to the operator, once."""
+    """Publish one event for each new refusal of the API server, and for each node that answers unexpectedly."""
     published = {(one.source, one.object, one.reason) for one in context.observation.status.obstacles}
-    for one in _refusals(context):
+    for one in (*_refusals(context), *_unexpected_answers(context)):
         if (one.source, one.object, one.reason) not in published:
-            yield Event("Refused", f"{one.object}: {one.reason}: {one.message}", warning=True)
+            published.add((one.source, one.object, one.reason))
+            reason = one.reason if one.reason == ObstacleReason.UNEXPECTED_ANSWER else "Refused"
+            yield Event(reason, f"{one.object}: {one.reason}: {one.message}", warning=True)
 
 
 def _obstacle(
@@ -208,6 +211,22 @@ def _unanswering_nodes(context: ReadOnlyContext) -> Iterator[Obstacle]:
         yield _obstacle(context, ObstacleSource.NETWORK, f"Pod {record.name}", ObstacleReason.NOT_HEARD_OF, words)
 
 
+def _unexpected_answers(context: ReadOnlyContext) -> Iterator[Obstacle]:
+    """Yield one obstacle for the polls of each node that has answered unexpectedly for a minute, and one for requests.
+
+    A failed request has the same reason as in `_refusals`, so the status shows the two as one obstacle.
+    """
+    grouped: dict[tuple[str, ObstacleReason], list[UnexpectedAnswer]] = {}
+    for one in overdue_answers(context):
+        reason = ObstacleReason.UNEXPECTED_ANSWER if request_of(one.endpoint) is None else ObstacleReason.REFUSED
+        grouped.setdefault((one.node, reason), []).append(one)
+    for (node, reason), answers in grouped.items():
+        message = "; ".join(str(as_unusable(one)) for one in answers)
+        yield Obstacle(
+            source=ObstacleSource.CCF, object=f"Pod {node}", reason=reason, message=message, since=answers[0].since
+        )
+
+
 def _full_candidates(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Volumes whose ledgers cannot be recovered for want of room, as long as no winner is chosen."""
     attempt = context.status.attempt
@@ -306,6 +325,7 @@ _SOURCES = (
     _given_up_nodes,
     _short_of_memory,
     _unanswering_nodes,
+    _unexpected_answers,
     _full_candidates,
     _full_volumes,
     _full_backfills,

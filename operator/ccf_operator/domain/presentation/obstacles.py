@@ -14,6 +14,7 @@ from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleS
 from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
 from ccf_operator.domain.presentation.next_step import NextStep
 from ccf_operator.domain.presentation.obstacle_advice import advice
+from ccf_operator.model.text import printable_line
 
 KEPT = 20
 """Obstacles that are kept at most: those that stand for longest say the cause."""
@@ -49,8 +50,7 @@ def _rank(one: Obstacle) -> tuple[int, datetime, str, str]:
 
 def shorten(text: str) -> str:
     """In one line, and not for ever."""
-    line = " ".join(text.split())
-    return line if len(line) <= LONGEST_MESSAGE else f"{line[: LONGEST_MESSAGE - 1]}…"
+    return printable_line(text, LONGEST_MESSAGE)
 
 
 def obstacles_of(obstacles: Iterable[Obstacle], names: Collection[str]) -> list[Obstacle]:

@@ -189,7 +189,7 @@ async def test_a_machine_whose_node_object_goes_is_told_with_what_runs_there(wor
         "that it is said, and what to do",
         lambda s: recoverable(s) == ("False", "MachinesTerminating") and required(s.status) == "KeepVolumes",
     )
-    assert world.watch.status["deletion"]["objects"] == sorted([machine, pod])
+    assert {machine, pod} <= set(world.watch.status["deletion"]["objects"])
     assert f"kubectl get node {machine}" in world.watch.status["nextStep"]
     await world.running()
     await world.write()

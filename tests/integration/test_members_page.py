@@ -44,6 +44,12 @@ async def proposals(members: Members, *options: str) -> list[dict[str, Any]]:
     return json.loads(await members.alice(f"kubectl ccf proposals bank -o json {' '.join(options)} 2>/dev/null"))
 
 
+async def state_of(members: Members, proposal_id: str) -> str:
+    """Return a proposal's state. CCF forgets a decided proposal when it decides the next one."""
+    [proposal] = [one for one in await proposals(members, "--all") if one["proposalId"] == proposal_id]
+    return proposal["state"]
+
+
 async def open_proposal(members: Members) -> str:
     """Return the ID of the only open proposal."""
     [proposal] = await proposals(members)
@@ -107,12 +113,12 @@ async def test_the_page(world: World, members: Members) -> None:
     await members.bob("kubectl ccf propose bank proposal.json")
     his = await open_proposal(members)
     await members.alice(look.text.replace("3f2a91", his[:8]))
+    assert await state_of(members, his) == "Accepted"
     ask, take_back = propose.text.splitlines()
     await members.alice(ask)
     hers = await open_proposal(members)
     await members.alice(take_back.replace("7b01c4", hers[:8]))
-    states = {one["proposalId"]: one["state"] for one in await proposals(members, "--all")}
-    assert (states[his], states[hers]) == ("Accepted", "Withdrawn")
+    assert await state_of(members, hers) == "Withdrawn"
 
     world.kubelet.kill(world.watch.nodes(serving=True)[0]["name"])
     await world.watch.until("a node waits to be trusted", lambda s: nodes_to_trust(s.status))

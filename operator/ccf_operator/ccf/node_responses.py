@@ -151,7 +151,7 @@ class NodeAnswers:
         """
         if self.state is not None:
             return self.state.state
-        if command is not None and self.store_not_ready and self.has_no_consensus:
+        if command is not None and self.store_not_ready and self.has_no_consensus and self.network is None:
             return _STATE_BEFORE_SERVICE[command]
         return None
 

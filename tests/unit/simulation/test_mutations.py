@@ -1421,6 +1421,13 @@ MUTATIONS = (
         UnitTest("domain.governance.test_snapshots", "test_without_a_member_the_primary_is_asked_once_for_growth"),
     ),
     Mutation(
+        11,
+        "a trusted joiner that never becomes ready is not reported",
+        "domain.nodes.unexpected_answers.is_expected",
+        lambda _context, _node, answer: answer.status in (404, 503),
+        UnitTest("simulation.test_unexpected_answers", "trusted_joiner_stays_unready"),
+    ),
+    Mutation(
         2,
         "a joiner that refuses /node/state counts as waiting even if it has consensus",
         "ccf.node_responses.NodeAnswers.startup_state",

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -9,7 +11,10 @@ from hypothesis import strategies as st
 from ccf_operator.api.obstacle_status import ObstacleReason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.status import Phase
+from ccf_operator.ccf.node_client import SnapshotRefused
+from ccf_operator.ccf.unusable_answer import UnusableAnswer
 from ccf_operator.controller.refused_effects import RefusedEffects
+from ccf_operator.domain.effects import CreateSnapshot
 from unit.simulation.events import HARMLESS, events, happen
 from unit.simulation.faulty_endpoints import (
     BUSY,
@@ -129,6 +134,8 @@ def test_a_trusted_joiner_whose_store_stays_unready_is_reported(wording):
     history = trusted_joiner_stays_unready()
     [obstacle] = history.status.obstacles
     assert obstacle.reason == ObstacleReason.UNEXPECTED_ANSWER
+    required = history.status.required_action
+    assert (required.kind, required.targets) == (ActionKind.REMOVE_OBSTACLE, [obstacle.object])
     [event] = [one for one in history.published if one.reason == ObstacleReason.UNEXPECTED_ANSWER]
     assert (history.status.message, history.status.next_step, event.message) == wording
 
@@ -182,3 +189,18 @@ def test_a_node_that_fails_on_different_endpoints_in_turn_is_reported():
         history.inject(Fault(node, endpoint, NOT_FOUND))
         history.run_for(25)
     assert history.reported() == {(node, "GET /node/version", 404)}
+
+
+def test_a_refused_snapshot_request_is_reported_until_one_succeeds():
+    history = opened()
+    snapshots = history.spec.snapshots.model_copy(update={"time_interval": timedelta(hours=1)})
+    history.spec = history.spec.model_copy(update={"snapshots": snapshots})
+    history.roll_out(paused=True)
+    request = CreateSnapshot(history.leader().pod)
+    answer = UnusableAnswer.error("POST /node/snapshot:create", *NOT_FOUND)
+    history.refusals.record_answer(request, SnapshotRefused(answer))
+    history.run_for(70)
+    assert history.reported() == {(request.through, answer.endpoint, 404)}
+    history.refusals.done(request)
+    history.reconcile()
+    assert not history.status.unexpected_answers

@@ -49,13 +49,18 @@ def awaited_step(observed: ServiceView) -> AwaitedStep | None:
         return AwaitedStep.OPENING
     if state == StartupState.PART_OF_PUBLIC_NETWORK:
         return AwaitedStep.RECOVERY_SHARES
-    voters = {said.state.state for said in _voters(observed) if said.state is not None}
-    if state != StartupState.PART_OF_NETWORK or StartupState.READING_PRIVATE_LEDGER in voters:
+    if state != StartupState.PART_OF_NETWORK or any(map(_may_be_decrypting, _voters(observed))):
         # Whoever is still reading may be the primary when it is done, and opens the service then.
         return AwaitedStep.DECRYPTING
     if _opens_as_successor(leader) or not _commits_in_its_own_view(leader):
         return AwaitedStep.OPENING
     return AwaitedStep.DEAD_END
+
+
+def _may_be_decrypting(voter: NodeAnswers) -> bool:
+    """Return False only for a state that rules it out. An error or an unknown state does not."""
+    idle = (StartupState.PART_OF_PUBLIC_NETWORK, StartupState.PART_OF_NETWORK)
+    return voter.state is None or voter.state.state not in idle
 
 
 def _opens_as_successor(leader: NodeAnswers) -> bool:

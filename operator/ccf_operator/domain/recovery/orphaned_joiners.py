@@ -84,6 +84,8 @@ def _can_never_lead(context: ReadOnlyContext, answers: NodeAnswers) -> bool:
     if state is None or consensus is None:
         return False
     configurations = [config.nodes for config in consensus.configs]
+    if configurations and network is None:
+        return False  # A node with a ledger has a service. An error from `/node/network` may hide an opening.
     if not configurations or answers.node_id not in configurations[-1]:
         return state.state == StartupState.PART_OF_PUBLIC_NETWORK and not _has_opened(context, network)
     return (

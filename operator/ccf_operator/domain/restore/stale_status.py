@@ -41,6 +41,8 @@ KEPT = 50
 
 _OUTSIDE = frozenset({StartupState.INITIALIZED, StartupState.PENDING})
 """States of a node that is no part of any service."""
+_NOT_OPEN = frozenset(ServiceState) - {ServiceState.OPEN}
+"""Known statuses only: a status that this operator does not know may be an open service."""
 
 
 @dataclass(frozen=True)
@@ -169,7 +171,7 @@ def _is_of_no_account(context: ReadOnlyContext, pod: PodView) -> bool:
         return False
     if answers.startup_state(Command.JOIN if pod.join_target is not None else None) in _OUTSIDE:
         return True
-    return answers.network is not None and answers.network.service_status != ServiceState.OPEN and not answers.ready_app
+    return answers.network is not None and answers.network.service_status in _NOT_OPEN and answers.ready_app is False
 
 
 def _of_a_winner(context: ReadOnlyContext, pod: PodView) -> Iterator[Evidence]:

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from datetime import datetime
+from http import HTTPStatus
 from typing import TypedDict
 
 from ccf_operator.api.attempt_status import Attempt
+from ccf_operator.api.obstacle_status import ObstacleSource
 from ccf_operator.api.required_action import ActionKind, RequiredAction
 from ccf_operator.api.status import CCFStatus, Condition, Phase
 from ccf_operator.api.volume_status import UnusedClaims
@@ -16,13 +18,16 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.records import (
     receives_traffic,
 )
+from ccf_operator.domain.nodes.unexpected_answers import overdue_answers
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.presentation.conditions import updated_conditions
 from ccf_operator.domain.presentation.image_summary import add_fallback, add_image_refusal, summarize_ccf
+from ccf_operator.domain.presentation.next_step import NextStep
 from ccf_operator.domain.presentation.obstacles import (
     add_obstacles,
     advise_on_obstacles,
     attempt_with_obstacles,
+    obstacles_of,
 )
 from ccf_operator.domain.presentation.phase_summary import (
     add_deletion_advice,
@@ -103,7 +108,11 @@ def updated_summary(context: ReadOnlyContext, summary: PhaseSummary) -> Update[S
         if summary.phase in (Phase.AWAITING_OPEN, Phase.RUNNING, Phase.DEGRADED, Phase.BLOCKED):
             warning = summary.phase in (Phase.DEGRADED, Phase.BLOCKED)
             events.append(Event(summary.phase.value, f"{summary.reason}: {summary.message}", warning=warning))
-    step = summary.step or advise_on_obstacles(status.obstacles, context.namespace)
+    step = (
+        _advise_on_answers(context, summary.step)
+        or summary.step
+        or advise_on_obstacles(status.obstacles, context.namespace)
+    )
     if attempt is not None and status.outdated is None:
         attempt = attempt_with_obstacles(attempt, status.obstacles)
     shown = Summary(
@@ -116,6 +125,21 @@ def updated_summary(context: ReadOnlyContext, summary: PhaseSummary) -> Update[S
         attempt=attempt,
     )
     return Update(shown, events)
+
+
+def _advise_on_answers(context: ReadOnlyContext, step: NextStep | None) -> NextStep | None:
+    """Replace advice to fix the network if all of its nodes are reachable and answer with errors.
+
+    A 404 does not rule out the network: a trusted joiner answers so while the primary cannot reach it.
+    """
+    required = step.required if step is not None else None
+    if required is None or required.kind is not ActionKind.FIX_NETWORK:
+        return None
+    failing = {one.node for one in overdue_answers(context) if one.status_code not in (None, HTTPStatus.NOT_FOUND)}
+    about = [
+        one for one in obstacles_of(context.status.obstacles, required.targets) if one.source is ObstacleSource.CCF
+    ]
+    return advise_on_obstacles(about, context.namespace) if failing.issuperset(required.targets) else None
 
 
 def update_conditions(context: ReadOnlyContext, deletion: Deletion | None) -> Update[Conditions]:

@@ -97,3 +97,13 @@ def test_nobody_reading_means_no_progress() -> None:
     assert decryption_progress(service_view(led("a", "b", state="ReadingPrivateLedger"))) is None, (
         "they do not say how far they are"
     )
+
+
+def test_a_voter_that_may_still_be_decrypting_rules_out_a_dead_end():
+    stuck = led("a", "b", "c")
+    assert awaited_step(service_view(stuck)) is AwaitedStep.DEAD_END
+    for said in (
+        other(stuck, "c", "Hibernating"),
+        {**stuck, "c": replace(stuck["c"], state=None)},
+    ):
+        assert awaited_step(service_view(said)) is AwaitedStep.DECRYPTING

@@ -135,3 +135,9 @@ def test_only_a_joiner_that_may_have_run_may_have_written_an_opening(
     ctx = context(of)
     reconcile_recovered_network(ctx, view(ctx), QuorumLoss(True, "all have ended"))
     assert [one.possibly_opened for one in ctx.status.volumes] == [[1], doubted]
+
+
+def test_a_joiner_with_a_ledger_must_show_that_it_knows_of_no_opening():
+    behind = joined("j2", configs=[config("r-a")])
+    assert are_orphaned(joined("j1"), behind)
+    assert not are_orphaned(joined("j1"), replace(behind, network=None))

@@ -471,3 +471,13 @@ def test_what_is_being_taken_away_is_told_of_meanwhile() -> None:
     assert "replace --subresource=status" in plan.status.next_step
     assert "persistentVolumeReclaimPolicy" in plan.status.next_step
     assert "ClaimsTerminating" in {event.reason for event in plan.status.pending_events}
+
+
+@pytest.mark.parametrize(
+    ("service_status", "ready_app", "harmless"),
+    [("Recovering", False, True), ("Hibernating", False, False), ("Recovering", None, False)],
+)
+def test_an_unrecorded_node_must_show_that_its_service_is_not_open(service_status, ready_app, harmless):
+    late = replace(answers(LATE, key=NEW, status=service_status, recovery_count=1), ready_app=ready_app)
+    observed = replace(with_pod(running(), LATE), answers={**quorum(*KNOWN), LATE: late})
+    assert (decide(observed).status.outdated is None) is harmless

@@ -11,9 +11,12 @@ from typing import Any, TypeVar
 
 from ccf_operator.ccf.node_responses import Ack, ConsensusConfig, ConsensusDetails, NetworkInfo, NodeRow, NodeState
 from ccf_operator.model.identity import BadCertificate, key_fingerprint
+from ccf_operator.model.text import printable_line
 from ccf_operator.model.txid import TxID
 
 T = TypeVar("T")
+
+LONGEST_WORD = 100
 
 
 class Unreadable(ValueError):
@@ -25,7 +28,7 @@ def parse_state(body: object) -> NodeState:
     answer = as_object(body)
     return NodeState(
         node_id=required(answer, "node_id", str),
-        state=required(answer, "state", str),
+        state=_word(answer, "state"),
         last_signed_seqno=_kept(answer, "last_signed_seqno"),
         startup_seqno=required(answer, "startup_seqno", int),
         stop_notice=optional(answer, "stop_notice", bool) or False,
@@ -45,7 +48,7 @@ def parse_network(body: object) -> NetworkInfo:
     certificate = required(answer, "service_certificate", str)
     create = optional(answer, "current_service_create_txid", str)
     return NetworkInfo(
-        service_status=required(answer, "service_status", str),
+        service_status=_word(answer, "service_status"),
         service_certificate=certificate,
         service_key=parse_key(certificate),
         current_view=optional(answer, "current_view", int),
@@ -89,7 +92,7 @@ def parse_removable(body: object) -> frozenset[str]:
 
 def parse_version(body: object) -> str:
     """`GET /node/version`."""
-    return required(as_object(body), "ccf_version", str)
+    return _word(as_object(body), "ccf_version")
 
 
 def parse_previous_identity(body: object) -> str:
@@ -144,6 +147,11 @@ def required(answer: Mapping[str, Any], key: str, kind: type[T]) -> T:
     if value is None:
         raise Unreadable(f"no {key!r}")
     return value
+
+
+def _word(answer: Mapping[str, Any], key: str) -> str:
+    """Return a short string that the status may show. Any real value is returned unchanged."""
+    return printable_line(required(answer, key, str), LONGEST_WORD)
 
 
 def _kept(answer: Mapping[str, Any], key: str) -> int:

@@ -10,6 +10,7 @@ import pytest
 
 from ccf_operator.ccf.governance.reader import ask_governance
 from ccf_operator.ccf.node_client import RemoveRefused, SnapshotRefused, ask, create_snapshot, remove_row
+from ccf_operator.ccf.response_parsing import LONGEST_WORD, parse_state, parse_version
 from ccf_operator.ccf.unknown_values import unknown_values
 from ccf_operator.ccf.unusable_answer import LONGEST_CODE, LONGEST_MESSAGE, UnusableAnswer
 from ccf_operator.domain.pipeline import decide
@@ -53,6 +54,13 @@ def test_text_from_a_node_is_bounded_and_printable(body):
     assert str(answer).isprintable()
     assert len(answer.code) <= LONGEST_CODE
     assert 0 < len(answer.message) <= LONGEST_MESSAGE
+
+
+def test_values_that_reach_the_status_are_bounded_and_printable():
+    text = "\x1b[2J" * 999
+    state = parse_state({"node_id": "ab", "state": text, "last_signed_seqno": 0, "startup_seqno": 0})
+    for value in (state.state, parse_version({"ccf_version": text})):
+        assert (value.isprintable(), len(value)) == (True, LONGEST_WORD)
 
 
 @pytest.mark.parametrize("moment", MOMENTS, ids=str)

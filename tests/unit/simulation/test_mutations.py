@@ -1421,7 +1421,7 @@ MUTATIONS = (
         UnitTest("domain.governance.test_snapshots", "test_without_a_member_the_primary_is_asked_once_for_growth"),
     ),
     Mutation(
-        11,
+        28,
         "a trusted joiner that never becomes ready is not reported",
         "domain.nodes.unexpected_answers.is_expected",
         lambda _context, _node, answer: answer.status in (404, 503),
@@ -1468,8 +1468,9 @@ def test_every_rule_is_broken_at_least_once_and_checked() -> None:
 
 def test_every_rule_of_decisions_is_checked_in_every_history() -> None:
     """Rule 3 is checked by the model of Kubernetes, when a candidate starts; 19 to 21 are no decisions'; for 23
-    somebody must have made nodes that fail; for 24 to 27 the model would need ledgers that are long."""
-    assert rules_checked() | {3, 19, 20, 21, 23, 24, 25, 26, 27} == RULES
+    somebody must have made nodes that fail; for 24 to 27 the model would need ledgers that are long; 28 has its
+    own histories, with faulty endpoints."""
+    assert rules_checked() | {3, 19, 20, 21, 23, 24, 25, 26, 27, 28} == RULES
 
 
 def test_there_is_no_way_to_delete_a_volume() -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import errno
+import os
 import socket
 import ssl
 from collections.abc import AsyncIterator, Callable
@@ -66,19 +67,19 @@ async def test_a_closed_port_refuses(host: str, family: socket.AddressFamily) ->
     with socket.socket(family) as bound:
         bound.bind((host, 0))
         answers = await asked(bound.getsockname()[1], host)
-    assert of(answers) == (SilenceCause.REFUSED, "connection refused")
+    assert of(answers)[0] is SilenceCause.REFUSED
 
 
 async def test_what_drops_packets_times_out() -> None:
     async with full() as port:
-        assert of(await asked(port)) == (SilenceCause.TIMED_OUT, "connection timed out")
+        assert of(await asked(port))[0] is SilenceCause.TIMED_OUT
 
 
-async def test_one_that_listens_and_never_shakes_hands_gives_no_reply() -> None:
+async def test_one_that_listens_and_never_shakes_hands_gives_no_reply(wording) -> None:
     async with listening(lambda _reader, _writer: None) as port:
         cause, words = of(await asked(port))
     assert cause is SilenceCause.NO_REPLY
-    assert "connected" in words
+    assert words == wording
 
 
 async def test_a_node_that_shakes_hands_and_says_nothing_gives_no_reply(tmp_path: Path) -> None:
@@ -89,8 +90,8 @@ async def test_a_node_that_shakes_hands_and_says_nothing_gives_no_reply(tmp_path
 
 
 async def test_a_name_that_does_not_exist() -> None:
-    cause, words = of(await asked(8443, "bank-0.bank-nodes.default.svc.wrong.invalid"))
-    assert (cause, words.startswith("name does not resolve")) == (SilenceCause.NAME_UNKNOWN, True)
+    cause, _ = of(await asked(8443, "bank-0.bank-nodes.default.svc.wrong.invalid"))
+    assert cause is SilenceCause.NAME_UNKNOWN
 
 
 async def test_a_peer_that_hangs_up_during_the_handshake_is_told_as_tls() -> None:
@@ -124,24 +125,27 @@ def failed(code: int) -> BaseException:
 
 
 @pytest.mark.parametrize(
-    ("error", "cause", "words"),
+    ("error", "cause"),
     [
-        (failed(errno.ECONNREFUSED), SilenceCause.REFUSED, "connection refused"),
-        (failed(errno.ETIMEDOUT), SilenceCause.TIMED_OUT, "connection timed out"),
-        (failed(errno.EHOSTUNREACH), SilenceCause.UNREACHABLE, "unreachable: No route to host"),
-        (failed(errno.ENETUNREACH), SilenceCause.UNREACHABLE, "unreachable: Network is unreachable"),
-        (failed(errno.EPERM), SilenceCause.UNREACHABLE, "unreachable: Operation not permitted"),
-        (failed(errno.EMFILE), SilenceCause.UNREACHABLE, "no connection: Too many open files"),
-        (TimeoutError(), SilenceCause.TIMED_OUT, "connection timed out"),
-        (BadCertificate("no certificate"), SilenceCause.TLS, "TLS: certificate: no certificate"),
-        (ssl.SSLCertVerificationError("x"), SilenceCause.TLS, "TLS: ('x',)"),
+        pytest.param(failed(errno.ECONNREFUSED), SilenceCause.REFUSED, id="ECONNREFUSED"),
+        pytest.param(failed(errno.ETIMEDOUT), SilenceCause.TIMED_OUT, id="ETIMEDOUT"),
+        pytest.param(failed(errno.EHOSTUNREACH), SilenceCause.UNREACHABLE, id="EHOSTUNREACH"),
+        pytest.param(failed(errno.ENETUNREACH), SilenceCause.UNREACHABLE, id="ENETUNREACH"),
+        pytest.param(failed(errno.EPERM), SilenceCause.UNREACHABLE, id="EPERM"),
+        pytest.param(failed(errno.EMFILE), SilenceCause.UNREACHABLE, id="EMFILE"),
+        pytest.param(TimeoutError(), SilenceCause.TIMED_OUT, id="timeout"),
+        pytest.param(BadCertificate("no certificate"), SilenceCause.TLS, id="certificate"),
+        pytest.param(ssl.SSLCertVerificationError("x"), SilenceCause.TLS, id="verification"),
     ],
-    ids=lambda value: value.value if isinstance(value, SilenceCause) else None,
 )
-def test_before_a_connection(error: BaseException, cause: SilenceCause, words: str) -> None:
+def test_before_a_connection(error: BaseException, cause: SilenceCause, wording) -> None:
     found = connection_failure(error, PeerIdentity(None))
     assert found.cause is cause
-    assert found.words == words or cause is SilenceCause.TLS
+    if cause is SilenceCause.UNREACHABLE:
+        assert os.strerror(error.errno) in found.words
+        assert found.words.replace(os.strerror(error.errno), "<strerror>") == wording
+    elif cause is not SilenceCause.TLS:
+        assert found.words == wording
 
 
 def test_words_of_others_are_short_and_of_one_line() -> None:

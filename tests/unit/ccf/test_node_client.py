@@ -50,7 +50,7 @@ async def test_an_impostor_is_sent_nothing(tmp_path: Path) -> None:
     async with serve(tmp_path, lambda _path, own: (200, STATE % own.encode())) as served:
         answers = await ask("127.0.0.1", served.port, expected_node_id="ab" * 32)
         assert (answers.impostor, answers.reached, answers.state) == (True, False, None)
-        with pytest.raises(RemoveRefused, match="expected node abababab"):
+        with pytest.raises(RemoveRefused, match="abababab"):
             await remove_row("127.0.0.1", served.port, "ab" * 32, "cd" * 32)
         assert served.received == b""
 
@@ -105,11 +105,11 @@ async def test_one_bad_answer_spoils_only_itself(tmp_path: Path, body: bytes) ->
         assert answers.ready_app is True
 
 
-async def test_an_endless_answer_is_cut_off(tmp_path: Path) -> None:
+async def test_an_endless_answer_is_cut_off(tmp_path: Path, wording) -> None:
     async with serve(tmp_path, from_table({"/node/version": (200, b"x" * 5_000_000)})) as served:
         answers = await ask("127.0.0.1", served.port, expected_node_id=None, timeout=20)
         assert answers.version is None
-        assert "longer than" in answers.problem
+        assert answers.problem == wording
 
 
 async def test_nobody_there() -> None:

@@ -1,5 +1,7 @@
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from ccf_operator.ccf.governance import gov_api
@@ -13,26 +15,40 @@ NAMES = {"ab" * 32: "bank-0"}
 
 
 @pytest.mark.parametrize(
-    ("action", "said"),
+    ("action", "facts"),
     [
-        (gov_api.remove_node("ab" * 32), "remove node bank-0 (abababab…) from the service, for good"),
-        (gov_api.remove_node("cd" * 32), "cdcdcdcd…, which nobody here knows"),
-        (gov_api.transition_node_to_trusted("ab" * 32, "now"), "trust node bank-0"),
-        (gov_api.transition_node_to_trusted("ab" * 32, "now"), "with a certificate valid from now"),
-        (gov_api.transition_node_to_trusted("ab" * 32, "now", 1), "with a certificate valid from now for 1 day"),
-        (gov_api.set_recovery_threshold(3), "let 3 recovery shares suffice"),
-        (gov_api.set_member(A, "key"), "with a recovery share"),
-        (gov_api.trigger_ledger_rekey(), "new secret"),
-        (gov_api.set_js_app({"endpoints": {"/x": {}}}, {"x.js": ""}), "1 module and 1 endpoint"),
-        (gov_api.set_all_nodes_certificate_validity("260101", 30), "from 260101 for 30 days"),
-        (gov_api.set_service_certificate_validity("260102030405Z", 9), "from 2026-01-02 03:04:05 UTC for 9 days"),
-        ({"name": "something_new", "args": {"x": 1}}, 'something_new {"x": 1}'),
-        ({"name": "remove_node", "args": {"wrong": 1}}, 'remove_node {"wrong": 1}'),
-        ({"name": "remove_node", "args": "text"}, 'remove_node "text"'),
+        pytest.param(gov_api.remove_node("ab" * 32), ["bank-0", "abababab"], id="remove"),
+        pytest.param(gov_api.remove_node("cd" * 32), ["cdcdcdcd"], id="remove unknown"),
+        pytest.param(gov_api.transition_node_to_trusted("ab" * 32, "now"), ["bank-0", "now"], id="trust"),
+        pytest.param(
+            gov_api.transition_node_to_trusted("ab" * 32, "now", 1), ["bank-0", "now", "1"], id="trust for a day"
+        ),
+        pytest.param(gov_api.set_recovery_threshold(3), ["3"], id="threshold"),
+        pytest.param(gov_api.trigger_ledger_rekey(), [], id="rekey"),
+        pytest.param(gov_api.set_js_app({"endpoints": {"/x": {}}}, {"x.js": ""}), ["1"], id="application"),
+        pytest.param(
+            gov_api.set_all_nodes_certificate_validity("260101", 30), ["260101", "30"], id="node certificates"
+        ),
+        pytest.param(
+            gov_api.set_service_certificate_validity("260102030405Z", 9),
+            ["2026-01-02 03:04:05 UTC", "9"],
+            id="service certificate",
+        ),
+        pytest.param({"name": "something_new", "args": {"x": 1}}, ['something_new {"x": 1}'], id="unknown action"),
+        pytest.param({"name": "remove_node", "args": {"wrong": 1}}, ['remove_node {"wrong": 1}'], id="wrong argument"),
+        pytest.param({"name": "remove_node", "args": "text"}, ['remove_node "text"'], id="text as arguments"),
     ],
 )
-def test_actions_in_words(action: Action, said: str) -> None:
-    assert said in describe_action(action, NAMES)
+def test_actions_in_words(action: Action, facts: list[str], wording) -> None:
+    said = describe_action(action, NAMES)
+    assert all(fact in said for fact in facts)
+    assert said == wording
+
+
+def test_a_new_member_is_described_with_or_without_a_recovery_share(wording) -> None:
+    with_share, without = (describe_action(gov_api.set_member(A, key), NAMES) for key in ("key", None))
+    assert with_share != without
+    assert [re.sub("[0-9a-f]{8,}", "<id>", said) for said in (with_share, without)] == wording
 
 
 def nested(depth: int) -> list[object]:

@@ -71,5 +71,5 @@ def test_signatures_of_another_key_another_message_or_another_length_are_not_one
     assert not is_signed_by(key.public_key(), message, theirs)
     assert not is_signed_by(other.public_key(), to_sign(b"else", key.public_key(), b"key id", HEADER), theirs)
     assert not is_signed_by(other.public_key(), message, theirs[:-1])
-    with pytest.raises(ValueError, match="96 bytes"):
+    with pytest.raises(ValueError, match="96"):
         side_by_side(b"no signature", key.public_key())

@@ -3,6 +3,7 @@ from __future__ import annotations
 import asyncio
 import base64
 import json
+import re
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import replace
@@ -123,18 +124,20 @@ def _opened(raw: bytes) -> tuple[dict[str, object], bytes | None]:
     return {label: value for label, value in message.phdr.items() if isinstance(label, str)}, message.payload
 
 
-def test_a_share_needs_the_members_own_encryption_key() -> None:
-    with pytest.raises(ValueError, match="no encryption key"):
+def test_a_share_needs_the_members_own_encryption_key(wording) -> None:
+    with pytest.raises(ValueError) as refused:  # noqa: PT011
         gov_api.recovery_share(OPERATOR, "AAAA", created_at=NOW)
+    assert str(refused.value).replace(OPERATOR.member_id, "<id>") == wording
     wrong = replace(MEMBERS[0], encryption_key_pem=MEMBERS[0].key_pem)
-    with pytest.raises(ValueError, match="not RSA"):
+    with pytest.raises(ValueError) as refused:  # noqa: PT011
         gov_api.recovery_share(wrong, "AAAA", created_at=NOW)
+    assert str(refused.value) == wording
     for_another = base64.b64encode(b"\x01" * 256).decode()
     with pytest.raises(ValueError, match="Decryption failed"):
         gov_api.recovery_share(MEMBERS[0], for_another, created_at=NOW)
 
 
-async def test_members_open_a_service_and_change_it() -> None:
+async def test_members_open_a_service_and_change_it(wording) -> None:
     async with serving(_node()) as (served, client):
         for member in [*MEMBERS, OPERATOR]:
             await client.activate(member)
@@ -146,8 +149,9 @@ async def test_members_open_a_service_and_change_it() -> None:
 
         alone = await client.pass_proposal([OPERATOR], [gov_api.trigger_snapshot()])
         assert alone.ballots == 0
-        with pytest.raises(NotAccepted, match="Open after 1 ballots"):
+        with pytest.raises(NotAccepted, match="Open") as refused:
             await client.pass_proposal([MEMBERS[0]], [gov_api.set_recovery_threshold(2)])
+        assert re.sub("[0-9a-f]{64}", "<id>", str(refused.value)) == wording
 
 
 async def test_members_recover_a_service() -> None:

@@ -105,5 +105,5 @@ async def test_an_answer_of_another_shape_is_a_problem(tmp_path: Path, path: str
 async def test_an_impostor_is_sent_nothing(tmp_path: Path) -> None:
     async with serve(tmp_path, from_table(table([]))) as served:
         said = await ask_governance("127.0.0.1", served.port, expected_node_id="ab" * 32)
-        assert "expected node abababab" in said.problem
+        assert "abababab" in said.problem
         assert served.received == b""

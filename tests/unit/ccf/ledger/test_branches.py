@@ -89,7 +89,7 @@ def test_a_file_that_the_newer_generation_has_lost_is_read_in_the_older_one(volu
 
 
 @pytest.mark.parametrize("damage", ["nothing is left of the newer one", "the older one does not read"])
-def test_where_it_cannot_be_told_the_ledger_is_not_sound(volume: Volume, damage: str) -> None:
+def test_where_it_cannot_be_told_the_ledger_is_not_sound(volume: Volume, damage: str, wording) -> None:
     volume.recover(8, closed=False)
     if damage == "the older one does not read":
         (volume.old / "ledger_9-19.committed").write_bytes(bytes(8) + b"x" * 100)
@@ -97,4 +97,4 @@ def test_where_it_cannot_be_told_the_ledger_is_not_sound(volume: Volume, damage:
         (volume.new / "ledger_9").write_bytes(b"")
     found = survey([volume.old, volume.new])
     assert not found.sound
-    assert "may be of another branch" in found.problems[0]
+    assert found.problems[0] == wording

@@ -171,10 +171,11 @@ def test_what_is_behind_a_hole_is_not_verified(service: WrittenService, tmp_path
 
 
 @pytest.mark.parametrize("cut", [0, 10, 64, 65, -1])
-def test_what_was_not_written_whole_is_refused(service: WrittenService, tmp_path: Path, cut: int) -> None:
+def test_what_was_not_written_whole_is_refused(service: WrittenService, tmp_path: Path, cut: int, wording) -> None:
     content = dump(survey_lineage(ledger(tmp_path)).verified)
-    with pytest.raises(ValueError, match="digest"):
+    with pytest.raises(ValueError) as refused:  # noqa: PT011
         load(content[:cut])
+    assert str(refused.value) == wording
 
 
 def test_checkpoints_are_ever_farther_apart() -> None:

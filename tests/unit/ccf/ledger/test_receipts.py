@@ -89,9 +89,10 @@ def test_what_the_service_has_not_signed_is_refused(change: Change) -> None:
         verify_receipt(receipt(change), CLAIMS, SERVICE)
 
 
-def test_that_of_another_service_is_refused() -> None:
-    with pytest.raises(BadReceipt, match="another service"):
+def test_that_of_another_service_is_refused(wording) -> None:
+    with pytest.raises(BadReceipt) as refused:
         verify_receipt(receipt(), CLAIMS, certificate(ec.generate_private_key(ec.SECP384R1())))
+    assert str(refused.value) == wording
 
 
 @pytest.mark.parametrize("garbage", [b"", b"{", b"{}", b"[]", b"\xd2", b"\xd2\x84", bytes(100), b"\xff" * 100])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 from collections.abc import Callable
 from pathlib import Path
@@ -87,15 +88,9 @@ def a_signature_is_of_another_entry(service: WrittenService) -> None:
 
 
 @pytest.mark.parametrize("mode", [SignMode.DUAL, SignMode.COSE_ONLY])
-@pytest.mark.parametrize(
-    ("forge", "problem"),
-    [
-        (another_service_signs, "another service than"),
-        (a_signature_is_of_another_entry, "entry 3.35 holds a signature of 2.35"),
-    ],
-)
+@pytest.mark.parametrize("forge", [another_service_signs, a_signature_is_of_another_entry])
 def test_a_signature_that_is_not_the_services_own_here_proves_nothing(
-    tmp_path: Path, mode: SignMode, forge: Write, problem: str
+    tmp_path: Path, mode: SignMode, forge: Write, wording
 ) -> None:
     service = written(tmp_path / "ledger", mode)
     service.business(2)
@@ -103,7 +98,7 @@ def test_a_signature_that_is_not_the_services_own_here_proves_nothing(
     service.close()
     found = survey([tmp_path / "ledger"])
     assert (found.last_signed, found.sound) == (TxID(2, 32), False)
-    assert problem in found.problems[0]
+    assert re.sub("[0-9a-f]{8,}", "<id>", found.problems[0]) == wording
 
 
 @MODES
@@ -128,7 +123,7 @@ def test_an_open_file_is_proven_up_to_its_last_signature_that_holds(
 
 
 @MODES
-def test_damage_in_an_open_file_leaves_what_was_signed_before_it(tmp_path: Path, mode: SignMode) -> None:
+def test_damage_in_an_open_file_leaves_what_was_signed_before_it(tmp_path: Path, mode: SignMode, wording) -> None:
     service = written(tmp_path / "ledger", mode)
     service.write({"public:app.records": {b"key": b"as it was"}})
     service.sign()
@@ -138,7 +133,8 @@ def test_damage_in_an_open_file_leaves_what_was_signed_before_it(tmp_path: Path,
     tail.write_bytes(tail.read_bytes().replace(b"as it was", b"as it is!"))
     found = survey([tmp_path / "ledger"])
     assert (found.last_signed, found.last_entry, found.sound) == (TxID(2, 32), TxID(2, 33), False)
-    assert "entries since 2.32 are not what was signed" in found.problems[0]
+    assert "2.32" in found.problems[0]
+    assert re.sub("[0-9a-f]{8,}", "<id>", found.problems[0]) == wording
 
 
 def test_a_last_signature_is_judged_by_the_nodes_that_there_were_then(tmp_path: Path) -> None:
@@ -189,11 +185,11 @@ def test_services_are_followed_by_their_endorsements(tmp_path: Path, mode: SignM
     assert (found.service_key, found.recovery_count, found.opened) == (service.service_key, 1, True)
 
 
-def test_a_service_that_follows_another_than_the_ledgers_is_none_of_it(tmp_path: Path) -> None:
+def test_a_service_that_follows_another_than_the_ledgers_is_none_of_it(tmp_path: Path, wording) -> None:
     service, _ = recovered(tmp_path, SignMode.COSE_ONLY)
     service.open(ec.generate_private_key(ec.SECP384R1()).public_key())
     service.sign()
     service.close()
     found = survey([tmp_path / "ledger"])
     assert (found.last_signed, found.sound, found.opened) == (TxID(4, 34), False, False)
-    assert "which was not the one before" in found.problems[0]
+    assert re.sub("[0-9a-f]{8,}", "<id>", found.problems[0]) == wording

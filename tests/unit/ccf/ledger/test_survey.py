@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shutil
 import struct
 from contextlib import suppress
@@ -41,24 +42,21 @@ def test_a_whole_ledger_reaches_what_ccf_recovered_from_it(name: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("name", "sound", "problem"),
+    ("name", "sound", "facts"),
     [
-        (
-            "committed-chunk-bits-flipped",
-            False,
-            "ledger_116-167.committed: entries since 2.115 are not what was",
-        ),
-        ("committed-chunk-truncated", False, "ledger_116-167.committed: an entry is cut off"),
-        ("middle-chunk-missing", False, "entries 43 to 115 are missing before ledger_116-167.committed"),
-        ("tail-truncated", True, "ledger_168: an entry is cut off"),
-        ("tail-zero-length", True, "ledger_168: 0 bytes long"),
+        ("committed-chunk-bits-flipped", False, "ledger_116-167.committed 2.115"),
+        ("committed-chunk-truncated", False, "ledger_116-167.committed"),
+        ("middle-chunk-missing", False, "43 115 ledger_116-167.committed"),
+        ("tail-truncated", True, "ledger_168"),
+        ("tail-zero-length", True, "ledger_168"),
     ],
 )
-def test_each_kind_of_damage_is_named(name: str, sound: bool, problem: str) -> None:
+def test_each_kind_of_damage_is_named(name: str, sound: bool, facts: str, wording) -> None:
     found = real(f"damaged/{name}")
     assert found.sound is sound
     assert len(found.problems) == 1
-    assert problem in found.problems[0]
+    assert all(fact in found.problems[0] for fact in facts.split())
+    assert found.problems[0] == wording
     assert found.committed_end == 167
 
 
@@ -156,16 +154,16 @@ def test_entries_of_any_length_are_part_of_what_is_signed(tmp_path: Path, sizes:
     assert (found.last_signed, found.problems) == (TxID(2, len(sizes) + 3), ())
 
 
-def test_zeros_after_a_power_cut_are_a_torn_tail(tmp_path: Path) -> None:
+def test_zeros_after_a_power_cut_are_a_torn_tail(tmp_path: Path, wording) -> None:
     shutil.copytree(LEDGERS / "damaged/intact/ledger", tmp_path / "ledger")
     with (tmp_path / "ledger" / "ledger_168").open("ab") as tail:
         tail.write(bytes(4096))
     found = survey([tmp_path / "ledger"])
     assert (found.last_signed, found.sound) == (TxID(2, 183), True)
-    assert "zeros" in found.problems[0]
+    assert found.problems[0] == wording
 
 
-def test_a_forged_signature_in_the_tail_is_damage(tmp_path: Path) -> None:
+def test_a_forged_signature_in_the_tail_is_damage(tmp_path: Path, wording) -> None:
     service = WrittenService(tmp_path / "ledger")
     service.create()
     service.sign()
@@ -178,10 +176,10 @@ def test_a_forged_signature_in_the_tail_is_damage(tmp_path: Path) -> None:
     service.close()
     found = survey([tmp_path / "ledger"])
     assert (found.last_signed, found.sound) == (TxID(2, 2), False)
-    assert "has not signed this" in found.problems[0]
+    assert re.sub("[0-9a-f]{8,}", "<id>", found.problems[0]) == wording
 
 
-def test_a_stranger_signs_in_vain(tmp_path: Path) -> None:
+def test_a_stranger_signs_in_vain(tmp_path: Path, wording) -> None:
     service = WrittenService(tmp_path / "ledger")
     service.create()
     service.sign()
@@ -190,7 +188,7 @@ def test_a_stranger_signs_in_vain(tmp_path: Path) -> None:
     service.close()
     found = survey([tmp_path / "ledger"])
     assert (found.last_signed, found.sound) == (TxID(2, 2), False)
-    assert "is not of this service" in found.problems[0]
+    assert re.sub("[0-9a-f]{8,}", "<id>", found.problems[0]) == wording
 
 
 def test_configurations_are_the_trusted_nodes_after_each_change(tmp_path: Path) -> None:
@@ -291,9 +289,10 @@ def test_the_older_generation_alone_is_another_ledger(recovered: tuple[list[Path
     assert not survey(ledgers[1:]).sound
 
 
-def test_a_leftover_below_the_committed_end_is_named_and_left_out(tmp_path: Path) -> None:
+def test_a_leftover_below_the_committed_end_is_named_and_left_out(tmp_path: Path, wording) -> None:
     shutil.copytree(LEDGERS / "damaged/intact/ledger", tmp_path / "ledger")
     shutil.copy(LEDGERS / "divergent/n0/ledger/ledger_53", tmp_path / "ledger" / "ledger_53")
     found = survey([tmp_path / "ledger"])
     assert (found.last_signed, found.sound) == (TxID(2, 183), True)
-    assert "ledger_53: left over" in found.problems[0]
+    assert "ledger_53" in found.problems[0]
+    assert found.problems[0] == wording

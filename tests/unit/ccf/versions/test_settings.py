@@ -61,9 +61,8 @@ def test_a_transaction_must_fit_a_message(
     assert objections == ([] if fits else [Objection.LARGER_THAN_MESSAGES])
 
 
-def test_it_says_what_to_write_instead() -> None:
+def test_it_says_what_to_write_instead(wording) -> None:
     [setting] = unsupported_settings(spec(ledger={"maxTransactionSize": "1MB"}), CCFVersion.parse("7.0.5"))
-    assert str(setting) == (
-        "spec.ledger.maxTransactionSize is known from CCF 7.0.13 on, and the image holds 7.0.5: leave it out, or use a "
-        "later image"
-    )
+    for fact in ("spec.ledger.maxTransactionSize", "7.0.13", "7.0.5"):
+        assert fact in str(setting)
+    assert str(setting) == wording

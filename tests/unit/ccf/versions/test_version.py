@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from itertools import pairwise
 
 import pytest
@@ -66,5 +67,5 @@ def test_a_build_from_source_counts_as_the_release_before_it(suffix: str) -> Non
     ],
 )
 def test_anything_else_is_no_version(text: str) -> None:
-    with pytest.raises(ValueError, match="not a version of CCF"):
+    with pytest.raises(ValueError, match=re.escape(repr(text))):
         CCFVersion.parse(text)

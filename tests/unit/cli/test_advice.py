@@ -32,6 +32,10 @@ def advised(governance: GovernanceStatus | None, kind: ActionKind = ActionKind.O
     return advise(replace(network, status=network.status.model_copy(update=asked)))
 
 
+def named(note: str) -> list[str]:
+    return [name for name in ("alice", "bob", "carol") if name in note]
+
+
 def test_members_vote_for_what_the_operator_has_proposed_about_nodes() -> None:
     network = observe(phases.degraded()).network
     waits = AwaitedProposal(id="cd" * 32, what=["remove node bank-1"], ballots=0)
@@ -43,27 +47,33 @@ def test_members_vote_for_what_the_operator_has_proposed_about_nodes() -> None:
     assert [command for command, _ in found.commands] == ["kubectl ccf vote bank cdcdcdcd yes"]
 
 
-def test_members_are_named_once_it_is_known_who_has_done_what() -> None:
+def test_members_are_named_once_it_is_known_who_has_done_what(wording) -> None:
     found = advised(KNOWN)
     assert found.who == MEMBERS
-    assert found.commands == (
-        ("kubectl ccf ack bank", "carol, once"),
-        ("kubectl ccf open bank", "bob: a vote for proposal abababab…"),
-    )
+    (ack, to_ack), (opening, to_vote) = found.commands
+    assert (ack, opening) == ("kubectl ccf ack bank", "kubectl ccf open bank")
+    assert (named(to_ack), named(to_vote)) == (["carol"], ["bob"])
+    assert "abababab" in to_vote
+    assert found.commands == wording
 
 
-def test_who_is_active_is_not_asked_to_become_so() -> None:
+def test_who_is_active_is_not_asked_to_become_so(wording) -> None:
     all_active = KNOWN.model_copy(update={"members": PEOPLE.model_copy(update={"not_active": []}), "proposals": []})
-    assert advised(all_active).commands == (("kubectl ccf open bank", "members, until it is open"),)
+    [(command, note)] = advised(all_active).commands
+    assert (command, named(note)) == ("kubectl ccf open bank", [])
+    assert note == wording
 
 
-def test_nobody_is_named_where_nothing_is_known() -> None:
-    assert [note for _, note in advised(None).commands] == ["every member, once", "members, until it is open"]
-    assert advised(None, ActionKind.SUBMIT_SHARES).commands[0][1] == "recovery members, up to the threshold"
+def test_nobody_is_named_where_nothing_is_known(wording) -> None:
+    notes = [note for _, note in (*advised(None).commands, advised(None, ActionKind.SUBMIT_SHARES).commands[0])]
+    assert [named(note) for note in notes] == [[], [], []]
+    assert notes == wording
 
 
 def test_after_a_recovery_those_are_named_whose_votes_and_shares_are_missing() -> None:
-    assert advised(KNOWN, ActionKind.ACCEPT_SERVICE).commands[0][1] == "bob: a vote for proposal abababab…"
+    note = advised(KNOWN, ActionKind.ACCEPT_SERVICE).commands[0][1]
+    assert named(note) == ["bob"]
+    assert "abababab" in note
     shares = SharesStatus(submitted=1, threshold=2, reported_by=["alice"])
     reported = KNOWN.model_copy(update={"shares": shares})
     assert advised(reported, ActionKind.SUBMIT_SHARES).commands == (("kubectl ccf submit-share bank", "bob"),)

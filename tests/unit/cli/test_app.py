@@ -66,30 +66,34 @@ def test_status_for_programs(kubectl: Stub, capsys: pytest.CaptureFixture[str], 
 
 
 @pytest.mark.parametrize(
-    ("said", "code", "do"),
+    ("said", "code", "hint"),
     [
-        (None, Exit.NOT_FOUND, "--all-namespaces"),
-        ('error: the server doesn\'t have a resource type "ccfnetworks"', Exit.CLUSTER, "install the operator's chart"),
-        ('error: context "x" does not exist', Exit.CLUSTER, "get-contexts"),
-        ("error: stat /none: no such file or directory", Exit.CLUSTER, "give a kubeconfig"),
-        ("Error from server (Forbidden): ccfnetworks is forbidden", Exit.CLUSTER, "permission"),
-        ("The connection to the server was refused", Exit.CLUSTER, "kubectl get ccf"),
+        pytest.param(None, Exit.NOT_FOUND, "--all-namespaces", id="no network"),
+        pytest.param(
+            'error: the server doesn\'t have a resource type "ccfnetworks"', Exit.CLUSTER, "--context", id="no CRD"
+        ),
+        pytest.param('error: context "x" does not exist', Exit.CLUSTER, "get-contexts", id="no context"),
+        pytest.param("error: stat /none: no such file or directory", Exit.CLUSTER, "--kubeconfig", id="no kubeconfig"),
+        pytest.param(
+            "Error from server (Forbidden): ccfnetworks is forbidden", Exit.CLUSTER, "Forbidden", id="forbidden"
+        ),
+        pytest.param("The connection to the server was refused", Exit.CLUSTER, "kubectl get ccf", id="refused"),
     ],
 )
 def test_failures_have_an_exit_code_and_say_what_to_do(
-    kubectl: Stub, capsys: pytest.CaptureFixture[str], said: str | None, code: Exit, do: str
+    kubectl: Stub, capsys: pytest.CaptureFixture[str], said: str | None, code: Exit, hint: str, wording
 ) -> None:
     if said is not None:
         kubectl.fail(said)
     assert run(["status", "bank"]) == code
     captured = capsys.readouterr()
     assert captured.out == ""
-    assert "what to do:" in captured.err
-    assert do in captured.err
+    assert hint in captured.err
+    assert captured.err == wording
     assert "error: error:" not in captured.err
 
 
-def test_wrong_command_lines(kubectl: Stub, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_wrong_command_lines(kubectl: Stub, tmp_path: Path, capsys: pytest.CaptureFixture[str], wording) -> None:
     assert run(["status"]) == Exit.USAGE
     assert run(["nonsense"]) == Exit.USAGE
     assert run(["open", "bank"]) == Exit.USAGE
@@ -97,37 +101,38 @@ def test_wrong_command_lines(kubectl: Stub, tmp_path: Path, capsys: pytest.Captu
     alice, bob = generate_member("alice"), generate_member("bob")
     (tmp_path / "cert").write_text(alice.certificate_pem)
     (tmp_path / "key").write_text(bob.key_pem)
+    capsys.readouterr()
     assert run(["open", "bank", "--cert", "cert", "--key", "key"]) == Exit.USAGE
-    assert "not the key of" in capsys.readouterr().err
+    assert capsys.readouterr().err == wording
 
 
 def test_what_is_wrong_with_a_file_is_said_with_what_it_should_be(
-    kubectl: Stub, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+    kubectl: Stub, tmp_path: Path, capsys: pytest.CaptureFixture[str], wording
 ) -> None:
     member = generate_member("alice")
     (tmp_path / "cert").write_text(member.certificate_pem)
     (tmp_path / "key").write_text(member.key_pem)
     signing = ["--cert", "cert", "--key", "key"]
-    for command, code, do in (
-        (["vote", "bank", "1", "maybe", *signing], Exit.NOT_FOUND, "say yes, no"),
-        (["propose", "bank", "missing.json", *signing], Exit.NOT_FOUND, "JSON file"),
-        (["propose", "bank", "cert", *signing], Exit.USAGE, '{"actions"'),
-        (["open", "bank", "--cert", "key", "--key", "key"], Exit.USAGE, "give the member's certificate"),
-        (["submit-share", "bank", *signing], Exit.USAGE, "--enc-key"),
-        (["finish", "bank", "missing", "--signature", "missing"], Exit.NOT_FOUND, "prepare"),
-        (["finish", "bank", "cert", "--signature", "missing"], Exit.USAGE, "prepare"),
+    for command, code in (
+        (["vote", "bank", "1", "maybe", *signing], Exit.NOT_FOUND),
+        (["propose", "bank", "missing.json", *signing], Exit.NOT_FOUND),
+        (["propose", "bank", "cert", *signing], Exit.USAGE),
+        (["open", "bank", "--cert", "key", "--key", "key"], Exit.USAGE),
+        (["submit-share", "bank", *signing], Exit.USAGE),
+        (["finish", "bank", "missing", "--signature", "missing"], Exit.NOT_FOUND),
+        (["finish", "bank", "cert", "--signature", "missing"], Exit.USAGE),
     ):
         assert run(command) == code
-        assert do in capsys.readouterr().err
+        assert capsys.readouterr().err == wording
 
 
-def test_an_empty_share_is_none(kubectl: Stub, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_an_empty_share_is_none(kubectl: Stub, tmp_path: Path, capsys: pytest.CaptureFixture[str], wording) -> None:
     member = generate_member("alice")
     (tmp_path / "cert").write_text(member.certificate_pem)
     (tmp_path / "share").touch()
     said = ["prepare", "submit-share", "bank", "--cert", "cert", "--share", "share", "--out", "submit"]
     assert run(said) == Exit.USAGE
-    assert "is empty" in capsys.readouterr().err
+    assert capsys.readouterr().err == wording
 
 
 def test_kubectls_flags_may_stand_before_the_command(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> None:
@@ -138,20 +143,22 @@ def test_kubectls_flags_may_stand_before_the_command(kubectl: Stub, capsys: pyte
 
 
 def test_without_kubectl_it_says_so(
-    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str], wording
 ) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
     monkeypatch.delenv("KUBECTL", raising=False)
     assert run(["status", "bank"]) == Exit.CLUSTER
-    assert "install kubectl" in capsys.readouterr().err
+    assert capsys.readouterr().err == wording
 
 
-def test_a_status_of_a_newer_operator_is_not_guessed_at(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_status_of_a_newer_operator_is_not_guessed_at(
+    kubectl: Stub, capsys: pytest.CaptureFixture[str], wording
+) -> None:
     raw = phases.network_object(phases.running())
     raw["status"]["phase"] = "Teleporting"
     kubectl.put("ccfnetworks", raw)
     assert run(["status", "bank"]) == Exit.CLUSTER
-    assert "install the version" in capsys.readouterr().err
+    assert capsys.readouterr().err.splitlines()[-1] == wording  # the lines before quote pydantic
 
 
 def test_members_are_not_asked_to_sign_before_there_is_anything_to_sign_for(
@@ -179,23 +186,25 @@ def test_decisions_are_printed_and_not_written(kubectl: Stub, capsys: pytest.Cap
     assert not [call for call in kubectl.calls() if "create" in call]
 
 
-def test_a_start_is_printed_in_the_form_that_is_asked_for(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_start_is_printed_in_the_form_that_is_asked_for(
+    kubectl: Stub, capsys: pytest.CaptureFixture[str], wording
+) -> None:
     world = phases.running()
     kubectl.put("ccfnetworks", phases.network_object(world))
     assert run(["recovery", "start", "bank", "--dry-run", "-o", "json"]) == Exit.DONE
     made = json.loads(capsys.readouterr().out)
     assert made["spec"] == {"network": "bank", "token": world.status.recovery_token, "action": "Start"}
     assert run(["recovery", "start", "bank"]) == Exit.DECLINED
-    assert "ends " in capsys.readouterr().out
+    assert capsys.readouterr().out == wording
     assert not [call for call in kubectl.calls() if "create" in call]
 
 
 @pytest.mark.parametrize(
-    ("answer", "code", "do"),
+    ("answer", "code"),
     [
-        ({"state": "Applied", "message": "so it is"}, Exit.DONE, ""),
-        ({"state": "Refused", "message": "too late"}, Exit.REFUSED, "decide anew"),
-        ({}, Exit.REFUSED, "do not decide again"),
+        pytest.param({"state": "Applied", "message": "so it is"}, Exit.DONE, id="applied"),
+        pytest.param({"state": "Refused", "message": "too late"}, Exit.REFUSED, id="refused"),
+        pytest.param({}, Exit.REFUSED, id="unanswered"),
     ],
 )
 def test_what_the_operator_makes_of_a_decision(
@@ -204,7 +213,7 @@ def test_what_the_operator_makes_of_a_decision(
     monkeypatch: pytest.MonkeyPatch,
     answer: dict[str, str],
     code: Exit,
-    do: str,
+    wording,
 ) -> None:
     kubectl.put("ccfnetworks", phases.network_object(phases.awaiting_approval()))
     kubectl.put("ccfrecoverydecisions", {"metadata": {"name": "bank-approve-1"}, "status": answer})
@@ -213,8 +222,8 @@ def test_what_the_operator_makes_of_a_decision(
     said = capsys.readouterr()
     told = json.loads(said.out)
     assert (told["decision"], told["state"]) == ("bank-approve-1", answer.get("state", "Unanswered"))
-    assert "You would decide: Approve" in said.err
-    assert do in said.err
+    assert "Approve" in said.err
+    assert said.err.partition("bank-approve-1")[2] == wording
 
 
 def test_history(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> None:
@@ -274,14 +283,14 @@ def test_a_report_holds_what_is_needed_and_no_secret(kubectl: Stub, tmp_path: Pa
     assert run(["report", "bank", "--out", "report.tar.gz"]) == Exit.USAGE
 
 
-def test_logs_bear_the_name_of_their_node(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> None:
+def test_logs_bear_the_name_of_their_node(kubectl: Stub, capsys: pytest.CaptureFixture[str], wording) -> None:
     kubectl.put("ccfnetworks", phases.network_object(phases.running()))
     for name in ("bank-a", "bank-b"):
         kubectl.put("pods", {"metadata": {"name": name, "uid": name}})
     assert run(["logs", "bank"]) == Exit.DONE
     assert {line.partition("  ")[0] for line in capsys.readouterr().out.splitlines()} == {"bank-a", "bank-b"}
     assert run(["logs", "bank", "--node", "bank-c"]) == Exit.NOT_FOUND
-    assert "name one of bank-a, bank-b" in capsys.readouterr().err
+    assert capsys.readouterr().err == wording
 
 
 def test_logs_of_a_network_without_pods(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> None:
@@ -290,12 +299,16 @@ def test_logs_of_a_network_without_pods(kubectl: Stub, capsys: pytest.CaptureFix
     assert "kubectl ccf status bank" in capsys.readouterr().err
 
 
-@pytest.mark.parametrize(("form", "beginning"), [("text", "Recovery attempt 1"), ("svg", "<svg "), ("json", "{")])
+@pytest.mark.parametrize("form", ["text", "svg", "json"])
 def test_the_timeline_of_the_newest_attempt(
-    kubectl: Stub, capsys: pytest.CaptureFixture[str], form: str, beginning: str
+    kubectl: Stub, capsys: pytest.CaptureFixture[str], form: str, wording
 ) -> None:
     kubectl.put("ccfnetworks", phases.network_object(phases.recovered()))
     assert run(["timeline", "bank", "-o", form]) == Exit.DONE
-    assert capsys.readouterr().out.startswith(beginning)
+    shown = capsys.readouterr().out
+    if form == "text":
+        assert shown == wording
+    else:
+        assert shown.startswith({"svg": "<svg ", "json": "{"}[form])
     assert run(["timeline", "bank", "7"]) == Exit.NOT_FOUND
-    assert "name one of 1" in capsys.readouterr().err
+    assert capsys.readouterr().err == wording

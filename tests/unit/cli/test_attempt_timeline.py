@@ -6,6 +6,7 @@ from xml.etree import ElementTree
 from ccf_operator.api.attempt_status import AttemptResult, AttemptStep, AttemptSummary, Timeline
 from ccf_operator.cli.attempt_timeline import AttemptTimeline, attempt_timeline, document, drawn, picture
 from ccf_operator.cli.terminal import plain
+from ccf_operator.domain.presentation.attempt_parts import TITLES
 from unit.cli import phases
 
 START = datetime(2026, 1, 1, tzinfo=UTC)
@@ -55,10 +56,11 @@ def test_a_part_begins_where_the_one_before_it_ended() -> None:
     }
 
 
-def test_a_day_that_members_took_does_not_hide_what_the_operator_did() -> None:
+def test_a_day_that_members_took_does_not_hide_what_the_operator_did(wording) -> None:
     found = {line.partition("  ")[0]: line for line in lines(past(DAY_OF_VOTING, 86430))}
-    assert found["Reading ledgers"].count("█") >= 3
-    assert found["Members accept the service"].endswith("24h00m (bar cut)")
+    assert found[TITLES[AttemptStep.RECOVERED]].count("█") >= 3
+    assert "24h00m" in found[TITLES[AttemptStep.ACCEPTED]]
+    assert "\n".join(found.values()) == wording
     assert max(map(len, found.values())) <= 80
 
 

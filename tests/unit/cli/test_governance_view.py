@@ -1,17 +1,14 @@
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from ccf_operator.cli.governance_view import count_active
 
 
-@pytest.mark.parametrize(
-    ("threshold", "said"),
-    [
-        (None, "2 of 3 are active"),
-        (1, "2 of 3 are active; 1 recovery share is needed"),
-        (2, "2 of 3 are active; 2 recovery shares are needed"),
-    ],
-)
-def test_how_many_members_and_shares(threshold: int | None, said: str) -> None:
-    assert count_active(2, 3, threshold) == said
+@pytest.mark.parametrize("threshold", [None, 1, 2])
+def test_how_many_members_and_shares(threshold: int | None, wording) -> None:
+    said = count_active(2, 3, threshold)
+    assert sorted(int(word) for word in re.findall(r"\d+", said)) == sorted(filter(None, [2, 3, threshold]))
+    assert said == wording

@@ -34,13 +34,14 @@ def signature(of: bytes, member: GeneratedMember = ALICE) -> bytes:
     return key.sign(of, ec.ECDSA(hashes.SHA384()))
 
 
-def test_what_is_prepared_comes_back_and_only_its_owner_can_read_it(tmp_path: Path) -> None:
+def test_what_is_prepared_comes_back_and_only_its_owner_can_read_it(tmp_path: Path, wording) -> None:
     file = tmp_path / "vote"
     to_be_signed = unsigned().save(file)
     assert load(file) == unsigned()
     assert {stat.S_IMODE(one.stat().st_mode) for one in (file, to_be_signed)} == {0o600}
-    with pytest.raises(Failure, match="exists"):
+    with pytest.raises(Failure) as refused:
         unsigned().save(file)
+    assert str(refused.value).replace(str(tmp_path), "") == wording
 
 
 def test_a_signature_of_the_tbs_file_makes_the_very_message_that_the_key_would_have_made(tmp_path: Path) -> None:

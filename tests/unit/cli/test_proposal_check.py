@@ -1,5 +1,7 @@
 from __future__ import annotations
 
+import re
+
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.cli.proposal_check import opening_problem, proposal_problem
@@ -10,29 +12,37 @@ from members import generate_operator_member
 A, B, C = (generate_operator_member(name).certificate_pem for name in "abc")
 
 
+def without_keys(text: str) -> str:
+    return re.sub("[0-9a-f]{8,}", "<key>", text)
+
+
 def expected(recovered_from: str | None = None) -> Expected:
     return Expected(A, key_fingerprint(A), recovered_from)
 
 
-def test_the_opening_of_the_offered_service_is_all_right_and_of_another_a_fork() -> None:
+def test_the_opening_of_the_offered_service_is_all_right_and_of_another_a_fork(wording) -> None:
     assert opening_problem([gov_api.transition_service_to_open(A)], expected()) == ""
-    assert "fork" in opening_problem([gov_api.transition_service_to_open(B)], expected())
-    assert "fork" in opening_problem([{"name": "transition_service_to_open", "args": None}], expected())
+    for action in (gov_api.transition_service_to_open(B), {"name": "transition_service_to_open", "args": None}):
+        problem = opening_problem([action], expected())
+        assert problem
+        assert without_keys(problem) == wording
     assert opening_problem([gov_api.trigger_snapshot()], expected()) == ""
 
 
-def test_an_opening_after_a_recovery_must_name_the_service_it_goes_on_from() -> None:
+def test_an_opening_after_a_recovery_must_name_the_service_it_goes_on_from(wording) -> None:
     after = expected(key_fingerprint(C))
     assert opening_problem([gov_api.transition_service_to_open(A, C)], after) == ""
-    assert "another service" in opening_problem([gov_api.transition_service_to_open(A, B)], after)
-    assert "another service" in opening_problem([gov_api.transition_service_to_open(A)], after)
+    for action in (gov_api.transition_service_to_open(A, B), gov_api.transition_service_to_open(A)):
+        problem = opening_problem([action], after)
+        assert problem
+        assert without_keys(problem) == wording
 
 
 def test_a_fork_is_found_behind_harmless_actions() -> None:
     assert opening_problem([gov_api.trigger_snapshot(), gov_api.transition_service_to_open(B)], expected())
 
 
-def test_a_node_that_is_not_the_operators_is_a_stranger() -> None:
+def test_a_node_that_is_not_the_operators_is_a_stranger(wording) -> None:
     known, stranger = "a" * 64, "b" * 64
 
     def problem(*actions: Action) -> str:
@@ -41,6 +51,8 @@ def test_a_node_that_is_not_the_operators_is_a_stranger() -> None:
     trusted = gov_api.transition_node_to_trusted(known, "230101000000Z")
     assert problem(trusted, gov_api.remove_node(stranger)) == ""
     found = problem(trusted, gov_api.transition_node_to_trusted(stranger, "230101000000Z"))
-    assert found == "it would let in a node that the operator does not know: bbbbbbbb…"
-    assert "does not know" in problem({"name": "transition_node_to_trusted", "args": None})
-    assert "fork" in problem(trusted, gov_api.transition_service_to_open(B))
+    assert "bbbbbbbb" in found
+    assert found == wording
+    assert problem({"name": "transition_node_to_trusted", "args": None})
+    fork = gov_api.transition_service_to_open(B)
+    assert problem(trusted, fork) == opening_problem([fork], expected())

@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any, cast
@@ -14,7 +15,9 @@ from ccf_operator.ccf.governance.gov_api import Answer, GovernanceClient
 from ccf_operator.cli import proposal_messages
 from ccf_operator.cli.consortium import ConsortiumMember
 from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.formatting import shorten
 from ccf_operator.cli.governance_view import Ballots, Governance, members_section, proposal_section, written_section
+from ccf_operator.cli.proposal_check import opening_problem
 from ccf_operator.cli.proposal_messages import Proposed
 from ccf_operator.cli.service import Check, Expected, ServiceFinding
 from ccf_operator.cli.session import Session
@@ -78,7 +81,7 @@ def test_a_fork_is_neither_proposed_nor_voted_for_but_can_be_voted_against() -> 
     ],
 )
 async def test_nobody_goes_on_with_a_service_that_the_operator_does_not_offer_now(
-    phase: AttemptPhase, reason: Reason | None
+    phase: AttemptPhase, reason: Reason | None, wording
 ) -> None:
     at = session()
     assert at.network.status.attempt is not None
@@ -89,32 +92,37 @@ async def test_nobody_goes_on_with_a_service_that_the_operator_does_not_offer_no
         lambda: proposal_messages.insist_on_the_same(at, [RIGHT]),
     ]
     for sign in signing:
-        with pytest.raises(Failure, match="not asked") as refused:
+        with pytest.raises(Failure) as refused:
             sign()
         assert code(refused) is Exit.NOT_NOW
-    with pytest.raises(Failure, match="not asked"):
+    with pytest.raises(Failure) as refused:
         await proposal_messages.insist_on_waiting_for_shares(at)
+    assert code(refused) is Exit.NOT_NOW
+    assert str(refused.value) == wording
     assert proposal_messages.vote(at, proposed(RIGHT), "b" * 64, messages.NO, "a vote against")
     assert proposal_messages.propose_actions(at, [gov_api.trigger_snapshot()])
 
 
-async def test_a_proposal_prepared_for_the_service_of_an_earlier_attempt_is_not_sent() -> None:
+async def test_a_proposal_prepared_for_the_service_of_an_earlier_attempt_is_not_sent(wording) -> None:
     prepared = await proposal_messages.supported_actions(session(), messages.proposal([RIGHT], 7))
     proposal_messages.insist_on_the_same(session(), prepared)
     later = replace(session(), expected=Expected(FORK, key_fingerprint(FORK), key_fingerprint(BEFORE)))
-    with pytest.raises(Failure, match="another service") as refused:
+    with pytest.raises(Failure) as refused:
         proposal_messages.insist_on_the_same(later, prepared)
     assert code(refused) is Exit.UNSAFE
+    assert re.sub("[0-9a-f]{8,}", "<key>", str(refused.value)) == wording
     assert not await proposal_messages.supported_actions(later, messages.ballot("b" * 64, "1234" * 16, messages.NO, 7))
 
 
-def test_a_stranger_is_not_let_in() -> None:
+def test_a_stranger_is_not_let_in(wording) -> None:
     stranger = gov_api.transition_node_to_trusted("d" * 64, "230101000000Z")
-    with pytest.raises(Failure, match="does not know") as refused:
+    with pytest.raises(Failure) as refused:
         proposal_messages.propose_actions(session(), [stranger])
+    assert str(refused.value) == wording
     assert code(refused) is Exit.UNSAFE
-    with pytest.raises(Failure, match="does not know") as refused:
+    with pytest.raises(Failure) as refused:
         proposal_messages.vote(session(), proposed(stranger), "b" * 64, messages.YES, "a vote for")
+    assert str(refused.value) == wording
     assert code(refused) is Exit.UNSAFE
     assert proposal_messages.vote(session(), proposed(stranger), "b" * 64, messages.NO, "a vote against")
 
@@ -137,15 +145,16 @@ def test_decided_proposals_take_no_votes_and_only_ones_own_are_withdrawn() -> No
     assert made.request.proposal_id == "1234" * 16
 
 
-def test_what_a_member_reads_before_signing_tells_one_proposal_from_what_it_would_do() -> None:
+def test_what_a_member_reads_before_signing_tells_one_proposal_from_what_it_would_do(wording) -> None:
     actions = [gov_api.trigger_snapshot(), gov_api.remove_node("ab" * 32)]
-    first, second, vote = proposal_messages.propose_actions(session(), actions).lines
-    assert first == "a proposal to make a snapshot"
-    assert second.startswith("in the same proposal, to remove node abababab…")
-    assert "your own vote" in vote
+    proposal = proposal_messages.propose_actions(session(), actions).lines
+    _, second, _ = proposal
+    assert "abababab" in second
+    assert proposal == wording
     what, *would = proposal_messages.vote(session(), proposed(*actions), "b" * 64, messages.NO, "a vote against").lines
-    assert what == "a vote against proposal 12341234… of member aaaaaaaa…, 1 ballot in, which would:"
-    assert would[0] == "make a snapshot"
+    assert "12341234" in what
+    assert "aaaaaaaa" in what
+    assert [what, *would] == wording
     assert len(would) == len(actions)
 
 
@@ -162,17 +171,11 @@ def test_what_follows_rests_on_the_answer() -> None:
     assert follow_up(Then.ACKNOWLEDGE, "m" * 64, None, 7) is None
 
 
-@pytest.mark.parametrize(
-    ("reply", "said"),
-    [
-        ({"proposalState": "Accepted", "ballotCount": 2}, "accepted and applied"),
-        ({"proposalState": "Open", "ballotCount": 1}, "1 ballot in: it waits"),
-        ({"proposalState": "Dropped", "ballotCount": 3}, "Dropped, 3 ballots"),
-    ],
-)
-def test_what_became_of_a_ballot(reply: dict[str, object], said: str) -> None:
-    told = outcome(messages.ballot("m" * 64, "ab" * 32, messages.YES, 7), {**reply, "proposalId": "ab" * 32})
-    assert said in told
+@pytest.mark.parametrize(("state", "ballots"), [("Accepted", 2), ("Open", 1), ("Dropped", 3)])
+def test_what_became_of_a_ballot(state: str, ballots: int, wording) -> None:
+    reply = {"proposalState": state, "ballotCount": ballots, "proposalId": "ab" * 32}
+    told = outcome(messages.ballot("m" * 64, "ab" * 32, messages.YES, 7), reply)
+    assert told == wording
     assert len(told) < 78, "a line of a terminal"
 
 
@@ -190,16 +193,14 @@ def text(what: object) -> str:
     out = plain(80)
     with out.capture() as captured:
         out.print(what)
-    return captured.get()
+    return "".join(f"{line.rstrip()}\n" for line in captured.get().splitlines())
 
 
-def test_who_has_acted_and_who_has_not() -> None:
+def test_who_has_acted_and_who_has_not(wording) -> None:
     ballots = Ballots(proposed(gov_api.remove_node("ab" * 32)), ("a" * 64,))
     shown = text(members_section(Governance(tuple(PEOPLE), 2, (ballots,))))
-    assert "2 of 3 are active; 2 recovery shares are needed" in shown
-    assert "not active yet: carol" in shown
-    assert "voted: alice  not yet: bob" in shown
-    assert "carol" not in shown.partition("voted")[2]
+    assert [shown.count(name) for name in ("bob", "carol")] == [1, 1], "carol is not active, so no vote is awaited"
+    assert shown == wording
 
 
 SHARES = SharesStatus(submitted=1, threshold=2, reported_by=["bob"])
@@ -217,35 +218,31 @@ WRITTEN = GovernanceStatus(
 )
 
 
-def test_shares_are_shown_as_reported() -> None:
+def test_shares_are_shown_as_reported(wording) -> None:
     shown = " ".join(text(members_section(Governance(tuple(PEOPLE), 2, (), SHARES))).split())
-    assert "1 of 2 are in, as members' plugins reported: bob" in shown
-    none = SharesStatus(threshold=2)
-    assert "0 of 2 are in" in text(members_section(Governance(tuple(PEOPLE), 2, (), none)))
-    assert "shares:" not in text(members_section(Governance(tuple(PEOPLE), 2)))
+    assert "bob" in shown
+    assert "alice" not in shown
+    none = text(members_section(Governance(tuple(PEOPLE), 2, (), SharesStatus(threshold=2))))
+    unknown = text(members_section(Governance(tuple(PEOPLE), 2)))
+    assert len(unknown) < len(none)
+    assert [shown, none, unknown] == wording
 
 
-def test_where_no_node_is_asked_the_operators_word_is_shown() -> None:
-    shown = " ".join(text(written_section(WRITTEN)).split())
-    for said in (
-        "2 of 3 are active; 2 recovery shares are needed",
-        "not active yet: carol",
-        "proposal abababab… do it",
-        "voted: alice not yet: bob",
-        "11 more proposals are open",
-        "1 of 2 are in",
-    ):
-        assert said in shown
+def test_where_no_node_is_asked_the_operators_word_is_shown(wording) -> None:
+    shown = text(written_section(WRITTEN))
+    for fact in ("carol", "abababab", "do it", "alice", "bob", "11"):
+        assert fact in shown
+    assert shown == wording
 
 
 def test_what_is_not_known_is_said_to_be_so() -> None:
-    assert "not known: no node answered" in text(members_section(Governance(problem="no node answered")))
+    assert "no node answered" in text(members_section(Governance(problem="no node answered")))
 
 
 def test_a_proposal_that_would_open_a_fork_is_marked() -> None:
-    ballots = Ballots(proposed(WRONG), ())
-    assert "a fork" in text(proposal_section(ballots, PEOPLE, {}, session().expected))
-    assert "a fork" not in text(proposal_section(Ballots(proposed(RIGHT), ()), PEOPLE, {}, session().expected))
+    for action, is_fork in ((WRONG, True), (RIGHT, False)):
+        shown = " ".join(text(proposal_section(Ballots(proposed(action), ()), PEOPLE, {}, session().expected)).split())
+        assert (shorten(opening_problem([WRONG], session().expected)) in shown) is is_fork
 
 
 TRUST = gov_api.transition_node_to_trusted(given.node_id("j"), "260101000000Z")
@@ -267,14 +264,14 @@ def test_a_joiner_whose_target_answers_is_trusted() -> None:
 
 
 @pytest.mark.parametrize(
-    ("fields", "why", "exit_code"),
+    ("fields", "exit_code"),
     [
-        ({"ended": given.end()}, "j has ended", Exit.UNSAFE),
-        ({"join_target": "dead"}, "j joins through dead, which has ended", Exit.UNSAFE),
-        ({"join_target": "silent"}, "j joins through silent, which does not answer", Exit.NOT_NOW),
+        pytest.param({"ended": given.end()}, Exit.UNSAFE, id="ended"),
+        pytest.param({"join_target": "dead"}, Exit.UNSAFE, id="target ended"),
+        pytest.param({"join_target": "silent"}, Exit.NOT_NOW, id="target silent"),
     ],
 )
-def test_no_joiner_is_trusted_that_would_not_hear_of_it(fields: dict[str, Any], why: str, exit_code: Exit) -> None:
+def test_no_joiner_is_trusted_that_would_not_hear_of_it(fields: dict[str, Any], exit_code: Exit, wording) -> None:
     at = session_with_joiner(**fields)
     signing: list[Callable[[], object]] = [
         lambda: proposal_messages.propose_actions(at, [TRUST]),
@@ -282,8 +279,9 @@ def test_no_joiner_is_trusted_that_would_not_hear_of_it(fields: dict[str, Any], 
         lambda: proposal_messages.insist_on_the_same(at, [TRUST]),
     ]
     for sign in signing:
-        with pytest.raises(Failure, match=why) as refused:
+        with pytest.raises(Failure) as refused:
             sign()
         assert code(refused) is exit_code
+        assert str(refused.value) == wording
     assert proposal_messages.vote(at, proposed(TRUST), "b" * 64, messages.NO, "a vote against")
     assert not proposal_messages.node_changes(at.network.status, PENDING, "260101000000Z")

@@ -15,20 +15,21 @@ def people(roles: str) -> list[ConsortiumMember]:
 
 
 @pytest.mark.parametrize(
-    ("roles", "threshold", "style", "says"),
+    ("roles", "threshold", "style", "needed"),
     [
-        ("PPP", 2, "good", "whichever one member is absent"),
-        ("PPN", 2, "warn", "if P0 or P1 is absent"),
-        ("PPp", 2, "warn", "if P0 or P1 is absent"),
-        ("Ppp", 2, "bad", "nobody could recover"),
-        ("NN", 1, "bad", "nobody could recover"),
-        ("O", 1, "warn", "if O0 is absent"),
-        ("OPP", 2, "good", "whichever"),
-        ("OP", 2, "warn", "if O0 is absent"),
-        ("PP", None, "dim", "not known"),
+        ("PPP", 2, "good", []),
+        ("PPN", 2, "warn", ["P0", "P1"]),
+        ("PPp", 2, "warn", ["P0", "P1"]),
+        ("Ppp", 2, "bad", []),
+        ("NN", 1, "bad", []),
+        ("O", 1, "warn", ["O0"]),
+        ("OPP", 2, "good", []),
+        ("OP", 2, "warn", ["O0"]),
+        ("PP", None, "dim", []),
     ],
 )
-def test_who_could_recover_today(roles: str, threshold: int | None, style: str, says: str) -> None:
+def test_who_could_recover_today(roles: str, threshold: int | None, style: str, needed: list[str], wording) -> None:
     found = recoverability(people(roles), threshold)
     assert found.style == style
-    assert says in found.words
+    assert all(name in found.words for name in needed)
+    assert found.words == wording

@@ -58,43 +58,48 @@ def test_in_mode_manual_nothing_is_missing_and_others_can_be_pinned() -> None:
     assert sum("recovery pin bank bank-ledger" in command for command in commands(made)) == 2
 
 
-def test_nothing_is_said_to_be_there_before_all_candidates_have_a_result() -> None:
+def test_nothing_is_said_to_be_there_before_all_candidates_have_a_result(wording) -> None:
     observed = observe(phases.recovering())
     attempt = observed.network.status.attempt
     assert attempt is not None
     attempt.candidates[0].result, attempt.candidates[0].tx_id = CandidateResult.RECOVERED, TxID(2, 1204)
-    assert "✓ nothing that was committed" not in rendered(observed)
-    assert "✓ nothing that was committed" in rendered(observe(phases.awaiting_members()))
+    early, complete = rendered(observed), rendered(observe(phases.awaiting_members()))
+    assert complete.count("✓") > early.count("✓")
+    assert early == wording
+    assert complete == wording
 
 
-def test_a_candidate_that_awaits_its_comparison_is_not_shown_as_whole() -> None:
+def test_a_candidate_that_awaits_its_comparison_is_not_shown_as_whole(wording) -> None:
     observed = observe(phases.recovering())
     attempt = observed.network.status.attempt
     assert attempt is not None
     waiting = attempt.candidates[0]
     waiting.stage, waiting.survey = CandidateStage.READING, survey("2.20").model_copy(update={"uncompared_bytes": 1})
     waiting.compared = StageProgress(done=2**20, total=3 * 2**20, at=at(0))
-    assert "Comparing 1.0 of 3.0 MiB" in rendered(observed)
-    assert "2.20, not compared" in rendered(observed)
+    comparing = rendered(observed)
+    assert all(fact in comparing for fact in ("1.0", "3.0", "2.20"))
+    assert comparing == wording
     waiting.compared, waiting.compared_at = None, at(1)
-    assert "ompar" not in rendered(observed)
+    assert "MiB" not in rendered(observed)
+    assert rendered(observed) == wording
 
 
 def rendered(observed: ObservedNetwork) -> str:
     out = plain(80)
     with out.capture() as captured:
         out.print(render(observed.network, plan(observed.network), observed.now))
-    return captured.get()
+    return "".join(f"{line.rstrip()}\n" for line in captured.get().splitlines())
 
 
-def test_in_peace_there_is_nothing_to_do() -> None:
+def test_in_peace_there_is_nothing_to_do(wording) -> None:
     for name in ("running", "degraded", "awaiting open"):
         made = plan(observe(WORLDS[name]()).network)
-        assert (made.now.startswith("Nothing"), made.choices) == (True, ())
+        assert made.choices == ()
+        assert made.now == wording
 
 
-def test_silence_proves_nothing() -> None:
-    assert "silence proves nothing" in plan(observe(phases.suspected()).network).now
+def test_silence_proves_nothing(wording) -> None:
+    assert plan(observe(phases.suspected()).network).now == wording
 
 
 def test_after_an_abort_one_can_resume_and_where_volumes_were_found_adopt_or_disown() -> None:
@@ -116,20 +121,20 @@ def test_of_several_services_one_is_named() -> None:
     ]
 
 
-def test_while_volumes_are_read_one_is_told_to_wait() -> None:
+def test_while_volumes_are_read_one_is_told_to_wait(wording) -> None:
     world = phases.volumes_being_read()
     observed = observe(world)
     made = plan(observed.network)
     assert made.choices == ()
-    assert "Wait until all is read (1 of 3 volumes so far)" in made.now
+    assert made.now == wording
     for made_by in (decisions.adopt_decision, lambda network, *_: decisions.ignore_decision(network, None)):
         with pytest.raises(Failure) as raised:
             made_by(observed.network, None, None)
         assert raised.value.code is Exit.NOT_NOW
-        assert raised.value.do.startswith("Wait")
+        assert raised.value.do == wording
     advice = advise(observed.network)
     assert (advice.who, advice.commands) == (NOBODY, ())
-    assert advice.what.startswith("Wait")
+    assert advice.what == wording
 
 
 def test_a_recovery_that_was_started_can_be_called_off_until_nodes_are_ended() -> None:
@@ -164,7 +169,8 @@ def test_it_is_shown_whose_word_an_attempt_began_by() -> None:
     out = plain(80)
     with out.capture() as captured:
         out.print(screen(observed.network, observed.node_answers, observed.now))
-    assert "started by decision-0: drill of March" in captured.get()
+    assert "decision-0" in captured.get()
+    assert "drill of March" in " ".join(captured.get().split())
 
 
 def test_where_two_services_have_come_up_both_ways_are_shown_and_can_be_decided() -> None:

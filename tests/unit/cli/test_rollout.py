@@ -41,21 +41,23 @@ def test_there_must_be_something_to_go_back_to(found: RolloutStatus | None) -> N
         abort_patch(network(found))
 
 
-def test_to_abort_twice_does_not_name_again_what_was_aborted() -> None:
+def test_to_abort_twice_does_not_name_again_what_was_aborted(wording) -> None:
     back = rollout(previous=NEW, to=OLD, rollback=True, phase="StartingNode")
-    with pytest.raises(Failure, match="goes back already"):
+    with pytest.raises(Failure) as refused:
         abort_patch(network(back))
+    assert str(refused.value) == wording
     back.failure = RolloutFailure(message="its nodes do not join", revision="digest")
     assert abort_patch(network(back))["spec"]["image"] == "ccf:8"
 
 
-def test_to_abort_names_the_storage_class_of_before_once() -> None:
+def test_to_abort_names_the_storage_class_of_before_once(wording) -> None:
     moving = rollout(to=OLD, from_storage_class="old")
     assert abort_patch(network(moving, storage={"storageClassName": "typo"})) == {
         "spec": {"storage": {"storageClassName": "old"}, "rollout": {"paused": False}}
     }
-    with pytest.raises(Failure, match="goes back already, to storage class old"):
+    with pytest.raises(Failure) as refused:
         abort_patch(network(moving, storage={"storageClassName": "old"}))
+    assert str(refused.value) == wording
 
 
 def test_there_is_no_way_back_to_an_older_major_version_once_the_newer_has_joined() -> None:
@@ -65,7 +67,7 @@ def test_there_is_no_way_back_to_an_older_major_version_once_the_newer_has_joine
         versions = LedgerVersions(oldest="6.0.28", newest=newest, running="6.0.28", running_since=0)
         service = observed.status.service.model_copy(update={"versions": versions})
         known = replace(observed, status=observed.status.model_copy(update={"images": images, "service": service}))
-        with pytest.raises(Failure, match=r"CCF 7\.0\.22 have joined") if is_refused else nullcontext():
+        with pytest.raises(Failure, match=r"7\.0\.22") if is_refused else nullcontext():
             abort_patch(known)
 
 
@@ -73,26 +75,26 @@ def test_each_resumption_is_another() -> None:
     assert resume_patch(at(1)) != resume_patch(at(2))
 
 
-def test_nodes_to_replace_are_added_and_those_that_are_gone_forgotten() -> None:
+def test_nodes_to_replace_are_added_and_those_that_are_gone_forgotten(wording) -> None:
     observed = network()
     first, second, *_ = [record.name for record in observed.status.nodes]
     before = replace(observed, spec={"rollout": {"replace": ["bank-gone", first]}})
     assert replace_patch(before, second) == {"spec": {"rollout": {"replace": [first, second]}}}
-    with pytest.raises(Failure, match="no node"):
+    with pytest.raises(Failure) as refused:
         replace_patch(observed, "bank-gone")
+    assert str(refused.value) == wording
 
 
-def test_how_far_it_is_fits_on_a_few_lines() -> None:
-    assert describe(rollout(message="they crash")) == [
-        "Stopped: 1 of 3 nodes are as the spec wants them",
-        "from ccf:7 to ccf:8",
-        "they crash",
-    ]
+def test_how_far_it_is_fits_on_a_few_lines(wording) -> None:
+    lines = describe(rollout(message="they crash"))
+    assert all(fact in " ".join(lines) for fact in ("Stopped", "1", "3", "ccf:7", "ccf:8", "they crash"))
+    assert len(lines) == 3
+    assert lines == wording
     assert len(describe(None)) == 1
 
 
 def test_the_machines_that_are_drained_are_named() -> None:
-    assert "for machines that are drained: m1, m2" in describe(rollout(drained_machines=["m1", "m2"]))
+    assert "m1, m2" in " ".join(describe(rollout(drained_machines=["m1", "m2"])))
 
 
 def test_to_abort_takes_back_all_that_nodes_are_replaced_for_and_leaves_the_rest() -> None:

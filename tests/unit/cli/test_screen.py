@@ -9,6 +9,7 @@ from rich.cells import cell_len
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.status import Condition, NetworkStatus, Phase
 from ccf_operator.api.volume_status import LedgerCheck, UnusedClaims
+from ccf_operator.cli.advice import MEMBERS, ON_CALL
 from ccf_operator.cli.formatting import shorten
 from ccf_operator.cli.output import Fitted
 from ccf_operator.cli.screen import screen
@@ -22,7 +23,7 @@ def shown(observed: ObservedNetwork, width: int = 80, *flags: str) -> str:
     out = plain(width)
     with out.capture() as captured:
         out.print(screen(observed.network, observed.node_answers, observed.now, flags), crop=False)
-    return captured.get()
+    return "".join(f"{line.rstrip()}\n" for line in captured.get().splitlines())
 
 
 @pytest.mark.parametrize("width", [80, 160])
@@ -47,6 +48,11 @@ def test_phase_reason_message_and_node_names_are_whole(name: str) -> None:
         assert volume.name in words
 
 
+@pytest.mark.parametrize("name", WORLDS)
+def test_the_screen_of_each_phase(name: str, wording) -> None:
+    assert shown(observe(WORLDS[name]()), 120) == wording
+
+
 def test_names_that_do_not_fit_lose_the_networks_name_alike() -> None:
     observed = observe(phases.awaiting_members())
     long = "payments-settlement-production-eu-west-1"
@@ -63,29 +69,32 @@ def test_names_that_do_not_fit_lose_the_networks_name_alike() -> None:
     assert "…-0f1e2" not in wide
 
 
-def test_claims_that_nobody_uses_are_shown_with_the_command_that_removes_them() -> None:
+def test_claims_that_nobody_uses_are_shown_with_the_command_that_removes_them(wording) -> None:
     observed = observe(phases.running())
-    assert "nobody uses:" not in shown(observed, 160)
+    before = shown(observed, 160)
     observed.network.status.unused_claims = UnusedClaims(names=["v-j", "v-k"], command="kubectl delete pvc v-j v-k")
-    assert "nobody uses: v-j, v-k; to remove: kubectl delete pvc v-j v-k" in " ".join(shown(observed, 160).split())
+    added = [line for line in shown(observed, 160).splitlines() if line not in before.splitlines()]
+    assert "v-j, v-k" in " ".join(added)
+    assert "kubectl delete pvc v-j v-k" in " ".join(added)
+    assert added == wording
 
 
-def test_what_scrubbing_has_found_stands_beside_each_volume() -> None:
+def test_what_scrubbing_has_found_stands_beside_each_volume(wording) -> None:
     observed = observe(phases.degraded())
     one, other, *_ = observed.network.status.volumes
     known = {"at": observed.now, "generation": 0, "free_bytes": 60, "size_bytes": 80}
     one.check = LedgerCheck(**known, up_to=TxID(2, 480), newest_snapshot=400, unproven_snapshots=[500, 90])
     other.check = LedgerCheck(**known, up_to=TxID(2, 480), damage="ledger_1-42.committed: torn")
     text = shown(observed, 160)
-    assert re.search(rf"{one.name} .* 2\.480 +400 \(unproven: 500, 90\) +75 %", text)
-    assert re.search(rf"{other.name} .* damaged +– +75 %", text)
+    assert re.search(rf"{one.name} .* 2\.480 +400 .*500, 90.* 75 %", text)
+    assert re.search(rf"{other.name} .* – +75 %", text)
+    assert not re.search(rf"{other.name} .* 2\.480", text)
+    assert text == wording
 
 
 def test_an_ended_node_is_shown_as_long_as_it_is_counted_on() -> None:
-    assert "ended (137)" in shown(observe(phases.degraded()))
-    recovering = shown(observe(phases.awaiting_members()))
-    assert "ended (137)" not in recovering
-    assert "5 earlier nodes have ended" in recovering
+    assert "(137)" in shown(observe(phases.degraded()))
+    assert "(137)" not in shown(observe(phases.awaiting_members()))
 
 
 def test_steps_are_not_broken_apart() -> None:
@@ -102,18 +111,17 @@ def test_on_call_is_given_the_word_to_say_of_each_silent_machine() -> None:
     assert len(silent) == 2
     for machine in silent:
         taint = "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"
-        assert f"kubectl taint node {machine} {taint} --context prod  only if {machine} is off for good" in text
+        assert f"kubectl taint node {machine} {taint} --context prod" in text
     assert text.count("kubectl taint") == 2
 
 
-def test_nobody_is_given_a_word_to_say_of_machines_that_are_ready_and_run_their_nodes() -> None:
+def test_nobody_is_given_a_word_to_say_of_machines_that_are_ready_and_run_their_nodes(wording) -> None:
     text = shown(observe(phases.not_answering()), 160)
     assert "kubectl taint" not in text
-    assert "runs and does not answer at" in text
-    assert "look at the network between the operator and the nodes first" in text.replace("Look", "look")
+    assert text == wording
 
 
-def test_a_screen_that_is_too_low_says_that_there_is_more() -> None:
+def test_a_screen_that_is_too_low_says_that_there_is_more(wording) -> None:
     observed = observe(phases.awaiting_members())
     whole = shown(observed).rstrip().splitlines()
     low = plain(80)
@@ -123,17 +131,17 @@ def test_a_screen_that_is_too_low_says_that_there_is_more() -> None:
     lines = captured.get().rstrip().splitlines()
     assert [line.rstrip() for line in lines[:11]] == [line.rstrip() for line in whole[:11]]
     assert len(lines) == 12
-    assert re.search(r"\d+ more lines", lines[-1])
+    assert re.search(r"\d+", lines[-1])
+    assert lines[-1] == wording
 
 
 def test_volumes_that_were_found_are_told_of_once() -> None:
     observed = observe(phases.volumes_found())
     found = observed.network.status.orphaned_volumes
     assert found is not None
-    head, _, rest = shown(observed, 400).partition("Next")
-    assert "no new service is started over ledgers that may hold committed transactions\n" in head
+    text = shown(observed, 400)
     for volume in found.volumes:
-        assert shorten(volume.shows) in rest
+        assert text.count(shorten(volume.shows)) == sum(other.shows == volume.shows for other in found.volumes)
 
 
 def test_what_an_attempt_waits_for_is_told_once_whatever_is_in_the_way() -> None:
@@ -177,21 +185,27 @@ def test_the_primary_commits_and_lags_are_the_nodes_own_words() -> None:
     assert text.count(f"{commit}  0") == 3
 
 
-def test_a_node_that_is_silent_is_said_to_be() -> None:
-    lines = [line.split() for line in shown(observe(phases.suspected())).splitlines()]
-    assert sum(line[2:4] == ["no", "answer"] for line in lines) == 2
+def test_a_node_that_is_silent_is_said_to_be(wording) -> None:
+    observed = observe(phases.suspected())
+    commit = next(str(answers.commit) for answers in observed.node_answers.values() if answers.reached)
+    lines = shown(observed, 160).splitlines()
+    rows = [
+        [line for line in lines if line.split()[:1] == [record.name]][-1] for record in observed.network.status.nodes
+    ]
+    assert sum(commit not in row for row in rows) == 2
+    assert rows == wording
 
 
-def test_without_asking_nodes_there_are_no_commits_but_all_that_the_operator_knows() -> None:
+def test_without_asking_nodes_there_are_no_commits_but_all_that_the_operator_knows(wording) -> None:
     observed = observe(phases.running())
     text = shown(ObservedNetwork(observed.network, {}, observed.now))
-    assert text.count("serving") == 3
-    assert "primary" not in text
+    assert str(next(iter(observed.node_answers.values())).commit) + "  0" not in text
+    assert text == wording
 
 
 def test_members_are_told_the_command_with_the_flags_that_find_the_network() -> None:
     text = shown(observe(phases.awaiting_members()), 160, "--namespace", "consortium")
-    assert "the members" in text
+    assert MEMBERS in text
     assert "kubectl ccf open bank --namespace consortium" in text
 
 
@@ -203,9 +217,8 @@ def test_commands_are_whole_however_long_the_flags_are() -> None:
 
 def test_on_call_is_told_how_to_go_on_where_approval_is_awaited() -> None:
     text = shown(observe(phases.awaiting_approval()))
-    assert "whoever is on call" in text
+    assert ON_CALL in text
     assert "kubectl ccf recovery plan bank" in text
-    assert "may be missing" in text
 
 
 def test_candidates_show_txids_and_the_winner() -> None:
@@ -225,16 +238,16 @@ def test_history_says_how_long_it_took_and_how_it_ended() -> None:
     assert re.search(r"1\s+Succeeded\s+2\.\d+\s+\d+", text)
 
 
-def test_a_pod_that_nobody_of_ours_made_stands_out() -> None:
+def test_a_pod_that_nobody_of_ours_made_stands_out(wording) -> None:
     text = shown(observe(phases.running(), "bank-fork"))
-    assert re.search(r"bank-fork.*not the operator's", " ".join(text.split()))
-    assert "bank-fork: find out who made it; members sign nothing for it" in text
+    assert text.count("bank-fork") >= 2, "in the table, and with advice"
+    assert text == wording
 
 
 @pytest.mark.parametrize("status", ["True", "False", "Unknown"])
-def test_how_the_operators_own_member_stands_is_shown_where_there_is_one(status: str) -> None:
+def test_how_the_operators_own_member_stands_is_shown_where_there_is_one(status: str, wording) -> None:
     observed = observe(phases.running())
-    assert "operator's member" not in shown(observed)
+    before = shown(observed)
     said = Condition(
         type="OperatorMemberUsable",
         status=status,
@@ -244,4 +257,6 @@ def test_how_the_operators_own_member_stands_is_shown_where_there_is_one(status:
     )
     of = observed.network.status.model_copy(update={"conditions": [*observed.network.status.conditions, said]})
     text = shown(ObservedNetwork(replace(observed.network, status=of), {}, observed.now))
-    assert "operator's member: Secret bank-operator does not exist" in text
+    [added] = [line for line in text.splitlines() if said.message in line]
+    assert added not in before
+    assert added == wording

@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 
 import pytest
@@ -55,13 +56,14 @@ def forged(observed: ObservedNetwork, **network: object) -> NodeAnswers:
     return replace(answers, network=replace(answers.network, **network))  # type: ignore[arg-type]
 
 
-def test_another_service_on_the_right_node_is_a_fork() -> None:
+def test_another_service_on_the_right_node_is_a_fork(wording) -> None:
     observed = observe(phases.awaiting_members())
     node = winner_of(observed)
     found = bad(observed, node, **{node: forged(observed, service_key="f" * 64)})
-    assert found == [
-        f"its service is another one: key ffffffff…, the operator's has {digest(f'service of {node}')[:8]}…"
-    ]
+    [said] = found
+    assert "ffffffff" in said
+    assert digest(f"service of {node}")[:8] in said
+    assert said == wording
 
 
 @pytest.mark.parametrize("changed", [{"recovery_count": 7}, {"create_tx_id": None}])
@@ -72,12 +74,12 @@ def test_another_recovery_than_the_chosen_one_is_refused(changed: dict[str, obje
 
 
 @pytest.mark.parametrize("key", [None, "e" * 64])
-def test_a_service_that_goes_on_from_another_one_is_refused(key: str | None) -> None:
+def test_a_service_that_goes_on_from_another_one_is_refused(key: str | None, wording) -> None:
     observed = observe(phases.awaiting_members())
     node = winner_of(observed)
     answers = replace(observed.node_answers[node], previous_identity_key=key)
     [found] = bad(observed, node, **{node: answers})
-    assert "goes on from another service" in found
+    assert found == wording
 
 
 def test_another_node_behind_the_winners_name_is_refused() -> None:
@@ -106,57 +108,63 @@ def test_unknown_nodes_in_the_offered_service_are_refused() -> None:
     assert "cccccccc" in found
 
 
-def test_a_pod_that_nobody_of_ours_made_is_refused_and_doubted_when_it_stands_beside() -> None:
+def test_a_pod_that_nobody_of_ours_made_is_refused_and_doubted_when_it_stands_beside(wording) -> None:
     observed = observe(phases.awaiting_members(), "bank-fork")
     node = winner_of(observed)
     fork = replace(forged(observed, service_key="f" * 64), node_id="b" * 64)
     found = bad(observed, "bank-fork", **{"bank-fork": fork})
-    assert "bank-fork is not a node that the operator made" in found
+    assert any("bank-fork" in one for one in found)
+    assert found == wording
     beside = check(
         observed.network, expected_service(observed.network), node, {**observed.node_answers, "bank-fork": fork}
     )
-    assert doubts(beside) == ["a fork is offered besides: pod bank-fork, service ffffffff…; not the operator's"]
+    [doubt] = doubts(beside)
+    assert "bank-fork" in doubt
+    assert "ffffffff" in doubt
+    assert doubt == wording
     assert not [one for one in beside if one.finding is ServiceFinding.BAD]
 
 
-def test_members_are_not_asked_while_losers_may_run() -> None:
+def test_members_are_not_asked_while_losers_may_run(wording) -> None:
     observed = observe(phases.awaiting_members())
     assert observed.network.status.attempt is not None
     observed.network.status.attempt.timeline.losers_gone_at = None
     [found] = bad(observed, winner_of(observed))
-    assert "two forks" in found
+    assert found == wording
 
 
-def test_a_node_whose_key_the_operator_does_not_know_yet_is_not_believed() -> None:
+def test_a_node_whose_key_the_operator_does_not_know_yet_is_not_believed(wording) -> None:
     observed = observe(phases.awaiting_members())
     node = winner_of(observed)
     record = observed.network.status.node(node)
     assert record is not None
     record.node_id = None
     found = bad(observed, node)
-    assert f"the operator does not know {node}'s key yet" in found
+    assert any(node in one for one in found)
+    assert found == wording
 
 
-def test_a_pod_put_in_the_place_of_the_operators_is_refused() -> None:
+def test_a_pod_put_in_the_place_of_the_operators_is_refused(wording) -> None:
     observed = observe(phases.awaiting_members())
     node = winner_of(observed)
     pods = {**observed.network.pods, node: replace(observed.network.pods[node], uid="another")}
     found = bad(ObservedNetwork(replace(observed.network, pods=pods), observed.node_answers, observed.now), node)
-    assert f"{node} is not a node that the operator made" in found
+    assert any(node in one for one in found)
+    assert found == wording
 
 
 @pytest.mark.parametrize("lie", ["9.99999", "2.1", "nonsense"])
-def test_a_status_that_claims_another_txid_than_its_service_was_made_of_is_refused(lie: str) -> None:
+def test_a_status_that_claims_another_txid_than_its_service_was_made_of_is_refused(lie: str, wording) -> None:
     observed = observe(phases.awaiting_members())
     attempt = observed.network.status.attempt
     assert attempt is not None
     assert attempt.winner is not None
     attempt.winner = Winner.model_validate({**attempt.winner.model_dump(), "tx_id": lie})
     [found] = bad(observed, winner_of(observed))
-    assert "contradicts itself" in found
+    assert found == wording
 
 
-def test_a_status_that_names_a_fork_as_the_winner_is_unmasked_by_what_the_member_knows() -> None:
+def test_a_status_that_names_a_fork_as_the_winner_is_unmasked_by_what_the_member_knows(wording) -> None:
     """Whoever can write the status can offer a ledger of another service; not one of the member's own."""
     observed = observe(phases.awaiting_members())
     node, mine, others = winner_of(observed), generate_operator_member("mine"), generate_operator_member("others")
@@ -172,10 +180,10 @@ def test_a_status_that_names_a_fork_as_the_winner_is_unmasked_by_what_the_member
 
     assert against(mine.certificate_pem) == []
     [found] = against(others.certificate_pem)
-    assert "your own file has another service" in found
+    assert re.sub("[0-9a-f]{8,}", "<key>", found) == wording
 
 
-def test_members_are_shown_what_a_person_has_approved_to_be_missing() -> None:
+def test_members_are_shown_what_a_person_has_approved_to_be_missing(wording) -> None:
     world = phases.awaiting_approval()
     assert world.status.attempt is not None
     loss = world.status.attempt.possible_loss
@@ -185,4 +193,5 @@ def test_members_are_shown_what_a_person_has_approved_to_be_missing() -> None:
     node = winner_of(observed)
     found = doubts(check(observed.network, expected_service(observed.network), node, observed.node_answers))
     assert loss
-    assert found == [f"a person approved what may be missing: {one}" for one in loss]
+    assert all(one in said for one, said in zip(loss, found, strict=True))
+    assert found == wording

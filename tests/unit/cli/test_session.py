@@ -17,15 +17,15 @@ SERVICE = generate_operator_member("service").certificate_pem
 
 
 @pytest.mark.parametrize(
-    ("status", "code", "exit_code", "said"),
+    ("status", "code", "exit_code"),
     [
-        (504, "ForwardingTimeout", Exit.UNREACHABLE, "may have done it all the same"),
-        (504, "InternalError", Exit.UNREACHABLE, "may have done it all the same"),
-        (403, "AuthorizationFailed", Exit.REFUSED, "CCF refused"),
+        (504, "ForwardingTimeout", Exit.UNREACHABLE),
+        (504, "InternalError", Exit.UNREACHABLE),
+        (403, "AuthorizationFailed", Exit.REFUSED),
     ],
 )
 async def test_a_message_that_may_have_been_carried_out_was_not_refused(
-    status: int, code: str, exit_code: Exit, said: str
+    status: int, code: str, exit_code: Exit, wording
 ) -> None:
     answer = httpx.Response(status, json={"error": {"code": code, "message": "no response was received"}})
     client = GovernanceClient("node:8080", SERVICE, transport=httpx.MockTransport(lambda _: answer))
@@ -34,4 +34,4 @@ async def test_a_message_that_may_have_been_carried_out_was_not_refused(
     with pytest.raises(Failure) as failed:
         await session.send(Message("/gov/members/proposals/1/ballots/2:submit", b""))
     assert failed.value.code is exit_code
-    assert said in str(failed.value)
+    assert str(failed.value) == wording

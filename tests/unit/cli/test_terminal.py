@@ -52,7 +52,9 @@ def test_colours_are_read_on_light_and_dark_alike(style: str, background: tuple[
     assert (light + 0.05) / (dark + 0.05) >= 3.5
 
 
-def test_nothing_is_hidden_of_an_action_that_is_too_long_to_show() -> None:
-    assert describe_action({"name": "odd", "args": {"a": "z" * 1000}}, {}).endswith("… and 709 characters more")
+def test_nothing_is_hidden_of_an_action_that_is_too_long_to_show(wording) -> None:
+    said = describe_action({"name": "odd", "args": {"a": "z" * 1000}}, {})
+    assert "709" in said, "how many characters are left out"
+    assert said.rpartition("zz")[2] == wording
     assert describe_action({"name": "odd", "args": {"a": "b"}}, {}) == 'odd {"a": "b"}'
     assert plain().color_system is None

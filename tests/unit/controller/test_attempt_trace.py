@@ -10,8 +10,9 @@ from typing import Any
 import pytest
 from structlog.testing import capture_logs
 
-from ccf_operator.api.attempt_status import AttemptResult, AttemptSummary, Timeline
+from ccf_operator.api.attempt_status import AttemptResult, AttemptStep, AttemptSummary, Timeline
 from ccf_operator.controller.attempt_trace import trace_attempt
+from ccf_operator.domain.presentation.attempt_parts import TITLES
 from ccf_operator.model import logs, tracing
 from ccf_operator.model.cancellation import cancel_and_wait
 from collector import Collector, collecting
@@ -37,12 +38,13 @@ def test_a_recovery_is_a_trace_with_a_span_for_each_part(collector: Collector) -
     provider.shutdown()
     [trace] = [span.trace_id.hex() for span in collector.spans if span.name == "recovery"]
     assert [(line["attempt"], line["trace_id"]) for line in lines] == [(3, trace)]
-    assert collector.parts_of("recovery") == [["Fencing volumes", "Reading ledgers"]]
+    fencing, reading = TITLES[AttemptStep.FENCED], TITLES[AttemptStep.RECOVERED]
+    assert collector.parts_of("recovery") == [[fencing, reading]]
     took = {span.name: (span.end_time_unix_nano - span.start_time_unix_nano) / 1e9 for span in collector.spans}
-    assert {name: took[name] for name in ("recovery", "Fencing volumes", "Reading ledgers")} == {
+    assert {name: took[name] for name in ("recovery", fencing, reading)} == {
         "recovery": 7,
-        "Fencing volumes": 2,
-        "Reading ledgers": 5,
+        fencing: 2,
+        reading: 5,
     }
 
 

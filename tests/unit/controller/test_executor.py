@@ -147,7 +147,7 @@ async def test_a_node_that_an_earlier_operator_has_planned_is_made_from_the_spec
 
 
 @pytest.mark.parametrize("changed", [{"consensus": {"electionTimeout": "9s"}}, {"pods": {"runAsUser": 2000}}])
-async def test_no_pod_is_made_beside_a_config_map_of_another_spec(changed: dict[str, Any]) -> None:
+async def test_no_pod_is_made_beside_a_config_map_of_another_spec(changed: dict[str, Any], wording) -> None:
     server, of = ApiServer(refuses={"pods"}), planned(Command.JOIN)
     [record] = of.status.nodes
     await create(server, of, of.spec)
@@ -155,12 +155,12 @@ async def test_no_pod_is_made_beside_a_config_map_of_another_spec(changed: dict[
 
     [failure] = await create(server, of, spec(**changed))
 
-    assert "planned" in failure.why
+    assert failure.why == wording
     assert server.find("pods", record.name) is None
 
 
 @pytest.mark.parametrize("left", ["configmaps", "pods"])
-async def test_what_was_made_for_another_node_of_the_name_is_neither_taken_nor_touched(left: str) -> None:
+async def test_what_was_made_for_another_node_of_the_name_is_neither_taken_nor_touched(left: str, wording) -> None:
     """A status that was put back may plan a name once more."""
     server, of = ApiServer(), planned(Command.JOIN)
     [record] = of.status.nodes
@@ -171,7 +171,7 @@ async def test_what_was_made_for_another_node_of_the_name_is_neither_taken_nor_t
 
     [failure] = await create(server, of, of.spec)
 
-    assert "made of something else" in failure.why
+    assert failure.why == wording
     assert server.find(left, record.name) == there
     assert left == "pods" or server.find("pods", record.name) is None
 
@@ -188,7 +188,7 @@ async def test_a_node_whose_name_a_config_map_of_another_bears_makes_way_for_one
 
 @pytest.mark.parametrize("command", [Command.JOIN, Command.START])
 @pytest.mark.parametrize("left", ["configmaps", "pods"])
-async def test_no_node_is_made_of_what_two_operators_have_rendered(left: str, command: Command) -> None:
+async def test_no_node_is_made_of_what_two_operators_have_rendered(left: str, command: Command, wording) -> None:
     """An upgraded operator may render the same record otherwise: here it is told another name of the cluster's DNS."""
     server, of = ApiServer(), planned(command)
     [record] = of.status.nodes
@@ -201,7 +201,7 @@ async def test_no_node_is_made_of_what_two_operators_have_rendered(left: str, co
 
     [failure] = await upgraded.execute((CreateNode(record.name),), {}, observed, of.status)
 
-    assert "made of something else" in failure.why
+    assert failure.why == wording
     assert len(server.objects) == 1
     after = context(of.status, pods=pods, refusals=upgraded.refusals, spec=of.spec)
     assert has_outdated_spec(after, after.status.nodes[0]), "one of another name takes its place"

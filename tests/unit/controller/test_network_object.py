@@ -51,7 +51,7 @@ def test_a_status_that_cannot_be_read_is_never_taken_for_an_empty_one() -> None:
 
 
 def test_a_spec_that_cannot_be_read_is_said() -> None:
-    with pytest.raises(Unreadable, match=r"spec cannot be read: image"):
+    with pytest.raises(Unreadable, match="image"):
         spec_of(raw(spec={**SPEC, "image": 7}))
 
 

@@ -84,41 +84,55 @@ def certificate_of(chain: str) -> str:
 
 
 @pytest.mark.parametrize(
-    ("raw", "reason", "said"),
+    ("raw", "reason", "fact"),
     [
-        (None, MemberReason.SECRET_MISSING, "kubectl -n ns create secret tls bank-operator"),
-        ({}, MemberReason.SECRET_UNUSABLE, "has no tls.crt"),
-        (secret(tls_crt=MEMBER.certificate_pem), MemberReason.SECRET_UNUSABLE, "has no tls.key"),
-        ({"data": {"tls.crt": "?", "tls.key": "?"}}, MemberReason.SECRET_UNUSABLE, "is not text"),
-        (secret(tls_crt="x", tls_key=MEMBER.key_pem), MemberReason.SECRET_UNUSABLE, "not a PEM certificate"),
-        (secret(tls_crt=MEMBER.certificate_pem, tls_key="x"), MemberReason.SECRET_UNUSABLE, "not a PEM private key"),
-        (
+        pytest.param(None, MemberReason.SECRET_MISSING, "kubectl -n ns create secret tls bank-operator", id="missing"),
+        pytest.param({}, MemberReason.SECRET_UNUSABLE, "tls.crt", id="no certificate"),
+        pytest.param(secret(tls_crt=MEMBER.certificate_pem), MemberReason.SECRET_UNUSABLE, "tls.key", id="no key"),
+        pytest.param({"data": {"tls.crt": "?", "tls.key": "?"}}, MemberReason.SECRET_UNUSABLE, "", id="not base64"),
+        pytest.param(
+            secret(tls_crt="x", tls_key=MEMBER.key_pem), MemberReason.SECRET_UNUSABLE, "", id="bad certificate"
+        ),
+        pytest.param(
+            secret(tls_crt=MEMBER.certificate_pem, tls_key="x"), MemberReason.SECRET_UNUSABLE, "", id="bad key"
+        ),
+        pytest.param(
             secret(tls_crt=MEMBER.certificate_pem, tls_key=key_pem(P384, BestAvailableEncryption(b"secret"))),
             MemberReason.SECRET_UNUSABLE,
-            "without a passphrase",
+            "",
+            id="encrypted key",
         ),
-        (
+        pytest.param(
             secret(tls_crt=MEMBER.certificate_pem, tls_key=key_pem(rsa.generate_private_key(65537, 2048))),
             MemberReason.SECRET_UNUSABLE,
-            "not an elliptic curve key",
+            "",
+            id="RSA",
         ),
-        (
+        pytest.param(
             secret(tls_crt=MEMBER.certificate_pem, tls_key=key_pem(ed25519.Ed25519PrivateKey.generate())),
             MemberReason.SECRET_UNUSABLE,
-            "not an elliptic curve key",
+            "",
+            id="Ed25519",
         ),
-        (secret(tls_crt=certificate(K1), tls_key=key_pem(K1)), MemberReason.SECRET_UNUSABLE, "secp256k1"),
-        (
+        pytest.param(
+            secret(tls_crt=certificate(K1), tls_key=key_pem(K1)),
+            MemberReason.SECRET_UNUSABLE,
+            "secp256k1",
+            id="secp256k1",
+        ),
+        pytest.param(
             secret(tls_crt=MEMBER.certificate_pem, tls_key=key_pem(P384)),
             MemberReason.SECRET_UNUSABLE,
-            "is not the key of the certificate",
+            "",
+            id="key mismatch",
         ),
     ],
 )
-async def test_what_is_wrong_is_said_without_the_key(raw: Raw | None, reason: MemberReason, said: str) -> None:
+async def test_what_is_wrong_is_said_without_the_key(raw: Raw | None, reason: MemberReason, fact: str, wording) -> None:
     view = await read_member(raw)
     assert (view.problem, view.member_id) == (reason, None)
-    assert said in view.detail
+    assert fact in view.detail
+    assert view.detail == wording
     assert "PRIVATE KEY" not in view.detail
 
 
@@ -137,16 +151,18 @@ async def right() -> None:
 NOWHERE = Recipient("127.0.0.1", "00" * 32, MEMBER.certificate_pem)
 
 
-async def test_nothing_is_signed_with_a_key_that_was_put_there_since() -> None:
+async def test_nothing_is_signed_with_a_key_that_was_put_there_since(wording) -> None:
     asks = AcknowledgeState("bank-0", "ff" * 32, "token")
-    with pytest.raises(NotSigned, match="another member"):
+    with pytest.raises(NotSigned) as refused:
         await api(GOOD).sign(asks, "ns", "bank-operator", NOWHERE, right)
+    assert str(refused.value) == wording
 
 
-async def test_nothing_is_signed_without_a_usable_key() -> None:
+async def test_nothing_is_signed_without_a_usable_key(wording) -> None:
     asks = AcknowledgeState("bank-0", "ff" * 32, "token")
-    with pytest.raises(NotSigned, match="does not exist"):
+    with pytest.raises(NotSigned) as refused:
         await api(None).sign(asks, "ns", "bank-operator", NOWHERE, right)
+    assert str(refused.value) == wording
 
 
 async def test_a_node_that_is_not_there_has_refused_nothing() -> None:

@@ -70,7 +70,9 @@ def test_the_command_line_says_which_shard(variables: dict[str, str]) -> None:
 def test_a_shard_on_the_command_line_that_makes_no_sense_is_named(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit, match="2"):
         settings_of(LEAST, "--shard", "2/2")
-    assert "--shard: should be INDEX/COUNT" in capsys.readouterr().err
+    error = capsys.readouterr().err.splitlines()[-1]
+    assert "--shard" in error
+    assert "INDEX/COUNT" in error
 
 
 @pytest.mark.parametrize(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import datetime
+import re
 from typing import Any
 
 import pytest
@@ -90,45 +91,54 @@ def test_only_what_is_referred_to_is_asked_for() -> None:
     assert problems(inline, people=None) == ""
 
 
-def test_what_is_missing_is_named() -> None:
-    assert "ConfigMap code (constitution) does not exist" in problems(spec(), code=None)
-    assert "ConfigMap people (certificate of member alice) does not exist" in problems(spec(), people=None)
-    assert "has no key key.pem" in problems(spec(), people={"cert.pem": CERTIFICATE})
-    assert "has no key c.js" in problems(spec(files=["a.js", "c.js"]))
-    assert "no key that ends in .js" in problems(spec(), code={"README": "x"})
-    assert "key a.js of ConfigMap code (constitution) is empty" in problems(spec(), code={"a.js": " \n"})
+def test_what_is_missing_is_named(wording) -> None:
+    for found, names in (
+        (problems(spec(), code=None), ["code"]),
+        (problems(spec(), people=None), ["people", "alice"]),
+        (problems(spec(), people={"cert.pem": CERTIFICATE}), ["key.pem"]),
+        (problems(spec(files=["a.js", "c.js"])), ["c.js"]),
+        (problems(spec(), code={"README": "x"}), [".js"]),
+        (problems(spec(), code={"a.js": " \n"}), ["code", "a.js"]),
+    ):
+        assert all(name in found for name in names)
+        assert found == wording
 
 
-def test_what_does_not_parse_is_said_and_never_raised() -> None:
-    assert "not a PEM certificate" in problems(spec(), people={**MEMBERS, "cert.pem": "nonsense"})
-    assert "not a PEM public key" in problems(spec(), people={**MEMBERS, "key.pem": "nonsense"})
+def test_what_does_not_parse_is_said_and_never_raised(wording) -> None:
     elliptic = _public(ec.generate_private_key(ec.SECP256R1()))
-    assert "not an RSA public key" in problems(spec(), people={**MEMBERS, "key.pem": elliptic})
+    for key, value in (("cert.pem", "nonsense"), ("key.pem", "nonsense"), ("key.pem", elliptic)):
+        found = problems(spec(), people={**MEMBERS, key: value})
+        assert "alice" in found
+        assert found.partition(": ")[0] == wording  # the rest is the library's
 
 
-def test_a_private_key_is_refused_and_not_repeated() -> None:
+def test_a_private_key_is_refused_and_not_repeated(wording) -> None:
     said = problems(spec(), people={**MEMBERS, "key.pem": PRIVATE})
 
-    assert "private key" in said
+    assert "alice" in said
+    assert said == wording
     assert PRIVATE.splitlines()[1] not in said
 
 
 @pytest.mark.parametrize(
     ("data", "named"),
     [
-        ({"text": "x" * 900_001}, "the data of member alice"),
-        ({"quotes": '"' * 460_000}, "the data of member alice"),
-        ({"text": "ж" * 160_000}, "the data of member alice"),
-        (None, "a.js of the constitution with 900001 bytes"),
+        ({"text": "x" * 900_001}, "alice"),
+        ({"quotes": '"' * 460_000}, "alice"),
+        ({"text": "ж" * 160_000}, "alice"),
+        (None, "a.js"),
     ],
     ids=["text", "what JSON escapes", "what is not ASCII", "the constitution"],
 )
-def test_more_than_a_config_map_holds_is_refused_before_it_is_tried(data: dict[str, str] | None, named: str) -> None:
+def test_more_than_a_config_map_holds_is_refused_before_it_is_tried(
+    data: dict[str, str] | None, named: str, wording
+) -> None:
     code = {"a.js": "x" * (SIZE_LIMIT + 1 if data is None else 1)}
     found = problems(spec(member={"data": data}), code=code)
-    assert "at most 900000 fit" in found
+    assert str(SIZE_LIMIT) in found
     assert named in found
+    assert re.sub(r"\d+", "<n>", found) == wording  # the size of the certificate varies
 
 
 def test_what_fits_is_taken() -> None:
-    assert "at most" not in problems(spec(member={"data": {"text": "x" * 400_000}}), code={"a.js": "x" * 400_000})
+    assert not problems(spec(member={"data": {"text": "x" * 400_000}}), code={"a.js": "x" * 400_000})

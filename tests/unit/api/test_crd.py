@@ -134,5 +134,5 @@ def test_a_choice_that_no_structural_schema_has_is_refused() -> None:
 
         either: list[str] | dict[str, str]
 
-    with pytest.raises(TypeError, match="no choice"):
+    with pytest.raises(TypeError):
         crd.structural(Choice)

@@ -31,14 +31,25 @@ ANYTHING = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
         (schema(a=MAP), schema(a={"type": "object"}), [".status.a[]"]),
         (schema(a=TEXT), ANYTHING, []),
         (schema(a=MAP), schema(a=ANYTHING), []),
-        (schema(a=TEXT), schema(a={"type": "integer"}), [".status.a (it is of type integer, not string)"]),
-        (schema(a=WORDS), schema(a={**WORDS, "enum": ["A"]}), [".status.a (it may not be B)"]),
         (schema(a=WORDS), schema(a={**WORDS, "enum": ["A", "B", "C"]}), []),
         (schema(a=WORDS), schema(a=TEXT), []),
     ],
 )
 def test_what_would_not_be_kept_is_named_once(wanted: Any, served: Any, found: list[str]) -> None:
     assert lacking(wanted, served, ".status") == found
+
+
+@pytest.mark.parametrize(
+    ("wanted", "served", "facts"),
+    [(TEXT, {"type": "integer"}, ["integer", "string"]), (WORDS, {**WORDS, "enum": ["A"]}, ["B"])],
+    ids=["type", "enum"],
+)
+def test_a_field_that_is_served_differently_is_named_with_the_difference(
+    wanted: Any, served: Any, facts: list[str], wording
+) -> None:
+    [found] = lacking(schema(a=wanted), schema(a=served), ".status")
+    assert all(fact in found for fact in [".status.a", *facts])
+    assert found == wording
 
 
 @pytest.mark.parametrize(

@@ -47,9 +47,11 @@ def test_nothing_else_stands_for_what_is_required(field: str) -> None:
 
 
 @pytest.mark.parametrize("source", [{}, {"value": "x", "configMapKeyRef": {"name": "n", "key": "k"}}])
-def test_a_pem_has_exactly_one_source(source: dict[str, Any]) -> None:
-    with pytest.raises(ValidationError, match="exactly one of configMapKeyRef and value"):
+def test_a_pem_has_exactly_one_source(source: dict[str, Any], wording) -> None:
+    with pytest.raises(ValidationError) as refused:
         Member.model_validate({"name": "alice", "certificate": source})
+    [error] = refused.value.errors()
+    assert (error["loc"], str(error["ctx"]["error"])) == wording
 
 
 @pytest.mark.parametrize(
@@ -73,6 +75,8 @@ def test_limits_alone_leave_the_requests_at_their_default() -> None:
     assert spec.pods.resources["limits"] == {"memory": "1Gi"}
 
 
-def test_resources_are_requests_and_limits_only() -> None:
-    with pytest.raises(ValidationError, match="neither requests nor limits"):
+def test_resources_are_requests_and_limits_only(wording) -> None:
+    with pytest.raises(ValidationError) as refused:
         CCFNetworkSpec.model_validate(_minimal(pods={"resources": {"request": {"memory": "1Gi"}}}))
+    [error] = refused.value.errors()
+    assert (error["loc"], str(error["ctx"]["error"])) == wording

@@ -54,27 +54,28 @@ def test_a_plan_stays_as_it_is_when_it_is_read_and_written(plan: dict[str, Any])
 @pytest.mark.parametrize(
     ("change", "complaint"),
     [
-        ({"version": 2}, "version 2"),
+        ({"version": 2}, "2"),
         ({"generation": -1}, "generation"),
         ({"generation": True}, "generation"),
         ({"generation": "1"}, "generation"),
-        ({"command": "Restart"}, "none of Start, Join, Recover"),
+        ({"command": "Restart"}, "Start, Join, Recover"),
         ({"command": None}, "command"),
-        ({"lineage": []}, "without a lineage"),
-        ({"lineage": [1]}, "below generation 1"),
-        ({"lineage": [0, 0]}, "not ascending"),
+        ({"lineage": []}, "lineage"),
+        ({"lineage": [1]}, "1"),
+        ({"lineage": [0, 0]}, "lineage"),
         ({"lineage": ["../../etc"]}, "lineage"),
         ({"lineage": None}, "lineage"),
-        ({"command": "Join"}, "Join with a lineage"),
+        ({"command": "Join"}, "Join"),
         ({"network": None}, "network"),
         ({"network": {"name": "bank"}}, "uid"),
         ({"node": 7}, "node"),
         ({"volume": None}, "volume"),
     ],
 )
-def test_a_plan_that_cannot_be_followed(change: dict[str, Any], complaint: str) -> None:
-    with pytest.raises(BadPlan, match=complaint):
+def test_a_plan_that_cannot_be_followed(change: dict[str, Any], complaint: str, wording) -> None:
+    with pytest.raises(BadPlan, match=complaint) as refused:
         parse_plan(json.dumps({**plan_json(1), **change}))
+    assert str(refused.value) == wording
 
 
 @pytest.mark.parametrize("text", ["", "{", "[]", "null", "7", "[" * 100_000])

@@ -24,9 +24,10 @@ def test_what_is_written_is_read_with_the_api_servers_time() -> None:
     assert share_report(stored(), UID) == ShareReport(NEW, "a" * 64, 1, 2, at(7))
 
 
-def test_people_read_who_and_how_many() -> None:
+def test_people_read_who_and_how_many(wording) -> None:
     made = event(NETWORK, REPORT, "alice")
-    assert made["note"] == "1 of 2 recovery shares are in: member alice has submitted one"
+    assert all(fact in made["note"] for fact in ("1", "2", "alice"))
+    assert made["note"] == wording
     assert made["reason"] == "RecoveryShareSubmitted"
 
 

@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import re
 from datetime import timedelta
 
 import pytest
@@ -16,7 +17,7 @@ def test_length_of_a_duration(text: str, seconds: float) -> None:
 
 @pytest.mark.parametrize("text", ["", "0", "30", "s", "1 h", "-1s", "+1s", "1d", "1mm", "30s ", "1.5s", "30s\n", "٣s"])
 def test_what_is_no_duration_is_refused(text: str) -> None:
-    with pytest.raises(ValueError, match="is not a duration"):
+    with pytest.raises(ValueError, match=re.escape(repr(text))):
         Duration(text)
 
 

@@ -1,5 +1,7 @@
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from ccf_operator.model.txid import TxID, recovered_tx_id
@@ -15,7 +17,7 @@ def test_seqno_is_compared_as_a_number() -> None:
 
 @pytest.mark.parametrize("text", ["", "2", "2.", ".3", "2.3.4", "-1.2", "2.-3", "a.b", "２.3", " 2.3"])
 def test_anything_else_is_refused(text: str) -> None:
-    with pytest.raises(ValueError, match="not a transaction id"):
+    with pytest.raises(ValueError, match=re.escape(repr(text))):
         TxID.parse(text)
 
 
@@ -26,6 +28,7 @@ def test_recovered_tx_id(create: str, recovered: str) -> None:
 
 
 @pytest.mark.parametrize("create", ["2.1", "2.50", "4.1"])
-def test_a_started_service_was_not_recovered(create: str) -> None:
-    with pytest.raises(ValueError, match="no recovered service"):
+def test_a_started_service_was_not_recovered(create: str, wording) -> None:
+    with pytest.raises(ValueError) as refused:  # noqa: PT011
         recovered_tx_id(TxID.parse(create))
+    assert str(refused.value) == wording

@@ -20,40 +20,40 @@ def refused(wanted: NetworkStatus, inputs: SpecReferences = INPUTS, node: str = 
     return str(caught.value)
 
 
-def test_a_node_that_is_not_on_record() -> None:
-    assert "not on record" in refused(status(Command.START), node="bank-0a1b2-9")
+def test_a_node_that_is_not_on_record(wording) -> None:
+    assert refused(status(Command.START), node="bank-0a1b2-9") == wording
 
 
-def test_a_candidate_of_no_attempt() -> None:
+def test_a_candidate_of_no_attempt(wording) -> None:
     orphan = status(Command.RECOVER)
     orphan.attempt = None
-    assert "no candidate" in refused(orphan)
+    assert refused(orphan) == wording
 
 
-def test_a_candidate_without_lineage() -> None:
+def test_a_candidate_without_lineage(wording) -> None:
     empty = status(Command.RECOVER)
     assert empty.attempt is not None
     empty.attempt.candidates[0].lineage = []
-    assert "no lineage" in refused(empty)
+    assert refused(empty) == wording
 
 
 @pytest.mark.parametrize("command", [Command.JOIN, Command.RECOVER])
-def test_no_service_certificate(command: Command) -> None:
+def test_no_service_certificate(command: Command, wording) -> None:
     bare = status(command)
     bare.nodes[0].service_certificate = None
-    assert "service certificate" in refused(bare)
+    assert refused(bare) == wording
 
 
-def test_no_one_to_join() -> None:
+def test_no_one_to_join(wording) -> None:
     lonely = status(Command.JOIN)
     lonely.nodes[0].join_address = None
-    assert "no address" in refused(lonely)
+    assert refused(lonely) == wording
 
 
-def test_a_first_node_without_what_the_spec_refers_to() -> None:
+def test_a_first_node_without_what_the_spec_refers_to(wording) -> None:
     missing = SpecReferences(problems=("ConfigMap constitution does not exist",))
-    assert "does not exist" in refused(status(Command.START), missing)
-    assert "nothing to start from" in refused(status(Command.START), SpecReferences())
+    assert missing.problems[0] in refused(status(Command.START), missing)
+    assert refused(status(Command.START), SpecReferences()) == wording
 
 
 def test_a_candidate_is_told_the_recovery_count_and_configuration_of_what_it_recovers() -> None:
@@ -65,16 +65,17 @@ def test_a_candidate_is_told_the_recovery_count_and_configuration_of_what_it_rec
 
 
 @pytest.mark.parametrize(
-    ("fields", "message"),
+    ("fields", "fact"),
     [
-        ({"ccfVersion": "8.0.0"}, "does not run nodes of CCF 8.0.0"),
-        ({"ccfVersion": "7.0.5", "ledger": {"maxTransactionSize": "1MB"}}, "known from CCF 7.0.13 on"),
-        ({"ledger": {"maxTransactionSize": "1MB"}}, "until spec.ccfVersion says what it holds"),
+        ({"ccfVersion": "8.0.0"}, "8.0.0"),
+        ({"ccfVersion": "7.0.5", "ledger": {"maxTransactionSize": "1MB"}}, "7.0.13"),
+        ({"ledger": {"maxTransactionSize": "1MB"}}, "spec.ccfVersion"),
     ],
 )
-def test_what_the_version_of_the_image_cannot_be_told(fields: dict[str, Any], message: str) -> None:
-    with pytest.raises(NotRenderable, match=message):
+def test_what_the_version_of_the_image_cannot_be_told(fields: dict[str, Any], fact: str, wording) -> None:
+    with pytest.raises(NotRenderable, match=fact) as refused:
         order_of(Command.START, **fields)
+    assert str(refused.value) == wording
 
 
 def test_peers_count_as_what_they_say_or_as_the_image_they_share() -> None:

@@ -51,6 +51,7 @@ def test_an_annotation_says_when_the_certificate_runs_out_if_that_can_be_read() 
     assert "ccf.dev/not-after" not in annotations("unreadable")
 
 
-def test_nothing_is_published_of_a_service_that_is_not_known() -> None:
-    with pytest.raises(ValueError, match="no certificate"):
+def test_nothing_is_published_of_a_service_that_is_not_known(wording) -> None:
+    with pytest.raises(ValueError) as refused:  # noqa: PT011
         identity_config_map(NETWORK, ServiceStatus())
+    assert str(refused.value) == wording

@@ -6,7 +6,7 @@ from e2e.bench.milestones import Milestone
 from e2e.bench.result import Run, Who, lines, reactions, table
 
 
-def test_medians_and_ratios_are_of_the_runs_that_show_the_moment() -> None:
+def test_medians_and_ratios_are_of_the_runs_that_show_the_moment(wording) -> None:
     runs = [
         *(Run(Who.OPERATOR, {Milestone.OPEN: took}) for took in (6.0, 8.0, 30.0)),
         *(Run(Who.SCRIPT, {Milestone.OPEN: took}) for took in (10.0, 10.0, 1.0)),
@@ -18,7 +18,8 @@ def test_medians_and_ratios_are_of_the_runs_that_show_the_moment() -> None:
     assert opened.ratio == pytest.approx(0.8)
     assert found[Milestone.PROOF].operator is None
     assert found[Milestone.PROOF].ratio is None
-    assert "loss to open, operator to script: 0.80" in table(runs)
+    assert "0.80" in table(runs)
+    assert table(runs) == wording
 
 
 def test_a_reaction_is_the_operators_from_the_proof_to_its_first_candidate() -> None:
@@ -31,5 +32,5 @@ def test_a_reaction_is_the_operators_from_the_proof_to_its_first_candidate() -> 
     assert reactions(runs) == [0.125, 0.5]
 
 
-def test_without_runs_of_one_of_them_there_is_no_ratio() -> None:
-    assert "operator to script: -" in table([Run(Who.SCRIPT, {Milestone.OPEN: 3.0})])
+def test_without_runs_of_one_of_them_there_is_no_ratio(wording) -> None:
+    assert table([Run(Who.SCRIPT, {Milestone.OPEN: 3.0})]) == wording

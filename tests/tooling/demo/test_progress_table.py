@@ -7,7 +7,7 @@ from e2e.demo.progress_table import candidates, draw
 from tooling.demo.statuses import NOON, attempt, candidate, killed, node, winner
 
 
-def test_nodes_are_shown_until_there_are_candidates() -> None:
+def test_nodes_are_shown_until_there_are_candidates(wording) -> None:
     status = NetworkStatus(
         nodes=[
             node("bank-0", Command.START, pod_uid="u", joined_at=NOON, serving=True),
@@ -18,14 +18,11 @@ def test_nodes_are_shown_until_there_are_candidates() -> None:
             node("bank-5", ended=killed()),
         ]
     )
-    assert [(row[0], row[-1]) for row in draw(status).rows] == [
-        ("bank-0", "serving"),
-        ("bank-1", "joined"),
-        ("bank-2", "starting"),
-        ("bank-3", "planned"),
-        ("bank-4", "being stopped"),
-    ]
-    assert draw(status).unfinished == "bank-2 starting, bank-3 planned, bank-4 being stopped"
+    table = draw(status)
+    assert [row[0] for row in table.rows] == [f"bank-{number}" for number in range(5)]
+    assert len({row[-1] for row in table.rows}) == 5, "each is in a different state"
+    assert [row[0] for row in table.rows if row[0] in table.unfinished] == ["bank-2", "bank-3", "bank-4"]
+    assert ([row[-1] for row in table.rows], table.unfinished) == wording
 
 
 def test_candidates_are_shown_until_one_is_chosen() -> None:

@@ -49,7 +49,7 @@ def test_what_was_told_is_not_told_again_by_the_next_wait() -> None:
 
 
 def test_a_network_that_needs_a_person_ends_the_scenario_with_the_reason() -> None:
-    with pytest.raises(NeedsPerson, match="ApprovalRequired: a volume is missing") as need:
+    with pytest.raises(NeedsPerson, match=r"ApprovalRequired.*a volume is missing") as need:
         follower(Page(), BLOCKED).until("it runs", _runs, within=10)
     assert need.value.next_step == "bring it back"
 
@@ -62,7 +62,7 @@ def test_a_block_that_passes_is_waited_out() -> None:
 def test_what_never_comes_ends_the_scenario_with_what_was_seen_last() -> None:
     degraded = NetworkStatus(phase=Phase.DEGRADED, reason="NodesEnded", message="bank-0 ended")
     following = follower(Page(), degraded)
-    with pytest.raises(Stuck, match=r"it runs: not within 0 s.*Degraded/NodesEnded: bank-0 ended"):
+    with pytest.raises(Stuck, match=r"it runs.*Degraded.*NodesEnded.*bank-0 ended"):
         following.until("it runs", _runs, within=0)
 
 

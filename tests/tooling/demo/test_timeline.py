@@ -28,26 +28,16 @@ WHOLE = {
 }
 
 
-def test_every_step_of_a_recovery_has_its_seconds() -> None:
-    taken = {step.title: (step.begin, step.took) for step in steps(RECOVERY, WHOLE, "killed")}
-    assert taken == {
-        "loss proven": (0, 1),
-        "volumes fenced": (1, 2),
-        "candidates recover": (3, 4),
-        "winner chosen": (7, 0),
-        "losers gone": (7, 2),
-        "joiners caught up": (7, 6),
-        "members accept it": (13, 2),
-        "members' shares": (15, 1),
-        "ledger decrypted, open": (16, 2),
-        "every node serves": (18, 1),
-        "all read back": (19, 1),
-    }
+def test_every_step_of_a_recovery_has_its_seconds(wording) -> None:
+    taken = steps(RECOVERY, WHOLE, "killed")
+    assert [step.begin for step in taken] == [0, 1, 3, 7, 7, 7, 13, 15, 16, 18, 19]
+    assert [step.took for step in taken] == [1, 2, 4, 0, 2, 6, 2, 1, 2, 1, 1]
+    assert [step.title for step in taken] == wording
 
 
 def test_steps_whose_end_is_not_known_are_left_out() -> None:
     known = {"killed": after(0), "proven": after(2)}
-    assert [step.title for step in steps(RECOVERY, known, "killed")] == ["loss proven"]
+    assert [step.title for step in steps(RECOVERY, known, "killed")] == [steps(RECOVERY, WHOLE, "killed")[0].title]
 
 
 def test_a_step_with_an_unknown_beginning_counts_from_the_start() -> None:

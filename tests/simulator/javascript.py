@@ -5,6 +5,7 @@ Each `Script` is one QuickJS context of its own, as in CCF: nothing survives fro
 
 from __future__ import annotations
 
+import base64
 import hashlib
 import json
 from collections.abc import Callable, Mapping
@@ -14,6 +15,8 @@ from typing import Any
 
 import quickjs
 from cryptography import x509
+from cryptography.hazmat.primitives.asymmetric import rsa
+from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_pem_public_key
 
 from simulator.gov_tables import certificate_id
 from simulator.kv import Tx
@@ -133,6 +136,8 @@ _PRELUDE = r"""
     crypto: {
       digest: (algorithm, data) => fromBinary(call("digest", algorithm, buffer(data, ONE))),
       isValidX509CertBundle: (pem) => call("isValidX509CertBundle", pem),
+      pubRsaPemToJwk: (pem, kid) => ({ ...call("pubRsaPemToJwk", pem), ...(kid === undefined ? {} : { kid }) }),
+      pubRsaJwkToPem: (jwk) => call("pubRsaJwkToPem", jwk),
     },
   };
   const optional = (value) => (value === undefined ? null : bufToStr(value));
@@ -208,6 +213,8 @@ class Script:
             "pemToId": certificate_id,
             "digest": _digest,
             "isValidX509CertBundle": _is_certificate_bundle,
+            "pubRsaPemToJwk": _rsa_pem_to_jwk,
+            "pubRsaJwkToPem": _rsa_jwk_to_pem,
             "log": log,
         }
         self._context = quickjs.Context()
@@ -334,3 +341,20 @@ def _is_certificate_bundle(pem: str) -> bool:
         return bool(x509.load_pem_x509_certificates(pem.encode()))
     except ValueError:
         return False
+
+
+def _rsa_pem_to_jwk(pem: str) -> dict[str, str]:
+    key = load_pem_public_key(pem.encode())
+    if not isinstance(key, rsa.RSAPublicKey):
+        raise ValueError("not an RSA public key")
+
+    def encoded(number: int) -> str:
+        return base64.urlsafe_b64encode(number.to_bytes((number.bit_length() + 7) // 8)).rstrip(b"=").decode()
+
+    return {"kty": "RSA", "n": encoded(key.public_numbers().n), "e": encoded(key.public_numbers().e)}
+
+
+def _rsa_jwk_to_pem(jwk: Mapping[str, str]) -> str:
+    e, n = (int.from_bytes(base64.urlsafe_b64decode(jwk[name] + "==")) for name in "en")
+    key = rsa.RSAPublicNumbers(e, n).public_key()
+    return key.public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo).decode()

@@ -1,10 +1,13 @@
 from __future__ import annotations
 
 import hashlib
+import json
 from collections.abc import Callable
 from typing import Any
 
 import pytest
+from cryptography.hazmat.primitives.asymmetric import rsa
+from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from simulator.javascript import Access, Script, ScriptError, permission
 from simulator.kv import Store, Tx
@@ -79,6 +82,18 @@ def test_every_byte_reaches_a_script_and_comes_back() -> None:
 def test_a_digest_is_its_bytes() -> None:
     source = 'export function run () { return [...new Uint8Array(ccf.crypto.digest("SHA-256", ccf.strToBuf("abc")))] }'
     assert bytes(_run(source)) == hashlib.sha256(b"abc").digest()
+
+
+def test_an_rsa_key_converts_to_a_jwk_and_back() -> None:
+    key = rsa.generate_private_key(65537, 2048).public_key()
+    pem = key.public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo).decode()
+    source = f"""export function run () {{
+      const jwk = ccf.crypto.pubRsaPemToJwk({json.dumps(pem)});
+      return [jwk.kty, jwk.e, ccf.crypto.pubRsaJwkToPem(jwk)];
+    }}"""
+    assert _run(source) == ["RSA", "AQAB", pem]
+    with pytest.raises(ScriptError):
+        _run('export function run () { return ccf.crypto.pubRsaPemToJwk("not a key") }')
 
 
 def test_what_does_not_evaluate_or_export() -> None:

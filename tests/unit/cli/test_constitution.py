@@ -59,6 +59,27 @@ def test_what_cannot_be_tried_is_not_taken_for_refused(sample: SampleService) ->
     assert ("set_recovery_threshold", "recovered service") in of(found, Verdict.DOUBTFUL)
 
 
+CHECKS_KEY = """set_member(args) {
+  if (args.encryption_pub_key) {
+    const jwk = ccf.crypto.pubRsaPemToJwk(args.encryption_pub_key);
+    if (jwk.kty !== "RSA" || jwk.e !== "AQAB" || !/^[\\w-]{342}$/.test(jwk.n)) throw new Error("weak key");
+    if (ccf.crypto.pubRsaJwkToPem({ kty: "RSA", n: jwk.n, e: jwk.e }) !== args.encryption_pub_key)
+      throw new Error("another key");
+  }"""
+"""A check of a member's encryption key. CCF's default constitution has one from 7.0.5."""
+
+
+def test_a_constitution_can_check_the_encryption_key_of_a_member(sample: SampleService) -> None:
+    found = try_constitution(changed("set_member(args) {", CHECKS_KEY), NEW, sample)
+    assert found == try_constitution(OURS, NEW, sample)
+
+
+@pytest.mark.parametrize("call", ["pubRsaPemToJwk(args.cert)", 'pubRsaJwkToPem({ kty: "RSA", n: "AQAB", e: "AQAB" })'])
+def test_converting_something_that_is_not_the_rsa_key_fails(sample: SampleService, call: str) -> None:
+    found = try_constitution(changed("set_member(args) {", f"set_member(args) {{ ccf.crypto.{call};"), OLD, sample)
+    assert ("set_member", "open service") in of(found, Verdict.FAILS)
+
+
 def test_who_decides_is_told(sample: SampleService) -> None:
     alone = {one.action for one in try_constitution(OURS, NEW, sample) if "if the operator proposes it" in one.why}
     assert alone == {

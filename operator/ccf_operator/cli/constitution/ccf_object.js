@@ -3,6 +3,7 @@
 // apply: whether this is `apply`, which may write and has effects, and not `validate` or `resolve`
 // checksConstitutions: whether `ccf.gov` is there
 // ids: the member id of each certificate; constitutions: those that may be set
+// rsaKeys: the JSON Web Key of each RSA public key, by PEM
 // recovering: whether the node refuses whatever gives members new recovery shares
 (given) => {
   const tables = new Map(Object.entries(given.tables).map(([name, rows]) => [name, new Map(Object.entries(rows))]));
@@ -87,7 +88,18 @@
     },
     enableUntrustedDateTime: () => false,
     enableMetricsLogging: () => false,
-    crypto: withUntried("ccf.crypto", { isValidX509CertBundle: (pem) => pem in given.ids }),
+    crypto: withUntried("ccf.crypto", {
+      isValidX509CertBundle: (pem) => pem in given.ids,
+      pubRsaPemToJwk: (pem, kid) => {
+        if (!(pem in given.rsaKeys)) throw new Error("not an RSA public key");
+        return { ...given.rsaKeys[pem], ...(kid === undefined ? {} : { kid }) };
+      },
+      pubRsaJwkToPem: (jwk) => {
+        const found = Object.entries(given.rsaKeys).find(([, key]) => key.n === jwk.n && key.e === jwk.e);
+        if (found === undefined) throw new Error("not an RSA public key");
+        return found[0];
+      },
+    }),
   };
   if (given.checksConstitutions)
     ccf.gov = {

@@ -48,6 +48,8 @@ class Surroundings:
 
     tables: Tables
     ids: Mapping[str, str]
+    rsa_keys: Mapping[str, Mapping[str, str]]
+    """The JSON Web Key of each RSA public key, by PEM."""
     checks_constitutions: bool
     recovering: bool
 
@@ -91,6 +93,7 @@ def _evaluated(source: str, apply: bool, found: Surroundings) -> quickjs.Context
         "apply": apply,
         "checksConstitutions": found.checks_constitutions,
         "ids": found.ids,
+        "rsaKeys": found.rsa_keys,
         "constitutions": [source],
         "recovering": found.recovering,
     }

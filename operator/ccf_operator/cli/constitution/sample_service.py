@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import json
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
@@ -11,7 +12,7 @@ from typing import Any
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
-from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
+from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_pem_public_key
 from cryptography.x509.oid import NameOID
 
 from ccf_operator.ccf.governance.messages import member_id
@@ -63,6 +64,14 @@ class SampleService:
         """What CCF would call the owner of each certificate."""
         certificates = (self.service, self.previous, *self.members, self.operator, self.newcomer)
         return {pem: member_id(pem) for pem in certificates}
+
+    @property
+    def rsa_keys(self) -> dict[str, dict[str, str]]:
+        """The JSON Web Key (RFC 7518, section 6.3.1) of the encryption key, by PEM."""
+        key = load_pem_public_key(self.encryption_key.encode())
+        assert isinstance(key, rsa.RSAPublicKey)
+        numbers = key.public_numbers()
+        return {self.encryption_key: {"kty": "RSA", "n": _base64url(numbers.n), "e": _base64url(numbers.e)}}
 
     def tables(self, situation: Situation) -> Tables:
         """What a constitution can read of CCF's tables, in their present form (CCF facts §6)."""
@@ -134,3 +143,7 @@ def _node(status: NodeStatus) -> dict[str, Any]:
 
 def _json(value: object) -> bytes:
     return json.dumps(value).encode()
+
+
+def _base64url(number: int) -> str:
+    return base64.urlsafe_b64encode(number.to_bytes((number.bit_length() + 7) // 8)).rstrip(b"=").decode()

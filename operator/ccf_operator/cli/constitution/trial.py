@@ -250,6 +250,7 @@ class _Trial:
         return Surroundings(
             tables=self._sample.tables(situation),
             ids=self._sample.ids,
+            rsa_keys=self._sample.rsa_keys,
             checks_constitutions=supports(self._version, Capability.CONSTITUTION_CHECK),
             recovering=situation.recovering and self._keeps_who_recovers,
         )

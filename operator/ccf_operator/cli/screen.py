@@ -46,7 +46,7 @@ def screen(
 ) -> RenderableType:
     """Everything about a network. `node_answers`: by the nodes' names, empty where they were not asked; `flags`: how
     kubectl finds it, for the commands that are shown; `governance`: of a service that waits for its members."""
-    sections = [_head(network, now), _next_step_section(network, flags)]
+    sections = [_head(network, now), _next_step_section(network, flags), *_version_warning(network)]
     if governance is not None:
         sections.append(members_section(governance))
     elif network.status.governance is not None:
@@ -76,6 +76,15 @@ def _head(network: Network, now: datetime) -> RenderableType:
     if status.orphaned_volumes is not None and not status.volumes:
         said = said.replace(f". {describe_volumes(status.orphaned_volumes)}", "")  # they are listed below
     return Group(line, Text(shorten(said))) if said else line
+
+
+def _version_warning(network: Network) -> list[RenderableType]:
+    """Return the message of the VersionOutdated condition if that condition is True."""
+    return [
+        marked("Warning:", condition.message, "warn")
+        for condition in network.status.conditions
+        if condition.type == ConditionType.VERSION_OUTDATED and condition.status == "True"
+    ]
 
 
 def _next_step_section(network: Network, flags: Sequence[str]) -> RenderableType:

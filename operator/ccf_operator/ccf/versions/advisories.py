@@ -32,9 +32,14 @@ class Advisory(StrEnum):
     KNOWN_RECOVERY_BUGS = "KnownRecoveryBugs"
 
 
+def end_of_support(version: CCFVersion) -> date | None:
+    """Return the day on which support for a version ended, or None if it is still supported."""
+    return END_OF_SUPPORT.get(version.major)
+
+
 def advisory_for(version: CCFVersion) -> Advisory | None:
     """Return the advisory that applies to a version, if any."""
-    if version.major in END_OF_SUPPORT:
+    if end_of_support(version) is not None:
         return Advisory.OUT_OF_SUPPORT
     return Advisory.KNOWN_RECOVERY_BUGS if version < OLDEST_RECOMMENDED else None
 

@@ -5,10 +5,9 @@ from __future__ import annotations
 from enum import StrEnum
 
 from ccf_operator.ccf.versions.advisories import (
-    END_OF_SUPPORT,
     OLDEST_RECOMMENDED,
-    Advisory,
     advisory_for,
+    end_of_support,
     intermediate_release,
 )
 from ccf_operator.ccf.versions.releases import NEWEST, support
@@ -29,8 +28,8 @@ def summarize_version(version: CCFVersion | None) -> tuple[bool | None, str, str
     advisory = advisory_for(version)
     if advisory is None:
         return False, VersionReason.SUPPORTED.value, ""
-    if advisory is Advisory.OUT_OF_SUPPORT:
-        problem = f"CCF {version} is out of support and has received no fixes since {END_OF_SUPPORT[version.major]}."
+    if (ended := end_of_support(version)) is not None:
+        problem = f"CCF {version} is out of support and has received no fixes since {ended}."
     else:
         problem = f"CCF {version} has known bugs in disaster recovery. CCF {OLDEST_RECOMMENDED} fixes them."
     first = intermediate_release(version)

@@ -1,0 +1,23 @@
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from ccf_operator.api.status import Condition
+from ccf_operator.cli.screen import screen
+from ccf_operator.cli.terminal import plain
+from unit.cli.phases import WORLDS, observe
+
+
+@pytest.mark.parametrize("status", ["True", "False", "Unknown"])
+def test_status_shows_the_warning_only_for_an_outdated_version(status: str) -> None:
+    observed = observe(WORLDS["running"]())
+    condition = Condition(
+        type="VersionOutdated", status=status, reason="Any", message="MESSAGE", last_transition_time=observed.now
+    )
+    network = replace(observed.network, status=observed.network.status.model_copy(update={"conditions": [condition]}))
+    console = plain(80)
+    with console.capture() as captured:
+        console.print(screen(network, {}, observed.now))
+    assert ("MESSAGE" in captured.get()) == (status == "True")

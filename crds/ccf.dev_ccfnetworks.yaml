@@ -887,8 +887,8 @@ spec:
                     - rule: self.matches(r'^[1-9][0-9]*(B|KB|MB|GB)$')
                       message: write a whole number with its unit, B, KB, MB or GB, for example 5MB
                   maxTransactionSize:
-                    description: Size of one transaction, below `memory.maxMsgSize`; CCF's default is 32MB. From CCF 7.0.13
-                      on.
+                    description: Maximum size of one transaction. It must not exceed `memory.maxMsgSize`, and before CCF 7.0.19
+                      it must be at least 2KB smaller. CCF's default is 32MB. From CCF 7.0.13 on.
                     type: string
                     maxLength: 16
                     x-kubernetes-validations:
@@ -1309,7 +1309,8 @@ spec:
                 - rule: self.matches(r'^([0-9]+(h|ms|m|s))+$')
                   message: write a number with its unit, h, m, s or ms, for example 30s, 10m or 500ms
               nodeToNodeMessageLimit:
-                description: Bytes of a message between nodes that are accepted; CCF's default is 23726566.
+                description: Number of messages after which two nodes replace the keys of their channel. This is not a size.
+                  CCF's default is 23726566.
                 type: integer
                 minimum: 1000000
                 maximum: 1000000000
@@ -1338,21 +1339,22 @@ spec:
                 default: {}
                 properties:
                   circuitSize:
-                    description: A power of two; CCF's default is 16MB.
+                    description: From CCF 7.0.19, the amount of unwritten ledger data at which a node rejects requests. In
+                      older releases, the size of the ring buffer, which must be a power of two. CCF's default is 16MB.
                     type: string
                     maxLength: 16
                     x-kubernetes-validations:
                     - rule: self.matches(r'^[1-9][0-9]*(B|KB|MB|GB)$')
                       message: write a whole number with its unit, B, KB, MB or GB, for example 5MB
                   maxMsgSize:
-                    description: Of one message; CCF's default is 64MB.
+                    description: Maximum size of one ledger read and of one message between nodes. CCF's default is 64MB.
                     type: string
                     maxLength: 16
                     x-kubernetes-validations:
                     - rule: self.matches(r'^[1-9][0-9]*(B|KB|MB|GB)$')
                       message: write a whole number with its unit, B, KB, MB or GB, for example 5MB
                   maxFragmentSize:
-                    description: Of a part of one; CCF's default is 256KB.
+                    description: Maximum size of one fragment of a message. CCF's default is 256KB. Ignored from CCF 7.0.19.
                     type: string
                     maxLength: 16
                     x-kubernetes-validations:

@@ -16,8 +16,11 @@ from typing import Any
 import httpx
 import pytest
 
+from ccf_operator.api.status import RefusedAttestation
+from ccf_operator.ccf.failure_log import failure_in, refused_attestation
 from ccf_operator.ccf.governance import gov_api
 from contract.sandbox import CONSTITUTION, Sandbox, until
+from simulator.versions import Build
 
 TESTS = Path(__file__).parents[1]
 
@@ -33,7 +36,13 @@ class Processes:
 
     def __init__(self, sandbox: Sandbox) -> None:
         self.sandbox = sandbox
+        self.program = ["-m", "simulator"]
         self._running: list[asyncio.subprocess.Process] = []
+
+    def play(self, version: str) -> None:
+        """Run later processes, and the nodes of the sandbox, as this version of CCF."""
+        self.sandbox.build = Build.of(version)
+        self.program = ["-c", f"from simulator.command_line import Build, main; main(Build.of({version!r}))"]
 
     def write(self, config: Mapping[str, Any], name: str = "config.json") -> Path:
         path = self.sandbox.root / name
@@ -43,8 +52,7 @@ class Processes:
     async def run(self, *arguments: str, **environment: str) -> asyncio.subprocess.Process:
         process = await asyncio.create_subprocess_exec(
             sys.executable,
-            "-m",
-            "simulator",
+            *self.program,
             *arguments,
             env={**os.environ, "PYTHONPATH": str(TESTS), **environment},
             cwd=self.sandbox.root,
@@ -175,6 +183,21 @@ async def test_join_needs_the_service_certificate(processes: Processes) -> None:
     join = {"type": "Join", "join": {"target_rpc_address": "127.0.0.1:1"}}
     config = processes.sandbox.configuration("j0", join, processes.sandbox.new_host())
     assert (await processes.end("--config", str(processes.write(config)))).code == 255
+
+
+@pytest.mark.parametrize(("version", "code"), [("7.0.20", SIGABRT), ("7.0.21", 1)])
+async def test_the_operator_reads_why_a_joiner_was_refused(processes: Processes, version: str, code: int) -> None:
+    processes.play(version)
+    sandbox = processes.sandbox
+    service = await sandbox.start()
+    await sandbox.serving(service)
+    join = {"type": "Join", "join": {"target_rpc_address": service.node.address("primary")}}
+    config = sandbox.configuration("j0", join, sandbox.new_host())
+    (sandbox.root / "j0" / "service_cert.pem").write_text(await service.service_certificate())
+
+    ended = await processes.end("--config", str(processes.write(config)), CCF_SIM_HOST_DATA="ab" * 32)
+
+    assert (ended.code, refused_attestation(failure_in(ended.stderr))) == (code, RefusedAttestation.OTHER)
 
 
 async def test_recover_aborts_without_the_previous_identity(processes: Processes) -> None:

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from simulator import quote
 from simulator.config import Config, ConfigError, parse
-from simulator.exits import ABORT, ABORT_OF_PROCESS_1, NodeExit, abort
+from simulator.exits import ABORT, ABORT_OF_PROCESS_1, FatalError, NodeExit, abort
 from simulator.faults import Faults
 from simulator.node import SimulatedNode
 from simulator.units import seconds
@@ -58,6 +58,8 @@ def main(build: Build | None = None) -> None:
         reason = abort(str(error))
     except NodeExit as error:
         reason = error
+    if isinstance(reason, FatalError) and build.has(Behaviour.FATAL_ERRORS_SHUT_DOWN_INFERRED):
+        reason = reason.after_shutdown()
     _leave(reason)
 
 

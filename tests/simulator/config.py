@@ -189,7 +189,7 @@ def _config(raw: Mapping[str, Any], base: Path, build: Build) -> Config:
     certificate = raw.get("node_certificate", {})
     idle = raw.get("idle_connection_timeout", "60s")
     if build.has(Behaviour.TRANSACTIONS_FIT_MESSAGES):
-        _check_sizes(ledger, raw.get("memory", {}))
+        _check_sizes(ledger, raw.get("memory", {}), 0 if build.has(Behaviour.TRANSACTIONS_FIT_READS) else 2048)
     expire = "1h" if build.has(Behaviour.PENDING_NODES_EXPIRE) else "0s"
 
     def path(value: str | None) -> Path | None:
@@ -310,10 +310,11 @@ def _backup_fetch(raw: Mapping[str, Any]) -> BackupFetch | None:
     )
 
 
-def _check_sizes(ledger: Mapping[str, Any], memory: Mapping[str, Any]) -> None:
-    largest, message = ledger.get("max_transaction_size", "32MB"), memory.get("max_msg_size", "64MB")
-    if size(largest) >= size(message):
-        raise ConfigError(f"ledger.max_transaction_size ({largest}) must be below memory.max_msg_size ({message})")
+def _check_sizes(ledger: Mapping[str, Any], memory: Mapping[str, Any], overhead: int) -> None:
+    largest = ledger.get("max_transaction_size", "32MB")
+    limit = ledger.get("max_read_size", memory.get("max_msg_size", "64MB"))
+    if size(largest) + overhead > size(limit):
+        raise ConfigError(f"ledger.max_transaction_size ({largest}) does not fit into a read of {limit}")
 
 
 def _member(raw: Mapping[str, Any], base: Path) -> MemberFiles:

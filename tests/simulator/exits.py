@@ -8,6 +8,7 @@ ABORT_OF_PROCESS_1 = 139
 PID_FILE_EXISTS = 103
 BAD_START = 105
 CREATION_FAILED = 1
+INTERNAL_ERROR = 1
 NO_SERVICE_CERTIFICATE = 255
 
 
@@ -23,9 +24,29 @@ def abort(reason: str) -> NodeExit:
     return NodeExit(ABORT, reason, _uncaught("std::logic_error", reason))
 
 
+class FatalError(NodeExit):
+    """A node asks its host to stop it, for example because the service refused its join request."""
+
+    def after_shutdown(self) -> NodeExit:
+        """Return how newer releases exit: they shut down in order, log the reason again, and return an error."""
+        shutdown = (
+            _logged("info ", "runtime_control.h:70", "Host stopped successfully"),
+            _logged("info ", "run.cpp:262", "Exited event loop"),
+            _logged("fail ", "run.cpp:760", f"Exception in ccf::run: {self.reason}"),
+            _logged("info ", "run.cpp:778", "Ran an extra 1 cleanup iteration(s)"),
+        )
+        return NodeExit(INTERNAL_ERROR, self.reason, "\n".join((self.reason, *shutdown)))
+
+
+def _logged(level: str, place: str, text: str) -> str:
+    return f"2026-01-01T00:00:00.000000Z 0   [{level}] CCF/src/host/{place:24}| {text}"
+
+
 def fatal_error(reason: str) -> NodeExit:
     """The abort of a node that asks its host for it: the exception that ends it says nothing."""
-    return NodeExit(ABORT, reason, f"{reason}\n{_thrown('AdminMessage::fatal_error_msg:1968599046', len(reason) + 8)}")
+    return FatalError(
+        ABORT, reason, f"{reason}\n{_thrown('AdminMessage::fatal_error_msg:1968599046', len(reason) + 8)}"
+    )
 
 
 def disk_full(message: str) -> NodeExit:

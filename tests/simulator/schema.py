@@ -167,6 +167,8 @@ _ALL: Mapping[str, Any] = {
         "read_only_directories": ListOf(Text),
         "chunk_size": Text,
         "max_transaction_size": Text,
+        "max_read_size": Text,
+        "max_pending_append_bytes": Text,
     },
     "snapshots": {
         "directory": Text,
@@ -208,6 +210,8 @@ _ALL: Mapping[str, Any] = {
     "worker_threads": Count,
     "memory": {"circuit_size": Text, "max_msg_size": Text, "max_fragment_size": Text},
     "ignore_first_sigterm": Flag,
+    "node_to_node": {"max_message_size": Text},
+    "observability": {"fluentd": Anything},
     "node_to_node_message_limit": Anything,
     "historical_cache_soft_limit": Text,
     "sealing_recovery": {

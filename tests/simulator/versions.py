@@ -89,9 +89,19 @@ class Behaviour(enum.Enum):
     )
     FILES_FOR_THE_OWNER_ALONE = _row("ledger, snapshots, PID and certificates have mode 0600", "#7916", since="7.0.5")
     TRANSACTIONS_FIT_MESSAGES = _row(
-        "a configuration with `ledger.max_transaction_size` above `memory.max_msg_size` is refused",
-        "#7992",
+        "`ledger.max_transaction_size` must be at least 2048 bytes below `memory.max_msg_size`",
+        "#7992; src/host/run.cpp",
         since="7.0.13",
+    )
+    TRANSACTIONS_FIT_READS = _row(
+        "`ledger.max_transaction_size` may equal `ledger.max_read_size`, which defaults to `memory.max_msg_size`",
+        "src/host/run.cpp",
+        since="7.0.19",
+    )
+    FATAL_ERRORS_SHUT_DOWN_INFERRED = _row(
+        "the process of a joiner that is refused shuts down and exits with code 1; older releases abort",
+        "src/host/run.cpp, which has `observability` in the version that was read",
+        since="7.0.21",
     )
     ATTESTATION_IS_LOGGED = _row("a node logs its quote as it starts", "#7256", since="7.0.0-dev3")
 
@@ -226,6 +236,10 @@ CONFIGURATION = {
         _row("output_files.sealed_ledger_secret_location", "#7679", until="7.0.0-dev12", lts="6.0.2"),
         _row("sealing_recovery", "#7679", since="7.0.0-dev12"),
         _row("ledger.max_transaction_size", "#7992", since="7.0.13"),
+        _row("ledger.max_read_size", "host_config.json", since="7.0.19"),
+        _row("ledger.max_pending_append_bytes", "host_config.json", since="7.0.19"),
+        _row("node_to_node", "host_config.json", since="7.0.19"),
+        _row("observability", "host_config.json", since="7.0.21"),
         _row("snapshots.backup_fetch", "#7630", since="7.0.0-dev12"),
         _row("snapshots.min_tx_count", "#7731", since="7.0.0-dev13"),
         _row("snapshots.time_interval", "#7731", since="7.0.0-dev13"),

@@ -132,11 +132,21 @@ class Enclave(ApiModel):
 
 
 class Memory(ApiModel):
-    """Buffers between CCF's threads. Larger requests than CCF's defaults allow need larger ones."""
+    """Size limits inside a node. CCF 7.0.19 deprecates these keys, but every release of 7.0 accepts them."""
 
-    circuit_size: DataSize | None = Field(default=None, description="A power of two; CCF's default is 16MB.")
-    max_msg_size: DataSize | None = Field(default=None, description="Of one message; CCF's default is 64MB.")
-    max_fragment_size: DataSize | None = Field(default=None, description="Of a part of one; CCF's default is 256KB.")
+    circuit_size: DataSize | None = Field(
+        default=None,
+        description="From CCF 7.0.19, the amount of unwritten ledger data at which a node rejects requests. "
+        "In older releases, the size of the ring buffer, which must be a power of two. CCF's default is 16MB.",
+    )
+    max_msg_size: DataSize | None = Field(
+        default=None,
+        description="Maximum size of one ledger read and of one message between nodes. CCF's default is 64MB.",
+    )
+    max_fragment_size: DataSize | None = Field(
+        default=None,
+        description="Maximum size of one fragment of a message. CCF's default is 256KB. Ignored from CCF 7.0.19.",
+    )
 
 
 class IdentityHistoryFetch(ApiModel):
@@ -180,7 +190,8 @@ class Ledger(ApiModel):
     chunk_size: DataSize = Field(default="5MB", description="Size after which a new ledger file is begun.")
     max_transaction_size: DataSize | None = Field(
         default=None,
-        description="Size of one transaction, below `memory.maxMsgSize`; CCF's default is 32MB. From CCF 7.0.13 on.",
+        description="Maximum size of one transaction. It must not exceed `memory.maxMsgSize`, and before CCF 7.0.19 it "
+        "must be at least 2KB smaller. CCF's default is 32MB. From CCF 7.0.13 on.",
     )
 
 

@@ -38,6 +38,10 @@ OWNED: Final[Mapping[str, str]] = {
     "node_client_interface": "a pod has one network interface",
     "pending_node_timeout": "it is always 0s, because otherwise each join retry grows the ledger",
     "ledger": "each node writes a generation of its own",
+    "ledger.max_read_size": "`memory.maxMsgSize` sets it in every supported release",
+    "ledger.max_pending_append_bytes": "`memory.circuitSize` sets it in every supported release",
+    "node_to_node": "`memory.maxMsgSize` sets it in every supported release",
+    "observability": "the export of traces is experimental, and it is neither encrypted nor authenticated",
     "snapshots": "each node writes a generation of its own, and backups fetch the primary's snapshots",
     "snapshots.min_tx_count": "when snapshots are made is said by `snapshots.txCount` and `snapshots.timeInterval`",
     "files_cleanup": "what no recovery needs is removed once the ledger is verified: `storage.retention`, "

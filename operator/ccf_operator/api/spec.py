@@ -498,7 +498,8 @@ class CCFNetworkSpec(ApiModel):
         default=None,
         ge=1_000_000,
         le=1_000_000_000,
-        description="Bytes of a message between nodes that are accepted; CCF's default is 23726566.",
+        description="Number of messages after which two nodes replace the keys of their channel. This is not a size. "
+        "CCF's default is 23726566.",
     )
     identity_history_fetch: IdentityHistoryFetch = Field(
         default_factory=IdentityHistoryFetch, description="How nodes find the identities of earlier services."

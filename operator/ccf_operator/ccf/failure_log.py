@@ -10,8 +10,12 @@ from itertools import takewhile, zip_longest
 
 from ccf_operator.api.status import RefusedAttestation
 
-_CODE_NOT_ALLOWED = "InvalidQuote"
-"""CCF's word for a joiner whose code the members have not allowed (CCF facts §7.1)."""
+_CODE_NOT_ALLOWED = re.compile(r"InvalidQuote|Join request to \S+ returned HTTP status 401")
+"""What a joiner prints if the members have not allowed its code (CCF facts §7.1).
+
+The newest source repeats only the status code when the node exits, so the line with `InvalidQuote` can be cut off.
+`/node/join` answers 401 only for an attestation that it rejects.
+"""
 
 _LEDGER_FAILED = re.compile(r"Exception while processing message <(::consensus::ledger_append|ccf::node_outbound)\b")
 """The messages for which a node's host writes its ledger; a primary's does so as it reads what it sends to others."""
@@ -83,7 +87,7 @@ def _own_lines(record: _Record, after: _Record | None, failed: Set[str]) -> list
 
 def refused_attestation(said: str) -> RefusedAttestation | None:
     """What the service has not allowed, by a joiner's last words; None where it has ended for another reason."""
-    if _CODE_NOT_ALLOWED not in said:
+    if _CODE_NOT_ALLOWED.search(said) is None:
         return None
     if "uvm" in said.lower():
         return RefusedAttestation.UVM_ENDORSEMENT

@@ -101,6 +101,14 @@ def test_only_ccf_6_has_an_enclave_and_needs_it() -> None:
     assert [one for one in PLAYED if not accepts(one, configuration("7.0.0"))] == ["6.0.28"]
 
 
+@pytest.mark.parametrize(
+    ("version", "limit", "accepted"),
+    [("7.0.18", "32770KB", True), ("7.0.18", "32769KB", False), ("7.0.19", "32MB", True), ("7.0.19", "32767KB", False)],
+)
+def test_the_margin_between_transactions_and_messages(version: str, limit: str, accepted: bool) -> None:
+    assert accepts(version, {**configuration(version), "memory": {"max_msg_size": limit}}) == accepted
+
+
 def test_transactions_must_fit_into_messages() -> None:
     changed = {**configuration("7.0.22"), "memory": {"max_msg_size": "16MB"}}
     assert [one for one in PLAYED if one[0] == "7" and not accepts(one, changed)] == ["7.0.22"]

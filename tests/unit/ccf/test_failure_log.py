@@ -73,6 +73,8 @@ def test_the_reason_comes_last(output: tuple[str, ...], failure: tuple[str, ...]
         (REFUSED, RefusedAttestation.OTHER),
         ("InvalidQuote: Quote does not contain known enclave measurement", RefusedAttestation.MEASUREMENT),
         ("InvalidQuote: UVM endorsements are not authorised", RefusedAttestation.UVM_ENDORSEMENT),
+        ("Exception in ccf::run: Join request to bank-0:8444 returned HTTP status 401", RefusedAttestation.OTHER),
+        ("Exception in ccf::run: Join request to bank-0:8444 returned HTTP status 400", None),
         ("Could not read the UVM endorsements", None),
     ],
 )

@@ -78,6 +78,7 @@ class Capability(StrEnum):
     EQUAL_CHUNKS = "EqualChunks"
     CHUNKS_CLOSED_BEFORE_RENAMING = "ChunksClosedBeforeRenaming"
     TRANSACTION_SIZE_LIMIT = "TransactionSizeLimit"
+    SEPARATE_SIZE_LIMITS = "SeparateSizeLimits"
     START_CHECKS_READ_ONLY_LEDGERS = "StartChecksReadOnlyLedgers"
 
     FORMER_NODES_DELETED = "FormerNodesDeleted"
@@ -363,6 +364,12 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
         since("7.0.13"),
         "Too large a transaction is answered with 413 `TransactionTooLarge`. Before, it can end the node.",
         "#7992",
+    ),
+    Capability.SEPARATE_SIZE_LIMITS: Row(
+        since("7.0.19"),
+        "`memory` is deprecated, but still sets the limits that replace it. A transaction may be as large as "
+        "`memory.max_msg_size`. From 7.0.13 to 7.0.18, it must be at least 2048 bytes smaller.",
+        "`src/host/run.cpp`",
     ),
     Capability.START_CHECKS_READ_ONLY_LEDGERS: Row(
         since("7.0.0-dev6"), "A first node refuses to start if a read-only directory holds a ledger.", "#7355"

@@ -124,6 +124,12 @@ CHANGES: Final[tuple[Change, ...]] = (
     Change(("ledger.max_transaction_size",), since("7.0.13"), "#7992"),
     Change(("pending_node_timeout",), since("7.0.16"), "#8173"),
     Change((f"{INTERFACE}.http_configuration.max_request_target_size",), since("7.0.16"), "#8333"),
+    Change(
+        (*_keys("ledger", "max_read_size max_pending_append_bytes"), "node_to_node.max_message_size"),
+        since("7.0.19"),
+        "`host_config.json`; they replace `memory`, which 7.0 still accepts",
+    ),
+    Change(("observability.fluentd",), since("7.0.21"), "`host_config.json`"),
     Change(_keys("network.node_to_node_tls_interface", "bind_address published_address"), since("7.0.22"), "#8617"),
 )
 """Keys that some versions know."""

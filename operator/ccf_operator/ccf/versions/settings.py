@@ -123,7 +123,9 @@ class UnsupportedSetting:
     def __str__(self) -> str:
         """What is wrong, and what to write instead."""
         if self.objection is Objection.LARGER_THAN_MESSAGES:
-            return f"spec.{self.field} must be less than spec.memory.maxMsgSize: lower it, or raise that"
+            overhead = _read_overhead(self.version)
+            rule = f"be at least {overhead} bytes less than" if overhead else "not exceed"
+            return f"spec.{self.field} must {rule} spec.memory.maxMsgSize: lower the first, or raise the second"
         if self.since is None:
             return f"spec.{self.field} is not known to CCF {self.version}: leave it out"
         known = f"is known from CCF {self.since} on, and the image holds {self.version}"
@@ -150,9 +152,15 @@ def unsupported_settings(spec: CCFNetworkSpec, version: CCFVersion) -> tuple[Uns
 
 def _too_large(spec: CCFNetworkSpec, version: CCFVersion) -> tuple[UnsupportedSetting, ...]:
     transaction, message = spec.ledger.max_transaction_size or "32MB", spec.memory.max_msg_size or "64MB"
-    if not supports(version, Capability.TRANSACTION_SIZE_LIMIT) or _size(transaction) < _size(message):
+    fits = _size(transaction) + _read_overhead(version) <= _size(message)
+    if fits or not supports(version, Capability.TRANSACTION_SIZE_LIMIT):
         return ()
     return (UnsupportedSetting("ledger.maxTransactionSize", version, Objection.LARGER_THAN_MESSAGES),)
+
+
+def _read_overhead(version: CCFVersion) -> int:
+    """Return the bytes of a message that are not available for the ledger entry in it."""
+    return 0 if supports(version, Capability.SEPARATE_SIZE_LIMITS) else 2048
 
 
 def _is_given(spec: Mapping[str, Any], field: str) -> bool:

@@ -46,8 +46,11 @@ def test_what_a_version_does_not_know(fields: dict[str, Any], version: str, sinc
     [
         (None, None, "7.0.22", True),
         ("63MB", None, "7.0.22", True),
-        ("64MB", None, "7.0.22", False),
-        (None, "32768KB", "7.0.22", False),
+        ("64MB", None, "7.0.19", True),
+        ("65537KB", None, "7.0.19", False),
+        ("65534KB", None, "7.0.18", True),
+        ("65535KB", None, "7.0.18", False),
+        (None, "32767KB", "7.0.22", False),
         (None, "16MB", "7.0.12", True),
         ("1GB", "2GB", "7.0.13", True),
     ],

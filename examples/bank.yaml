@@ -13,7 +13,7 @@ metadata:
   name: bank
 spec:
   nodes: 5
-  image: registry.example/ccf-app:7.0.0
+  image: registry.example/ccf-app:7.0.24
   imagePullSecrets: [{name: registry-credentials}]
   command: [/opt/ccf/bin/js_generic]
 

@@ -145,7 +145,7 @@ def _command() -> tuple[str, ...]:
 
 
 def simulator_image(version: str | None = None) -> str:
-    """Build and load the simulator's image that plays a version of CCF, such as 7.0.22; its full name.
+    """Build and load the simulator's image that plays a version of CCF, such as 7.0.24; its full name.
 
     Without a version the one that is its Dockerfile's default.
     """

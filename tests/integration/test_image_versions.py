@@ -10,7 +10,7 @@ from integration.world.world import World
 from required_actions import required
 
 
-@pytest.mark.parametrize("version", ["6.0.28", "7.0.22"])
+@pytest.mark.parametrize("version", ["6.0.28", "7.0.24"])
 async def test_an_image_tells_its_version_once_and_a_recovery_asks_nobody(world: World, version: str) -> None:
     await world.operator()
     await world.open(ccfVersion=None, image=f"registry.example/ccf-simulator:{version}")
@@ -38,7 +38,7 @@ async def test_an_image_that_cannot_be_pulled_is_named_before_anything_is_made_o
     await world.watch.until("members are asked to open", lambda s: s.status.get("phase") == "AwaitingOpen")
 
 
-@pytest.mark.parametrize("version", ["6.0.28", "7.0.22"], ids=["alone", "with its image"])
+@pytest.mark.parametrize("version", ["6.0.28", "7.0.24"], ids=["alone", "with its image"])
 async def test_a_field_of_7_0_does_not_keep_a_network_of_6_0_from_being_recovered(world: World, version: str) -> None:
     await world.operator()
     await world.open(ccfVersion=None, image="registry.example/ccf-simulator:6.0.28")
@@ -55,7 +55,7 @@ async def test_a_field_of_7_0_does_not_keep_a_network_of_6_0_from_being_recovere
 @pytest.mark.quick
 async def test_an_older_release_recovers_no_ledger_until_somebody_allows_it(world: World) -> None:
     await world.operator()
-    await world.open(ccfVersion=None, image="registry.example/ccf-simulator:7.0.22")
+    await world.open(ccfVersion=None, image="registry.example/ccf-simulator:7.0.24")
     await world.write()
     await world.watch.until("what the nodes are made of is on record", lambda s: "currentRevision" in s.status)
     await world.api.patch(world.path, {"spec": {"image": "registry.example/ccf-simulator:7.0.0"}})
@@ -63,7 +63,7 @@ async def test_an_older_release_recovers_no_ledger_until_somebody_allows_it(worl
     world.kubelet.kill(*world.majority())
     await world.recovered()
     await world.nothing_is_missing()
-    assert {node["imageVersion"] for node in world.watch.status["nodes"]} == {"7.0.22"}
+    assert {node["imageVersion"] for node in world.watch.status["nodes"]} == {"7.0.24"}
 
     await world.api.patch(world.path, {"spec": {"rollout": {"allowDowngrade": True}}})
     await world.watch.until(

@@ -19,7 +19,7 @@ from required_actions import required
 from simulator.quote import host_data
 from simulator.versions import Build
 
-LAST_OF_6, NEWEST_OF_7 = (f"registry.example/ccf-simulator:{version}" for version in ("6.0.28", "7.0.22"))
+LAST_OF_6, NEWEST_OF_7 = (f"registry.example/ccf-simulator:{version}" for version in ("6.0.28", "7.0.24"))
 MEMBER = {"operatorMember": {"secretRef": {"name": SECRET}}}
 
 
@@ -74,7 +74,7 @@ async def test_code_that_is_not_allowed_waits_for_the_members(governed: World) -
     await world.api.patch(world.path, {"spec": {"image": NEWEST_OF_7}})
     await world.watch.until("members are asked", lambda s: required(s.status) == "AllowCode")
     await world.watch.until(
-        "with its value", lambda s: host_data(Build.of("7.0.22")) in (required(s.status, "command") or "")
+        "with its value", lambda s: host_data(Build.of("7.0.24")) in (required(s.status, "command") or "")
     )
     assert "add_virtual_host_data" in required(world.watch.status, "command")
     await world.consortium.allow_code(world.node(first["name"]), world.certificate(), NEWEST_OF_7)
@@ -99,9 +99,9 @@ async def test_a_network_of_6_0_becomes_one_of_7_0_and_is_recovered(governed: Wo
     await world.watch.until("it begins though nobody writes", lambda s: s.nodes(image=NEWEST_OF_7), within=2 * PATIENCE)
     await replace_all(world, NEWEST_OF_7)
     nodes, versions = world.watch.nodes(serving=True), world.watch.status["service"]["versions"]
-    assert {one["ccfVersion"] for one in nodes} == {"ccf-7.0.22"}
+    assert {one["ccfVersion"] for one in nodes} == {"ccf-7.0.24"}
     assert all(one["history"]["required"] for one in nodes), "none has copied what 6.0 has written"
-    assert (versions["oldest"], versions["running"]) == ("6.0.28", "7.0.22")
+    assert (versions["oldest"], versions["running"]) == ("6.0.28", "7.0.24")
 
     world.kubelet.kill(*world.majority())
     await world.recovered()

@@ -113,7 +113,7 @@ async def test_new_volumes_join_a_service_that_was_recovered_from_a_snapshot(wor
 async def test_without_a_member_the_primary_is_asked_for_snapshots_that_are_due_by_time(world: World) -> None:
     """Its node was planned before the spec had an interval, and so makes none by itself."""
     await world.operator()
-    await world.open(nodes=1, image="registry.example/ccf-simulator:7.0.22", ccfVersion="7.0.22")
+    await world.open(nodes=1, image="registry.example/ccf-simulator:7.0.24", ccfVersion="7.0.24")
     await world.api.patch(world.path, {"spec": {"snapshots": {"timeInterval": "1s"}}})
     first = await world.watch.until("one is asked for", lambda s: s.status.get("requestedSnapshot"))
     for _ in range(LEAST):

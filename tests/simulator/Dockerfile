@@ -19,7 +19,7 @@ RUN python3 -m compileall -q /opt/ccf-simulator
 COPY --chmod=755 tests/simulator/js_generic /opt/ccf/bin/js_generic
 # Its name up to CCF 6.
 RUN ln -s js_generic /opt/ccf/bin/cchost
-ARG CCF_VERSION=7.0.0-dev5
+ARG CCF_VERSION=7.0.24
 ARG SIGN_MODE=Dual
 RUN printf '{"version": "%s", "sign_mode": "%s"}' "${CCF_VERSION}" "${SIGN_MODE}" > /opt/ccf-simulator/build.json && \
     echo "# ${CCF_VERSION} ${SIGN_MODE}" >> /opt/ccf/bin/js_generic && \

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from functools import cache
 from typing import Any
 
-from simulator.versions import CONFIGURATION, DEFAULT, Version
+from simulator.versions import CONFIGURATION, Version
 
 
 class SchemaError(Exception):
@@ -253,10 +253,6 @@ def _known(schema: Any, path: str, version: Version) -> Any:
 
 def _knows(version: Version, path: str) -> bool:
     return path not in CONFIGURATION or version.has(CONFIGURATION[path])
-
-
-SCHEMA = schema_of(DEFAULT)
-"""Of the version that is played by default."""
 
 
 def check(value: Any, schema: Any, where: str = "") -> None:

@@ -267,7 +267,7 @@ class LedgerSignMode(enum.StrEnum):
     COSE_ONLY = "CoseOnly"
 
 
-DEFAULT = Version.parse("7.0.0-dev5")
+DEFAULT = Version.parse("7.0.24")
 
 
 @dataclass(frozen=True)

@@ -13,7 +13,7 @@ TESTS = Path(__file__).parents[2]
 
 
 def program(image: str) -> Build:
-    """Image `…/ccf-simulator:7.0.22` plays that version, as in a cluster; every other one `$CCF_VERSION`, if it is set.
+    """Image `…/ccf-simulator:7.0.24` plays that version, as in a cluster; every other one `$CCF_VERSION`, if it is set.
 
     With `_CoseOnly` behind the version it signs so. Raises ValueError if there is no such version.
     """

@@ -134,7 +134,7 @@ class TestImage:
         assert (said.returncode, said.stdout) == (0, f"CCF host: ccf-{version}\nPlatform: Virtual\n")
 
     def test_without_a_word_it_is_the_default(self, image: Path) -> None:
-        assert "ccf-7.0.0-dev5" in self.run(image, "--version").stdout
+        assert "ccf-7.0.24" in self.run(image, "--version").stdout
 
     def test_ccf_6_has_other_arguments(self, image: Path) -> None:
         (image / "build.json").write_text(json.dumps({"version": "6.0.28"}))

@@ -9,7 +9,7 @@ from ccf_operator.api.obstacle_status import Obstacle, UnexpectedAnswer
 from ccf_operator.domain.changes import Update
 from ccf_operator.domain.cluster.deletions import Deletion, deletion_events
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.nodes.unexpected_answers import updated_unexpected_answers
+from ccf_operator.domain.presentation.answer_tracking import updated_unexpected_answers
 from ccf_operator.domain.presentation.obstacle_sources import find_obstacles, refusal_events
 from ccf_operator.domain.presentation.obstacles import (
     updated_obstacles,

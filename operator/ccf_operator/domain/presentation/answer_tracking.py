@@ -1,0 +1,118 @@
+"""Tracks the unexpected answers of nodes, so that waiting on a node is never a silent stall.
+
+They are kept in `status.unexpectedAnswers`, so their age survives a restart of the operator. After a minute they become
+obstacles. They only inform people: no decision about nodes reads them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import timedelta
+
+from ccf_operator.api.obstacle_status import UnexpectedAnswer
+from ccf_operator.ccf.node_responses import NodeAnswers
+from ccf_operator.ccf.unknown_values import unknown_values
+from ccf_operator.ccf.unusable_answer import UnusableAnswer
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.governance.members import governance_target
+from ccf_operator.domain.governance.proposals import next_signature_at
+from ccf_operator.domain.governance.snapshots import is_snapshot_wanted
+from ccf_operator.domain.nodes.unexpected_answers import as_unusable, is_expected, is_primary, request_of
+from ccf_operator.domain.observation import NodeRequest
+
+KEPT_PER_NODE = 3
+"""A broken node fails on every endpoint, and the first few show the cause."""
+
+RETRY_SLACK = timedelta(seconds=20)
+"""If a signed message is this late for its retry, the operator no longer needs to send it."""
+
+
+def updated_unexpected_answers(context: ReadOnlyContext) -> list[UnexpectedAnswer]:
+    """Return `status.unexpectedAnswers` for this reconcile."""
+    return [one for node in sorted(context.observation.answers) for one in _of_node(context, node)]
+
+
+def _of_node(context: ReadOnlyContext, node: str) -> list[UnexpectedAnswer]:
+    answers, record, pod = (
+        context.observation.answers[node],
+        context.status.node(node),
+        context.observation.pods.get(node),
+    )
+    stops = record is not None and (record.stop is not None or record.ended is not None)
+    if stops or pod is None or pod.deleting or answers.impostor or answers.silence is not None:
+        return []  # Either nothing waits on this node, or `unresponsive` and the node's note report it.
+    before = {one.endpoint: one for one in context.status.unexpected_answers if one.node == node}
+    found: dict[str, UnusableAnswer] = {}
+    for answer in (*_polled(context, node, answers), *_requested(context, node, answers)):
+        found.setdefault(answer.endpoint, answer)
+    for known in before.values():
+        if _is_unconfirmed(context, known, answers):
+            found.setdefault(known.endpoint, as_unusable(known))
+    # One clock for each node: a node that fails on different endpoints in turn is a stall too.
+    since = min((one.since for one in before.values()), default=context.now)
+    recorded_first = sorted(found.values(), key=lambda one: [*before, one.endpoint].index(one.endpoint))
+    return [
+        _unchanged(before.get(one.endpoint), one)
+        or UnexpectedAnswer(
+            node=node, endpoint=one.endpoint, status_code=one.status, code=one.code, message=one.message, since=since
+        )
+        for one in recorded_first[:KEPT_PER_NODE]
+    ]
+
+
+def _unchanged(known: UnexpectedAnswer | None, answer: UnusableAnswer) -> UnexpectedAnswer | None:
+    """Keep the first message while the codes stay the same. A message with a counter would rewrite the status."""
+    return known if known is not None and (known.status_code, known.code) == (answer.status, answer.code) else None
+
+
+def _polled(context: ReadOnlyContext, node: str, answers: NodeAnswers) -> Iterator[UnusableAnswer]:
+    if answers.awaited:
+        return  # Whether an answer is expected depends on answers that have not arrived yet.
+    yield from (one for one in answers.unusable if not is_expected(context, node, one))
+    yield from unknown_values(answers)
+    governance = context.observation.governance
+    if governance is not None and governance.unusable and _is_asked_about_governance(context, node):
+        yield from governance.unusable
+
+
+def _requested(context: ReadOnlyContext, node: str, answers: NodeAnswers) -> Iterator[UnusableAnswer]:
+    for failure in context.observation.request_failures.values():
+        if failure is not None and failure.node == node and _is_still_needed(context, failure.answer.endpoint, answers):
+            yield failure.answer
+
+
+def _is_unconfirmed(context: ReadOnlyContext, known: UnexpectedAnswer, answers: NodeAnswers) -> bool:
+    """Return whether this reconcile has no news of the endpoint, as after a restart or during a slow poll."""
+    if (request := request_of(known.endpoint)) is not None:
+        is_tried = request in context.observation.request_failures
+        return not is_tried and _is_still_needed(context, known.endpoint, answers)
+    if _is_incomplete(answers):
+        return True
+    is_governance = known.endpoint.startswith("GET /gov/")
+    return is_governance and context.observation.governance is None and _is_asked_about_governance(context, known.node)
+
+
+def _is_incomplete(answers: NodeAnswers) -> bool:
+    return answers.awaited or not answers.reached
+
+
+def _is_asked_about_governance(context: ReadOnlyContext, node: str) -> bool:
+    target = governance_target(context.observation)
+    return target is not None and target.name == node
+
+
+def _is_still_needed(context: ReadOnlyContext, endpoint: str, answers: NodeAnswers) -> bool:
+    """Return whether the operator still wants this node to carry out a request. It sends requests to the primary."""
+    if _is_incomplete(answers):
+        return any(one.endpoint == endpoint for one in context.status.unexpected_answers)
+    if not is_primary(answers):
+        return False
+    match request_of(endpoint):
+        case NodeRequest.REMOVE_ROW:
+            return endpoint.rpartition("/")[2] in answers.removable
+        case NodeRequest.CREATE_SNAPSHOT:
+            return is_snapshot_wanted(context)
+        case _:
+            own = context.status.operator_member
+            last = own.last_signed if own is not None else None
+            return last is not None and context.now < next_signature_at(last) + RETRY_SLACK

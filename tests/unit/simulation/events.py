@@ -14,6 +14,7 @@ from ccf_operator.api.status import Counters
 from ccf_operator.domain import effects as fx
 from unit.simulation.history import History
 from unit.simulation.kubernetes_model import Machine, Pod
+from unit.simulation.late_votes import late_vote
 from unit.simulation.platform_events import PLATFORM
 
 REFUSABLE: tuple[type[fx.Effect], ...] = (
@@ -352,6 +353,7 @@ HAPPENS: dict[str, Callable[[History, int, int], None]] = {
     "accept": lambda history, pick, how: history.accept(),
     "shares": _shares,
     "trust": lambda history, pick, how: history.trust_and_remove(),
+    "late vote": late_vote,
     "nodes": _nodes,
     "lose status": _lose_status,
     **PUT_BACK,

@@ -134,6 +134,13 @@ def _silence_is_loss(possible: Any, ended: Any, testimonies: Any) -> QuorumLoss:
 _judge_loss = loss.judge_loss
 
 
+def _deadlock_is_proof(context: Context, observed: ServiceView, found: QuorumLoss) -> ServiceView | None:
+    return _reconcile_attempt(context, observed, replace(found, proven=found.permits_fencing))
+
+
+_reconcile_attempt = attempt_steps.reconcile_attempt
+
+
 def _unknown_to_any_primary(_context: Context, view: ServiceView, record: Any) -> bool:
     return view.leader is not None and record.node_id not in {row.node_id for row in view.leader.nodes}
 
@@ -243,11 +250,11 @@ def _finds_no_damage(*arguments: Any) -> Survey:
 _survey, _survey_whole = surveying.survey_with_progress, surveying.survey_whole
 
 
-def _one_after_the_other(context: Context, view: Any, loss: Any) -> None:
+def _one_after_the_other(context: Context, loss: Any) -> None:
     attempt = context.attempt
     waiting = [c for c in attempt.candidates if c.result is None]
     others, attempt.candidates = attempt.candidates, waiting[:1] if waiting else attempt.candidates
-    _fence(context, view, loss)
+    _fence(context, loss)
     attempt.candidates = others
 
 
@@ -541,6 +548,55 @@ MUTATIONS = (
             "test_a_ledger_that_changes_between_two_passes_has_a_writer",
             {"change": "grows", "generation": 0},
         ),
+    ),
+    Mutation(
+        2,
+        "a deadlock is judged without the silent nodes",
+        "domain.quorum.survivors.nodes_without_answer",
+        lambda _context: [],
+        UnitTest("domain.quorum.test_deadlock", "test_a_silent_node_outside_every_configuration_prevents_the_proof"),
+    ),
+    Mutation(
+        2,
+        "answers from before a termination count",
+        "domain.quorum.survivors.have_terminations_settled",
+        _yes,
+        UnitTest("domain.quorum.test_deadlock", "test_answers_count_only_if_they_are_newer_than_every_termination"),
+    ),
+    Mutation(
+        2,
+        "a survivor that knows of a later commit is ignored",
+        "domain.quorum.deadlock.newest_committed",
+        lambda recorded, _survivors: [recorded],
+        UnitTest("domain.quorum.test_deadlock", "test_one_survivor_that_knows_of_the_commit_prevents_the_proof"),
+    ),
+    Mutation(
+        2,
+        "an unsigned reconfiguration counts as permanent",
+        "domain.quorum.deadlock.signed_by_all",
+        lambda survivors: survivors[0].configs,
+        UnitTest("domain.quorum.test_deadlock", "test_a_dead_pending_configuration_must_be_signed_on_every_survivor"),
+    ),
+    Mutation(
+        2,
+        "a member without a record is ignored",
+        "domain.quorum.deadlock.has_unknown_members",
+        _no,
+        UnitTest("domain.quorum.test_deadlock", "test_a_member_without_a_record_prevents_the_proof"),
+    ),
+    Mutation(
+        2,
+        "a primary forgets the acknowledgements of terminated nodes",
+        "domain.quorum.deadlock.may_commit_past",
+        _no,
+        UnitTest("domain.quorum.test_deadlock", "test_a_primary_keeps_the_acknowledgements_of_terminated_nodes"),
+    ),
+    Mutation(
+        2,
+        "a deadlock is enough to choose a winner",
+        "domain.recovery.attempt_steps.reconcile_attempt",
+        _deadlock_is_proof,
+        UnitTest("simulation.test_reconfigurations", "test_no_winner_is_chosen_while_the_survivors_cannot_be_stopped"),
     ),
     Mutation(2, "silence is proof", "domain.quorum.loss.judge_loss", _silence_is_loss, scenarios.everybody_is_silent),
     Mutation(

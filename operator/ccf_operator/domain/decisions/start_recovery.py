@@ -31,7 +31,7 @@ def start(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str
         raise RefusedDecision("the service has never been open: there is nothing to recover")
     if decision.spec.token != token:
         raise RefusedDecision(f"this token does not stand for the next recovery of this service; that is {token}")
-    lost = judge_service_loss(context, view_recorded_service(context)).proven
+    lost = judge_service_loss(context, view_recorded_service(context)).permits_fencing
     if not lost and (problem := obstacle(context)):
         raise RefusedDecision(f"{problem}; no node was ended")
     number = status.counters.next_attempt

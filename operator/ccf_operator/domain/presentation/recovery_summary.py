@@ -45,7 +45,9 @@ from ccf_operator.domain.presentation.summary import (
     plugin_of,
     summarize_isolation,
 )
+from ccf_operator.domain.quorum.loss import Deadlock
 from ccf_operator.domain.quorum.service import ServiceView
+from ccf_operator.domain.quorum.survivors import judge_deadlock
 from ccf_operator.domain.recovery.awaited_steps import AwaitedStep, awaited_step, decryption_progress
 from ccf_operator.domain.recovery.fencing import STOPPING
 from ccf_operator.domain.recovery.recovered_network import (
@@ -238,6 +240,9 @@ def _out_of_doubt(context: ReadOnlyContext) -> NextStep:
     if has_given_up_the_old(context):
         step = release_machines(context, context.service_nodes())
         return replace(step, words=f"if it stays so, {step.words}")
+    fenced = [r for r in context.service_nodes() if r.stop is not None and r.ended is None]
+    if fenced and context.attempt.winner is None and judge_deadlock(context) is Deadlock.CONFIRMED:
+        return release_machines(context, fenced)
     end = decision_command(context.observation, Action.ABORT, context.attempt.token)
     unclear = unreported.unreported_nodes(context, context.service_nodes())
     unclear += [r for r in context.service_nodes() if r.ended is not None and may_have_run_unseen(r.ended)]

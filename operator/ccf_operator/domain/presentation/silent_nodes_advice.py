@@ -31,8 +31,9 @@ from ccf_operator.domain.presentation.network_advice import (
 )
 from ccf_operator.domain.presentation.next_step import NextStep, for_person
 from ccf_operator.domain.presentation.obstacles import advise_on_obstacles, obstacles_of
-from ccf_operator.domain.quorum.loss import cannot_form_again
+from ccf_operator.domain.quorum.loss import Deadlock, cannot_form_again
 from ccf_operator.domain.quorum.service import ServiceView, terminated_nodes
+from ccf_operator.domain.quorum.survivors import SETTLE_TIME, judge_deadlock, nodes_without_answer, read_survivor
 from ccf_operator.domain.quorum.unheard_by_primary import (
     describe_unheard,
     nodes_unheard_by_primary,
@@ -92,25 +93,14 @@ def release_machines(context: ReadOnlyContext, records: Iterable[NodeRecord]) ->
 
 
 def advise_on_suspected_loss(context: ReadOnlyContext, observed: ServiceView, start: str) -> NextStep:
-    """What to do while no quorum is seen and no loss is proven; `start` is the command that has all nodes ended.
-
-    Whoever waits for nodes that have ended says that it can never go on, but only its own end proves it.
-    """
-    ended = terminated_nodes(context)
-    waiting = [
-        name
-        for name, answers in observed.answers.items()
-        if answers.consensus is not None and any(cannot_form_again(c.nodes, ended) for c in answers.consensus.configs)
-    ]
-    if waiting:
-        delete = f"kubectl -n {context.namespace} delete pod {' '.join(waiting)}"
-        return for_person(
-            f"{', '.join(waiting)} can never have a quorum again, by their own word: to have the service recovered, "
-            f"{delete}",
-            ActionKind.END_NODES,
-            waiting,
-            delete,
+    """What to do while no quorum is seen and no loss is proven; `start` is the command that has all nodes ended."""
+    if judge_deadlock(context) is not Deadlock.NOT_SHOWN:
+        return NextStep(
+            "No action is needed yet. The surviving nodes cannot complete a reconfiguration. The operator reports the "
+            f"quorum as lost if that is still true {SETTLE_TIME.seconds} seconds after the last node terminated"
         )
+    if blocked := _blocked_nodes(context, observed):
+        return _end_blocked(context, blocked)
     waits = [
         record
         for record in service_joiners(context)
@@ -137,6 +127,39 @@ def advise_on_suspected_loss(context: ReadOnlyContext, observed: ServiceView, st
         f"they have: {start}",
         dark,
         living,
+    )
+
+
+def _blocked_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[str]:
+    """Return the nodes that wait for a dead configuration, unless another node may be able to free them.
+
+    That may be a node that does not answer, or one that knows of a later committed configuration.
+    """
+    if any(record.stop is None for record in nodes_without_answer(context)):
+        return []
+    survivors = {
+        record.name: survivor
+        for record in context.service_nodes()
+        if record.name in observed.answers and (survivor := read_survivor(context, record)) is not None
+    }
+    committed = max((survivor.configs[0].seqno for survivor in survivors.values() if survivor.configs), default=0)
+    ended = terminated_nodes(context)
+    return [
+        name
+        for name, survivor in survivors.items()
+        if any(config.seqno >= committed and cannot_form_again(config.nodes, ended) for config in survivor.configs)
+    ]
+
+
+def _end_blocked(context: ReadOnlyContext, names: Sequence[str]) -> NextStep:
+    delete = f"kubectl -n {context.namespace} delete pod {' '.join(names)}"
+    return for_person(
+        f"A reconfiguration on {', '.join(names)} needs a majority of nodes that have terminated. The operator cannot "
+        "prove that this is permanent, because the nodes may still roll the reconfiguration back. If no primary is "
+        f"elected, delete these pods so that the service can be recovered: {delete}",
+        ActionKind.END_NODES,
+        names,
+        delete,
     )
 
 

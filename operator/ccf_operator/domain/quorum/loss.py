@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Set
 from dataclasses import dataclass
+from enum import Enum, auto
 
 NodeIds = frozenset[str]
 
@@ -50,12 +51,30 @@ class Testimony:
     leads: bool
 
 
+class Deadlock(Enum):
+    """Whether the survivors' answers show that a pending reconfiguration blocks the service permanently."""
+
+    NOT_SHOWN = auto()
+    EXPECTED = auto()
+    """They do, but a node has only just terminated or is being fenced. The operator does not act on this."""
+    CONFIRMED = auto()
+
+
 @dataclass(frozen=True)
 class QuorumLoss:
-    """Whether the loss of quorum is proven, and the reason where it is not."""
+    """Whether terminations alone prove the loss of quorum, and the reason where they do not."""
 
     proven: bool
     why: str
+    deadlock: Deadlock = Deadlock.NOT_SHOWN
+
+    @property
+    def permits_fencing(self) -> bool:
+        """Whether the operator may start an attempt and stop the survivors.
+
+        Every later step needs `proven`. A deadlock rests on a bound for message delays, and a winner must not.
+        """
+        return self.proven or self.deadlock is Deadlock.CONFIRMED
 
 
 def judge_loss(possible: Iterable[NodeIds], ended: Set[str], testimonies: Iterable[Testimony]) -> QuorumLoss:

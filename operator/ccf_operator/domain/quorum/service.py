@@ -256,7 +256,7 @@ def possibly_trusted(
     majority of it has it in its ledger, and then one that lives does, as long as a majority of it could still form. So
     where all of them that live answer, in this very pass, and none names a joiner, no joiner is part of any.
     """
-    living = [r for r in joiners if may_be_running(r) and r.node_id not in known and _may_have_run(context, r)]
+    living = [r for r in joiners if may_be_running(r) and r.node_id not in known and may_have_run(context, r)]
     ids = frozenset(id_or_name(r) for r in living)
     named = any(ids & nodes for testimony in observed.testimonies() for nodes in testimony.configurations)
     all_answer = all(_has_testified(context, observed, node) for node in known) and all(
@@ -265,7 +265,8 @@ def possibly_trusted(
     return frozenset() if all_answer and not named else ids
 
 
-def _may_have_run(context: ReadOnlyContext, record: NodeRecord) -> bool:
+def may_have_run(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether a node's pod was created and may have been scheduled."""
     pod = context.pod(record)
     return record.pod_uid is not None and (pod is None or pod.machine is not None)
 

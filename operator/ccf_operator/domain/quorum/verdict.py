@@ -17,8 +17,9 @@ from ccf_operator.domain.nodes.unresponsive import (
     unresponsive_nodes,
 )
 from ccf_operator.domain.pending_events import Event
-from ccf_operator.domain.quorum.loss import QuorumLoss, judge_loss, possible_configurations
+from ccf_operator.domain.quorum.loss import Deadlock, QuorumLoss, judge_loss, possible_configurations
 from ccf_operator.domain.quorum.service import ServiceView, possibly_trusted, terminated_nodes
+from ccf_operator.domain.quorum.survivors import judge_deadlock
 from ccf_operator.domain.quorum.unheard_by_primary import describe_unheard, is_unheard_by_primary
 
 
@@ -41,7 +42,11 @@ def judge_service_loss(context: ReadOnlyContext, observed: ServiceView) -> Quoru
         [set(p) for p in configuration.pending],
         possibly_trusted(context, observed, known, joiners),
     )
-    return judge_loss(possible, terminated_nodes(context), observed.testimonies())
+    loss = judge_loss(possible, terminated_nodes(context), observed.testimonies())
+    if loss.proven or (deadlock := judge_deadlock(context)) is Deadlock.NOT_SHOWN:
+        return loss
+    why = "the surviving nodes are still running, but they wait for a majority of nodes that have terminated"
+    return QuorumLoss(False, why, deadlock)
 
 
 def judge_quorum(context: ReadOnlyContext, observed: ServiceView, loss: QuorumLoss) -> QuorumStatus:
@@ -53,7 +58,7 @@ def judge_quorum(context: ReadOnlyContext, observed: ServiceView, loss: QuorumLo
         missing = [one.node for one in evidence if _is_missing(context, observed, one)]
         verdict = Verdict.DEGRADED if missing else Verdict.HEALTHY
         message = f"{observed.primary} leads" + (f", without {', '.join(missing)}{_silent(context)}" if missing else "")
-    elif loss.proven:
+    elif loss.permits_fencing or (loss.deadlock is Deadlock.EXPECTED and before.verdict is Verdict.LOST):
         verdict, message = Verdict.LOST, loss.why
     elif context.now - unseen_since < context.spec.recovery.quorum_loss_window:
         verdict, message = before.verdict, f"no quorum seen; {loss.why}"

@@ -20,13 +20,14 @@ from ccf_operator.domain.membership.trust_objections import is_target_gone
 from ccf_operator.domain.nodes.active_writers import active_writers, found_active_writer, revoke_termination
 from ccf_operator.domain.nodes.image_refusals import may_start_candidate
 from ccf_operator.domain.pending_events import Event
-from ccf_operator.domain.quorum.loss import QuorumLoss
+from ccf_operator.domain.quorum.loss import Deadlock, QuorumLoss
 from ccf_operator.domain.quorum.service import (
     ServiceView,
     updated_configuration,
     updated_high_water_mark,
     updated_service,
 )
+from ccf_operator.domain.quorum.survivors import is_fencing_on_time
 from ccf_operator.domain.recovery import lifecycle
 from ccf_operator.domain.recovery.candidates import (
     gather_result,
@@ -85,7 +86,7 @@ def reconcile_attempt(context: Context, observed: ServiceView, loss: QuorumLoss)
     """
     attempt = context.attempt
     attempt.token = attempt_token(context.uid, attempt)
-    if not loss.proven and not has_given_up_the_old(context):
+    if not loss.permits_fencing and not has_given_up_the_old(context):
         for record in revocably_fenced(context):
             record.stop = None
     if attempt.winner is not None:
@@ -96,7 +97,7 @@ def reconcile_attempt(context: Context, observed: ServiceView, loss: QuorumLoss)
         lifecycle.abandon_attempt(context, "recovery was disabled")
     else:
         retry_corrected_candidates(context)
-        fence_volumes(context, observed, loss)
+        fence_volumes(context, loss)
         _gather_results(context)
         _reconcile_candidates(context, loss)
         if attempt.winner is not None:
@@ -111,12 +112,12 @@ def retry_corrected_candidates(context: Context) -> None:
             context.apply(*retry_if_corrected(context, candidate))
 
 
-def fence_volumes(context: Context, observed: ServiceView, loss: QuorumLoss) -> None:
+def fence_volumes(context: Context, loss: QuorumLoss) -> None:
     """Fence each candidate's volume as far as this pass allows, and plan the node of each that is fenced."""
     for candidate in candidates_to_fence(context):
-        context.apply(*stop_volume_users(context, candidate, observed, loss))
+        context.apply(*stop_volume_users(context, candidate, loss))
         context.apply(*start_if_fenced(context, candidate, loss))
-    if loss.proven and not context.observation.namespace_terminating:
+    if loss.permits_fencing and not context.observation.namespace_terminating:
         context.apply(*(Stop(record, StopReason.FENCED) for record in bystanders(context)))
 
 
@@ -139,7 +140,8 @@ def _reconcile_candidates(context: Context, loss: QuorumLoss) -> None:
             context.apply(*skip_if_silent(context, candidate))
         for candidate in attempt.candidates:
             context.apply(*skip_if_refused(context, candidate))
-    doubt = (None, "") if loss.proven else (Reason.LOSS_DOUBTED, f"nothing more is done while {loss.why}")
+    expected = loss.proven or (loss.deadlock is not Deadlock.NOT_SHOWN and is_fencing_on_time(context))
+    doubt = (None, "") if expected else (Reason.LOSS_DOUBTED, f"nothing more is done while {loss.why}")
     if any(c.node is None and c.result is None for c in attempt.candidates):
         enter(attempt, AttemptState(AttemptPhase.FENCING, *doubt))
         return

@@ -1,7 +1,7 @@
 """Fencing: a candidate starts on a volume only when every node that ever used it has provably ended.
 
-Only a node of the old service that has said who leads, and so had its chance to contradict the loss, is stopped. One
-that is silent is left alone: silence proves nothing, and its volume is done without.
+A node of the old service is stopped only after it has had its chance to contradict the loss: it has reported its
+consensus state, or that it is still waiting to join. An unresponsive node keeps running, and its volume is skipped.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from ccf_operator.domain.nodes.unreported import unreported_state
 from ccf_operator.domain.observation import only_reads
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.loss import QuorumLoss
-from ccf_operator.domain.quorum.service import ServiceView
+from ccf_operator.domain.quorum.survivors import read_survivor
 from ccf_operator.domain.recovery.volume_snapshots import updated_volume_snapshot
 from ccf_operator.model.durations import milliseconds
 
@@ -49,10 +49,8 @@ def candidates_to_fence(context: ReadOnlyContext) -> list[Candidate]:
     ]
 
 
-def stop_volume_users(
-    context: ReadOnlyContext, candidate: Candidate, observed: ServiceView, loss: QuorumLoss
-) -> Iterator[Change]:
-    """The nodes that go to free a candidate's volume. `observed` and `loss` are of the service being recovered."""
+def stop_volume_users(context: ReadOnlyContext, candidate: Candidate, loss: QuorumLoss) -> Iterator[Change]:
+    """The nodes that go to free a candidate's volume. `loss` is of the service being recovered."""
     if _why_of_no_use(context, candidate) is not None:
         return  # its old node is not ended for nothing
     for record in context.nodes_on_volume(candidate.volume):
@@ -60,7 +58,7 @@ def stop_volume_users(
             continue
         if record.ended is not None:
             yield Stop(record, StopReason.FENCED)
-        elif loss.proven and (record.attempt is not None or _has_testified(record, observed)):
+        elif loss.permits_fencing and (record.attempt is not None or read_survivor(context, record) is not None):
             yield Stop(record, StopReason.FENCED, ends_serving=True)
             yield Event(
                 "Fencing", f"attempt {context.attempt.number}: stopping {record.name} to free {candidate.volume}"
@@ -202,11 +200,6 @@ def _time_to_compare(context: ReadOnlyContext, candidate: Candidate) -> int | No
     if candidate.compares_first or context.spec.storage.access_mode is AccessMode.READ_WRITE_ONCE_POD:
         return None
     return milliseconds(context.spec.recovery.compare_before_start)
-
-
-def _has_testified(record: NodeRecord, observed: ServiceView) -> bool:
-    answers = observed.answers.get(record.name)
-    return answers is not None and answers.consensus is not None
 
 
 def is_hopeless(context: ReadOnlyContext, candidate: Candidate, record: NodeRecord) -> bool:

@@ -35,7 +35,7 @@ def may_begin_attempt(context: ReadOnlyContext, loss: QuorumLoss) -> bool:
     """Whether an attempt begins now: a proven loss of a service that was open, and a person or a spec that wants it."""
     status = context.status
     return (
-        loss.proven
+        loss.permits_fencing
         and status.attempt is None
         and status.service.opened_at is not None
         and status.service.certificate is not None

@@ -31,7 +31,6 @@ from unit.domain.given import (
     record,
     spec,
     status,
-    view,
     volume,
 )
 
@@ -50,7 +49,7 @@ def fenced(
     running = of if of is not None else unfenced()
     ctx = context(status(record("a", ended=end(), volume="v-a"), *nodes, attempt=running), after=after, **observed)
     assert ctx.status.attempt is not None
-    fence_volumes(ctx, view(ctx), loss)
+    fence_volumes(ctx, loss)
     return ctx
 
 
@@ -88,7 +87,7 @@ def test_a_volume_whose_every_node_has_ended_gets_a_candidate_in_a_new_generatio
 def least_snapshot_of_plan(check: LedgerCheck) -> int | None:
     of = status(record("a", ended=end(), volume="v-a"), volumes=[volume("v-a", check=check)], attempt=unfenced())
     ctx = context(of)
-    fence_volumes(ctx, view(ctx), PROVEN)
+    fence_volumes(ctx, PROVEN)
     node = planned(ctx)
     assert node is not None
     assert node.history is not None
@@ -104,7 +103,7 @@ def test_it_is_planned_once() -> None:
     ctx = fenced()
     count = len(ctx.status.nodes)
     assert ctx.status.attempt is not None
-    fence_volumes(ctx, view(ctx), PROVEN)
+    fence_volumes(ctx, PROVEN)
     assert len(ctx.status.nodes) == count
 
 

@@ -1,0 +1,97 @@
+"""Decides from the survivors' answers whether a service can ever commit again.
+
+`loss` counts terminated nodes in every configuration that may be in force. That count proves nothing during a
+reconfiguration in which only one of the configurations has lost its majority. Such a configuration is called dead here.
+The service is deadlocked if no survivor can ever get past a dead configuration. docs/explanation/recovery.md has the
+full argument, and CCF's side of it is in src/consensus/aft/raft.h.
+
+1. A primary needs a majority of each of its active configurations to commit an entry that follows them.
+2. A node drops a configuration only if it learns that a later one is committed, or if it rolls the configuration back.
+3. Every future primary holds the dead configuration: either it is committed, or every survivor holds it signed.
+4. No survivor knows that a later configuration is committed, so none can tell the others.
+5. A new primary cannot commit a later configuration, because it starts without acknowledgements. A current primary
+   keeps those of terminated nodes, so they count as votes here.
+
+The caller must pass every node that may be running, with answers that are newer than the last message from any
+terminated node. `survivors` checks that.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence, Set
+from dataclasses import dataclass
+
+from ccf_operator.ccf.node_responses import ConsensusConfig, ConsensusDetails
+from ccf_operator.ccf.states import LeadershipState
+from ccf_operator.domain.quorum.loss import NodeIds, cannot_form_again
+
+
+@dataclass(frozen=True)
+class Survivor:
+    """A running node's answer. `consensus` is None if the node holds none of this service's ledger."""
+
+    node_id: str
+    consensus: ConsensusDetails | None = None
+    last_signed_seqno: int = 0
+
+    @property
+    def configs(self) -> list[ConsensusConfig]:
+        """The node's active configurations in ledger order. The first is the newest that it knows to be committed."""
+        return sorted(self.consensus.configs, key=lambda config: config.seqno) if self.consensus is not None else []
+
+
+def find_blocking_configuration(
+    recorded: ConsensusConfig, survivors: Sequence[Survivor], ended: Set[str]
+) -> NodeIds | None:
+    """Return a dead configuration that no survivor can get past, or None.
+
+    `recorded` is the newest configuration that the operator has seen committed.
+    """
+    for config in (*newest_committed(recorded, survivors), *signed_by_all(survivors)):
+        blocks = cannot_form_again(config.nodes, ended) and not has_unknown_members(config, survivors, ended)
+        if blocks and not any(may_commit_past(survivor, config, ended) for survivor in survivors):
+            return config.nodes
+    return None
+
+
+def newest_committed(recorded: ConsensusConfig, survivors: Sequence[Survivor]) -> list[ConsensusConfig]:
+    """Return the committed configurations that no survivor knows to be replaced (steps 3 and 4).
+
+    A survivor that reports an older one is behind. Raft never elects a node that lacks a committed entry.
+    """
+    reported = [survivor.configs[0] for survivor in survivors if survivor.configs]
+    newest = max((config.seqno for config in reported), default=0)
+    return [config for config in (recorded, *reported) if config.seqno >= newest]
+
+
+def signed_by_all(survivors: Sequence[Survivor]) -> Iterator[ConsensusConfig]:
+    """Yield the active configurations that no survivor can roll back (steps 3 and 4).
+
+    A node discards unsigned entries when it steps down, and signed ones only for a primary that lacks them. A member
+    without a ledger could still receive the part before the configuration, so it counts as a node that lacks it.
+    """
+    members = {node for survivor in survivors for config in survivor.configs for node in config.nodes}
+    voters = [survivor for survivor in survivors if survivor.configs or survivor.node_id in members]
+    for config in voters[0].configs if voters else ():
+        if all(config in voter.configs and voter.last_signed_seqno >= config.seqno for voter in voters):
+            yield config
+
+
+def has_unknown_members(config: ConsensusConfig, survivors: Sequence[Survivor], ended: Set[str]) -> bool:
+    """Return whether the survivors name a node that has neither answered nor terminated (step 4).
+
+    The members of this and of later configurations count, and so does any node that a survivor follows as primary.
+    """
+    later = (other.nodes for survivor in survivors for other in survivor.configs if other.seqno > config.seqno)
+    primaries = {s.consensus.primary_id for s in survivors if s.consensus is not None and s.consensus.primary_id}
+    return not config.nodes.union(primaries, *later) <= {survivor.node_id for survivor in survivors} | ended
+
+
+def may_commit_past(survivor: Survivor, config: ConsensusConfig, ended: Set[str]) -> bool:
+    """Return whether a primary may hold enough acknowledgements to commit the next configuration (step 5)."""
+    consensus = survivor.consensus
+    following = next((other for other in survivor.configs if other.seqno > config.seqno), None)
+    if consensus is None or consensus.leadership != LeadershipState.LEADER or following is None:
+        return False
+    behind = {node for node, ack in consensus.acks.items() if ack.seqno < following.seqno}
+    return not cannot_form_again(config.nodes, behind & ended)

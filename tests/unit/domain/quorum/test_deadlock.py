@@ -1,0 +1,138 @@
+"""The service is a to e. The members have voted to replace d and e by j and k, and c, d and e have terminated."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from ccf_operator.api.attempt_status import Timeline
+from ccf_operator.api.node_status import StopReason
+from ccf_operator.api.required_action import ActionKind
+from ccf_operator.controller.node_poller import CHANCE_SECONDS, FRESH_SECONDS
+from ccf_operator.domain.presentation.silent_nodes_advice import advise_on_suspected_loss
+from ccf_operator.domain.quorum.loss import Deadlock
+from ccf_operator.domain.quorum.survivors import SETTLE_TIME, judge_deadlock
+from unit.domain.given import (
+    NEW,
+    answers,
+    at,
+    attempt,
+    config,
+    configuration,
+    context,
+    end,
+    pending,
+    pod,
+    record,
+    service,
+    status,
+    view,
+)
+
+BEFORE, AFTER = config(*"abcde"), config(*"abcjk", seqno=30)
+
+
+def blocked(name, **fields):
+    return answers(name, **{"configs": [BEFORE, AFTER], "last_signed": 31, **fields})
+
+
+def observe(*, ended="cde", running="abjk", after=60, known=None, **said):
+    nodes = [*(record(name, ended=end()) for name in ended), *map(record, running)]
+    of = status(*nodes, configuration=known or configuration(*"abcde"), service=service(recovery_count=1))
+    heard = {name: said.get(name, blocked(name)) for name in running}
+    return context(of, after=after, answers={n: a for n, a in heard.items() if a is not None})
+
+
+def judge(**given):
+    return judge_deadlock(observe(**given))
+
+
+def advise(**given):
+    ctx = observe(**given)
+    return advise_on_suspected_loss(ctx, view(ctx), "START")
+
+
+def test_every_survivor_needs_a_majority_of_the_dead_committed_configuration() -> None:
+    assert judge() is Deadlock.CONFIRMED
+    assert judge(ended="de", running="abcjk") is Deadlock.NOT_SHOWN
+
+
+@pytest.mark.parametrize(
+    "joiner",
+    [
+        pending("j"),
+        replace(answers("j"), network=None),
+        answers("j", configs=[config("a", seqno=1)]),
+        answers("j", configs=[config("x", seqno=99)], key=NEW, recovery_count=0),
+    ],
+    ids=["pending", "no ledger", "older configuration", "earlier service"],
+)
+def test_a_joiner_that_is_behind_does_not_prevent_the_proof(joiner) -> None:
+    assert judge(j=joiner) is Deadlock.CONFIRMED
+
+
+@pytest.mark.parametrize(
+    "joiner",
+    [None, blocked("j", configs=None), replace(blocked("j"), network=None), blocked("j", key=NEW, recovery_count=2)],
+    ids=["no answer", "no consensus", "unknown service", "later service"],
+)
+def test_every_running_node_must_report_its_state(joiner) -> None:
+    assert judge(j=joiner) is Deadlock.NOT_SHOWN
+
+
+def test_a_silent_node_outside_every_configuration_prevents_the_proof() -> None:
+    assert judge(running="abjkr", r=None) is Deadlock.NOT_SHOWN
+
+
+def test_a_member_without_a_record_prevents_the_proof() -> None:
+    assert judge(running="abj") is Deadlock.NOT_SHOWN
+
+
+def test_one_survivor_that_knows_of_the_commit_prevents_the_proof() -> None:
+    assert judge(k=blocked("k", configs=[AFTER])) is Deadlock.NOT_SHOWN
+
+
+def test_a_commit_that_only_the_operator_has_seen_frees_no_survivor() -> None:
+    assert judge(known=configuration(*"abcjk", seqno=30)) is Deadlock.CONFIRMED
+
+
+def test_a_primary_keeps_the_acknowledgements_of_terminated_nodes() -> None:
+    assert judge(a=blocked("a", primary="a", acks={"c": 29, "d": 20, "e": 20})) is Deadlock.CONFIRMED
+    assert judge(a=blocked("a", primary="a", acks={"c": 30, "d": 20, "e": 20})) is Deadlock.NOT_SHOWN
+    assert judge(a=blocked("a", primary="a", acks={"d": 20, "e": 20})) is Deadlock.NOT_SHOWN
+
+
+def test_answers_count_only_if_they_are_newer_than_every_termination() -> None:
+    assert judge(after=CHANCE_SECONDS + FRESH_SECONDS) is Deadlock.EXPECTED
+    assert judge(after=SETTLE_TIME.total_seconds()) is Deadlock.CONFIRMED
+
+
+def test_a_dead_pending_configuration_must_be_signed_on_every_survivor() -> None:
+    died = {"ended": "cjk", "running": "abde"}
+    assert judge(**died) is Deadlock.CONFIRMED
+    assert judge(**died, d=blocked("d", last_signed=29)) is Deadlock.NOT_SHOWN
+    assert judge(**died, d=blocked("d", configs=[BEFORE])) is Deadlock.NOT_SHOWN
+    assert judge(**died, d=pending("d")) is Deadlock.NOT_SHOWN
+
+
+@pytest.mark.parametrize(("seconds", "expected"), [(10, Deadlock.EXPECTED), (70, Deadlock.NOT_SHOWN)])
+def test_a_fenced_node_that_no_longer_answers_is_expected_to_terminate(seconds, expected) -> None:
+    nodes = [*(record(name, ended=end()) for name in "cde"), *map(record, "bjk"), record("a", stop=StopReason.FENCED)]
+    running = attempt(timeline=Timeline(proven_at=at(20)))
+    of = status(*nodes, configuration=configuration(*"abcde"), attempt=running)
+    pods = {name: pod(name, deleting=name == "a") for name in "abjk"}
+    ctx = context(of, after=20 + seconds, pods=pods, answers={name: blocked(name) for name in "bjk"})
+    assert judge_deadlock(ctx) is expected
+
+
+def test_no_action_is_required_while_a_deadlock_is_being_confirmed(wording) -> None:
+    step = advise(after=5)
+    assert step.required is None
+    assert step.words == wording
+
+
+def test_an_administrator_decides_if_the_survivors_may_roll_back(wording) -> None:
+    step = advise(ended="cjk", running="abde", d=blocked("d", configs=[BEFORE]))
+    assert (step.required.kind, step.required.targets) == (ActionKind.END_NODES, ["a", "b", "e"])
+    assert step.words == wording

@@ -9,7 +9,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from ccf_operator.ccf.failure_log import could_not_write
+from ccf_operator.ccf.failure_log import suggests_full_disk
 from e2e.harness.client import Client, Written, missing
 from e2e.harness.connectivity import Connectivity
 from e2e.harness.consortium import Consortium, NodeInterface, patiently
@@ -44,7 +44,9 @@ def bent(setting: Setting, script: str) -> list[str]:
 
 def reports_full_disk(text: str) -> bool:
     """Return whether a part of the status, as text, shows a full disk by a field, the errno or CCF's last output."""
-    return any(sign in text for sign in ("missingBytes", "ENOSPC", os.strerror(errno.ENOSPC))) or could_not_write(text)
+    return any(sign in text for sign in ("missingBytes", "ENOSPC", os.strerror(errno.ENOSPC))) or suggests_full_disk(
+        text
+    )
 
 
 def _reported(status: dict[str, Any]) -> NeverHappened:

@@ -29,7 +29,7 @@ def test_a_candidate_that_crashes_holds_nobody_up(network: NewNetwork, setting: 
     bank = network(spec=_with_a_bent_candidate(setting, CRASH)).busy()
     volume = _lose_all(bank)
     attempt = bank.wait_for_winner()
-    assert _result(attempt, volume) in ("Damaged", "Surpassed")
+    assert _result(attempt, volume) in ("Unreachable", "Damaged", "Surpassed")
     assert attempt["winner"]["volume"] != volume
     bank.let_members_recover()
     bank.check_nothing_is_missing()

@@ -26,6 +26,12 @@ def test_the_disk_of_one_node_is_full(network: NewNetwork, setting: Setting) -> 
     volume, others = bank.volume_of(victim), [node for node in bank.trusted() if node != victim]
     setting.faults.fill(bank.kubectl, volume)
     status = bank.wait_for("its end is told", lambda s: s["phase"] == "Degraded" and victim in s["message"])
+
+    def is_measured_full(status: dict[str, Any]) -> bool:
+        check = next(one for one in status["volumes"] if one["name"] == volume).get("check", {})
+        return bool(check.get("withoutNode")) and check["freeBytes"] * 20 < check["sizeBytes"]
+
+    bank.wait_for("the volume is measured", is_measured_full)
     bank.wait_for("the disk is named", lambda s: "ENOSPC" in s["message"] and volume in s["message"])
     bank.writer.wait_for_more()
     assert not status.get("attempt")

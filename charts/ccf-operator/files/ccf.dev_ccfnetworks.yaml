@@ -3257,6 +3257,11 @@ spec:
                           description: How many of its nodes were ended by something else than the ledger.
                           type: integer
                           format: int64
+                        aborts:
+                          description: How many times CCF has aborted since the volume was last found full. A ledger that
+                            passes verification counts as Damaged only after three aborts.
+                          type: integer
+                          format: int64
                         outOfMemory:
                           description: Whether the last of these needed more memory than its limit.
                           type: boolean

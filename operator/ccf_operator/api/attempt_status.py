@@ -167,6 +167,11 @@ class Candidate(RenamedStatusModel):
         default=None, description="Since when it has not answered, where it had recovered before."
     )
     tries: int = Field(default=0, description="How many of its nodes were ended by something else than the ledger.")
+    aborts: int | None = Field(
+        default=None,
+        description="How many times CCF has aborted since the volume was last found full. A ledger that passes "
+        "verification counts as Damaged only after three aborts.",
+    )
     out_of_memory: bool = Field(
         default=False, description="Whether the last of these needed more memory than its limit."
     )

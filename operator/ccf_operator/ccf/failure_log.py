@@ -17,8 +17,14 @@ The newest source repeats only the status code when the node exits, so the line 
 `/node/join` answers 401 only for an attestation that it rejects.
 """
 
-_LEDGER_FAILED = re.compile(r"Exception while processing message <(::consensus::ledger_append|ccf::node_outbound)\b")
-"""The messages for which a node's host writes its ledger; a primary's does so as it reads what it sends to others."""
+_WRITE_FAILED = re.compile(
+    r"No space left on device|Disk quota exceeded|Failed to write to file|Failed to (write|flush) entry to ledger"
+    r"|Exception while processing message <(::consensus::ledger_append|ccf::node_outbound)\b"
+)
+"""What CCF prints when a write fails. Before 7.0.19, it names only the message that its host was processing."""
+
+_STACK_TRACE = re.compile(r"\s+#\d+: |Stack trace:$|No throw-point stack trace available$")
+"""The lines that follow the reason when a task fails. They would push the reason out of the status message."""
 
 _LOG_LINE = re.compile(r"\S+Z [^[]*\[(?P<level>\w+) *\][^|]*\| (?P<text>.*)")
 _FAILURES = frozenset({"fail", "fatal"})
@@ -28,8 +34,8 @@ _ASKED_TO_ABORT = "AdminMessage::fatal_error_msg"
 _SAYS_NOTHING = re.compile(rf"{_ASKED_TO_ABORT}|instance of 'std::exception'|what\(\): +std::exception$")
 """What follows the reason where a node asks its host to abort."""
 
-_STANDARD_ERROR = re.compile(r"terminate called |Could not (open|read) file ")
-"""How the C++ runtime and CCF (`ds/files.h`) begin what they write there."""
+_STANDARD_ERROR = re.compile(r"terminate called |Could not (open|read) file |.* task failed with ")
+"""How the C++ runtime and CCF (`ds/files.h`, and failed tasks from 7.0.24 on) begin what they write there."""
 
 _CLOSING = re.compile(r"[}\]]$|-----END ")
 """The last line of JSON and of PEM: a node logs its configuration, its environment and certificates."""
@@ -58,7 +64,7 @@ def failure_in(output: str) -> str:
         if record.level in _FAILURES:
             failures += [*record.text.splitlines(), *own]
     said = (*(line for line in failures if line not in errors), *errors)
-    return "\n".join(line for line in said if not _SAYS_NOTHING.search(line)) or output
+    return "\n".join(line for line in said if not _SAYS_NOTHING.search(line) and not _STACK_TRACE.match(line)) or output
 
 
 def _records(output: str) -> list[_Record]:
@@ -94,17 +100,12 @@ def refused_attestation(said: str) -> RefusedAttestation | None:
     return RefusedAttestation.MEASUREMENT if "measurement" in said.lower() else RefusedAttestation.OTHER
 
 
-def could_not_write_ledger(said: str) -> bool:
-    """Whether these are the last words of a node whose disk is full; it says no word of space (CCF facts §14.6).
+def suggests_full_disk(said: str) -> bool:
+    """Return whether a node's last messages report a failed write (CCF facts §14.6).
 
-    A disk that fails ends it in the same way.
+    Use this only to word a message. The text changes between releases, and a failing disk produces it too.
     """
-    return _LEDGER_FAILED.search(said) is not None
-
-
-def could_not_write(said: str) -> bool:
-    """The same of any file: a node writes its certificates before its first entry (CCF facts §14.6)."""
-    return could_not_write_ledger(said) or "Failed to write to file: " in said
+    return _WRITE_FAILED.search(said) is not None
 
 
 def _logged(line: str) -> _Record | None:

@@ -1,14 +1,17 @@
 """Whether a volume has room for what its next node will write.
 
-CCF says no word of space when it ends for the want of it (CCF facts §14.6): a candidate would pass for one with a
-damaged ledger, and a joiner may count in the quorum by then.
+CCF does not reliably report a full disk when it aborts (CCF facts §14.6). These measurements distinguish a full volume
+from a damaged ledger, and stop a joiner before it counts in the quorum.
 """
 
 from __future__ import annotations
 
 import errno
+import os
 import shutil
+import tempfile
 from collections.abc import Iterable
+from contextlib import ExitStack
 from pathlib import Path
 
 from ccf_operator.ccf.ledger.files import LedgerFile, Lineage, chain, read_lineage
@@ -19,6 +22,9 @@ from ccf_operator.stage.history import ledger_directories
 
 WRITTEN_BY_CCF = 256 << 10
 """Bytes that a node writes at least until its service is open."""
+
+FILES_CREATED_BY_CCF = 16
+"""A generous count of the files that a node creates until its service is open."""
 
 
 class NoRoom(OSError):
@@ -51,6 +57,25 @@ def refuse_full_volume(volume: Path, plan: StagePlan) -> None:
     needed = _size(read_lineage(directories).tail) + WRITTEN_BY_CCF
     if free < needed:
         raise NoRoom(needed, free)
+
+
+def require_writable(directory: Path) -> None:
+    """Write what CCF needs to start, and discard it. Raises OSError.
+
+    This detects what the number of free bytes does not show: a quota, exhausted inodes, and a full file system that
+    reports no statistics. The files have no names, so a crash leaves nothing behind.
+    """
+    with ExitStack() as stack:
+        files = [stack.enter_context(tempfile.TemporaryFile(dir=directory)) for _ in range(FILES_CREATED_BY_CCF)]
+        files[0].write(os.urandom(WRITTEN_BY_CCF))  # Random bytes, because some file systems compress.
+        files[0].flush()
+        os.fsync(files[0].fileno())
+
+
+def has_free_inodes(volume: Path) -> bool:
+    """Return whether a file can be created. File systems without an inode limit report a total of 0. Raises OSError."""
+    statistics = os.statvfs(volume)
+    return statistics.f_files == 0 or statistics.f_favail > 0
 
 
 def measure_room(volume: Path, ledger: Lineage) -> RoomReport:

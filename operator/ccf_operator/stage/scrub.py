@@ -27,6 +27,7 @@ from ccf_operator.stage.generations import generation_numbers, recorded_lineage
 from ccf_operator.stage.history import is_readable_and_proven, ledger_directories, snapshot_directories
 from ccf_operator.stage.ownership import refuse_files_of_another
 from ccf_operator.stage.reading import Reading
+from ccf_operator.stage.room import has_free_inodes
 from ccf_operator.stage.surveying import Say, survey_on_volume, survey_whole
 
 REMOVED = "removed"
@@ -99,7 +100,7 @@ def scrub(volume: Path, writable: Path, order: ScrubOrder, say: Say) -> ScrubRep
         newest_snapshot=proven,
         snapshot_bytes=left[0].path.stat().st_size if left else None,
         ledger_bytes=found.size,
-        free_bytes=room.free,
+        free_bytes=room.free if has_free_inodes(volume) else 0,
         size_bytes=room.total,
         removed=removed_generations(volume),
         proven_snapshots=_newest(good),

@@ -22,7 +22,13 @@ from ccf_operator.stage.joining import NoSnapshot, Receive, lay_out_history, rec
 from ccf_operator.stage.later_services import possible_openings
 from ccf_operator.stage.ownership import BelongsToAnother, refuse_files_of_another
 from ccf_operator.stage.reading import Reading
-from ccf_operator.stage.room import measure_room, refuse_full_volume, report_failure, require_room_for_ledger
+from ccf_operator.stage.room import (
+    measure_room,
+    refuse_full_volume,
+    report_failure,
+    require_room_for_ledger,
+    require_writable,
+)
 from ccf_operator.stage.surveying import Say, report_survey, survey_comparing_for, survey_on_volume
 
 if TYPE_CHECKING:
@@ -96,6 +102,7 @@ def _recover(volume: Path, plan: StagePlan, directory: Path, say: Say, reading: 
     )
     copied = generations.copy_tail(lineage, directory)
     snapshot = _spare_what_came_before(volume, plan, lineage, survey, directory, say)
+    require_writable(directory)
     refuse_what_lives(volume, plan, first)
     room = measure_room(volume, lineage)
     report = Report(Outcome.STAGED, plan.generation, survey=found, copied=tuple(copied), snapshot=snapshot, room=room)

@@ -121,3 +121,23 @@ def test_later_lines_of_a_record_are_no_last_words(before: str, last_words: str)
 def test_whatever_they_look_like_they_do_not_bury_a_later_failure(level: str, kept: tuple[str, ...]) -> None:
     output = logged(level, "Not found:\nHOME=/"), logged("fatal", PID_FILE)
     assert failure_in("\n".join(output)) == "\n".join((*kept, PID_FILE))
+
+
+TASK_FAILED = "Ledger operations task failed with exception: Failed to write entry to ledger"
+STACK = "Stack trace:\n" + "".join(f"  #{n}: ccf::tasks::run() at CCF/src/tasks/worker.h:{n}\n" for n in range(12))
+
+
+@pytest.mark.parametrize(
+    "output",
+    [
+        pytest.param((logged("fatal", TASK_FAILED), logged("fatal", STACK)), id="7.0.19"),
+        pytest.param((as_json("fatal", TASK_FAILED), as_json("fatal", STACK)), id="7.0.19 in JSON"),
+        pytest.param(
+            (logged("fatal", TASK_FAILED), logged("fatal", "No throw-point stack trace available")), id="none"
+        ),
+        pytest.param((TASK_FAILED, STACK), id="7.0.24"),
+        pytest.param((TASK_FAILED, STACK, logged("info", "Ready")), id="7.0.24, standard output is later"),
+    ],
+)
+def test_a_stack_trace_does_not_hide_why_a_task_failed(output: tuple[str, ...]) -> None:
+    assert failure_in("\n".join((CUT, logged("info", "Ready"), *output))) == TASK_FAILED

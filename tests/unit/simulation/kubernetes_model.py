@@ -116,6 +116,8 @@ class Pod:
     """It comes no further than this."""
     out_of_memory: bool = False
     """What it ran needed more than its limit, and was killed."""
+    failed_to_write: bool = False
+    """CCF aborted because its volume was full."""
     never_was: bool = False
     """It was stuck, and is over: no container of it runs, nor did CCF ever."""
     rejected: str | None = None
@@ -360,7 +362,7 @@ class Kubernetes:
                 continue
             scanner.done_at = scanner.done_at or now
             if scanner.role is labels.Role.SCRUBBER:
-                scanner.found = dump_report(ScrubReport(True, None, None, 0, None, 1, 1, 1))
+                scanner.found = dump_report(ScrubReport(True, None, None, 0, None, 1, int(not claim.full), 1))
             elif scanner.role is labels.Role.COMPARER:
                 scanner.found, scanner.exit_code = ("", 0) if claim.damage is None else ("a file has changed", 1)
             else:
@@ -606,6 +608,7 @@ class Kubernetes:
         self.claims[volume].full = True
         for pod in self._writers(volume):
             assert pod.process is not None
+            pod.failed_to_write = True
             self._end(pod.process)
 
     def drain(self, volume: str) -> None:
@@ -761,6 +764,8 @@ def _why_killed(pod: Pod) -> str:
 
 def _end_of_ccf(pod: Pod) -> Terminated:
     """What a kubelet reports of a process that nobody has told to end."""
+    if pod.failed_to_write:  # From 7.0.19 on, the message need not mention disk space.
+        return Terminated(134, "Error", "Ledger operations task failed with exception: Failed to write entry to ledger")
     return Terminated(134, "Error") if pod.image == CRASHING_IMAGE else Terminated(137, _why_killed(pod))
 
 

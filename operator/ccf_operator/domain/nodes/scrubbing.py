@@ -23,6 +23,7 @@ from ccf_operator.domain.effects import DeletePod, Effect, ScrubSpareVolume, Scr
 from ccf_operator.domain.image_versions import least_snapshot_of_joiners
 from ccf_operator.domain.nodes.clock_skew import clock_skew
 from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES, start_deadline_of
+from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.nodes.volume_use import (
     capacity_of,
     has_grown_since,
@@ -113,11 +114,12 @@ def scrub_changes(context: ReadOnlyContext) -> Iterator[Effect]:
     """A pod for the volume whose turn it is, one at a time; it goes once it has served, or is in the way."""
     pods, spare = _own_scrubbers(context), spare_volumes(context) if _has_settled(context) else []
     wanted = {names.scrubber(record.name) for record in context.live_nodes() if record.stop is None}
-    wanted.update(map(_spare_name, spare))
+    to_measure = {_spare_name(volume): volume for volume in _volumes_to_measure(context)}
+    wanted.update(map(_spare_name, spare), to_measure)
     serving = [pod for pod in pods if pod.name in wanted and not pod.deleting and not _is_over(context, pod)]
     may_read = is_at_rest(context) or _stays_degraded(context)
     for pod in pods:
-        serves = pod in serving and may_read
+        serves = pod in serving and (may_read or pod.name in to_measure)
         holds = pod.machine is not None and claim_held_by(context.observation, pod) is not None
         if serves or pod.deleting:
             continue
@@ -127,7 +129,10 @@ def scrub_changes(context: ReadOnlyContext) -> Iterator[Effect]:
             yield DeletePod(pod=pod.name, uid=pod.uid, grace_seconds=0)
         elif not holds:
             yield DeletePod(pod=pod.name, uid=pod.uid)
-    if not serving and may_read:
+    if to_measure:
+        for name in sorted(to_measure.keys() - context.observation.pods.keys()):
+            yield ScrubSpareVolume(to_measure[name].name, to_measure[name].lineage[-1])
+    elif not serving and may_read:
         due: list[tuple[tuple[float, str], Effect]] = [(_last_check(context, it.node), it) for it in _due(context)]
         for volume in spare:
             if _is_spare_due(context, volume):
@@ -135,6 +140,28 @@ def scrub_changes(context: ReadOnlyContext) -> Iterator[Effect]:
                 due.append(((last, volume.name), ScrubSpareVolume(volume.name, volume.lineage[-1])))
         if due:
             yield min(due, key=lambda it: it[0])[1]
+
+
+def _volumes_to_measure(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
+    """Yield the volumes of member nodes that aborted, until a scrubber has tried once to measure each.
+
+    A full volume is the usual cause, and CCF's log does not reliably say so. These scrubbers do not wait for their turn
+    or for a healthy network. In a recovery, the candidates' init containers measure the volumes instead.
+    """
+    configuration = context.status.configuration
+    if configuration is None or _is_recovery_near(context) or not is_scrubbed(context.spec.storage):
+        return
+    aborted = {
+        (record.volume, record.generation)
+        for record in context.status.nodes
+        if record.node_id in configuration.nodes
+        and record.ended is not None
+        and describe_ccf_failure(record.ended) is not None
+    }
+    for volume in spare_volumes(context) if aborted else ():
+        check = _check_of(volume, volume.lineage[-1])
+        if (volume.name, volume.lineage[-1]) in aborted and (check is None or not check.without_node):
+            yield volume
 
 
 def spare_volumes(context: ReadOnlyContext) -> list[VolumeRecord]:

@@ -54,6 +54,14 @@ def volume_use(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeUse | No
     return VolumeUse(volume.name, check.free_bytes, check.size_bytes)
 
 
+def is_measured_without_node(volume: VolumeRecord) -> bool:
+    """Return whether a scrubber has measured a volume since its last node terminated."""
+    check = volume.check
+    if check is None or check.failure is not None:
+        return False
+    return bool(check.without_node) and check.generation in volume.lineage[-1:]
+
+
 def capacity_of(context: ReadOnlyContext, volume: VolumeRecord) -> str | None:
     """The size that a volume's claim has, as a Kubernetes quantity; None where Kubernetes does not say."""
     claim = context.claim(volume.name)

@@ -8,7 +8,7 @@ from datetime import timedelta
 from ccf_operator.api.attempt_status import CandidateResult
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource, UnexpectedAnswer
-from ccf_operator.ccf.failure_log import could_not_write_ledger
+from ccf_operator.ccf.failure_log import suggests_full_disk
 from ccf_operator.contract.layout import STAGE
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import unused_volumes
@@ -18,7 +18,7 @@ from ccf_operator.domain.nodes import unresponsive
 from ccf_operator.domain.nodes.termination import describe_ccf_failure, found_no_room
 from ccf_operator.domain.nodes.unexpected_answers import as_unusable, overdue_answers, request_of
 from ccf_operator.domain.nodes.unresponsive import REPORTED_AFTER
-from ccf_operator.domain.nodes.volume_use import volume_use
+from ccf_operator.domain.nodes.volume_use import is_measured_without_node, volume_use
 from ccf_operator.domain.observation import PodView, is_scrubber
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.presentation import kubernetes_events
@@ -275,9 +275,10 @@ def _nodes_without_room(context: ReadOnlyContext) -> Iterator[Obstacle]:
     for record in status.nodes:
         volume = status.volume(record.volume)
         use = volume_use(context, volume) if volume is not None else None
+        is_current = volume is not None and is_measured_without_node(volume)
         if record.ended is not None and record.name in unmeasured and found_no_room(record.ended):
             full[record.volume] = f"{record.name} found no space left on it (ENOSPC)"
-        elif record.node_id in parts and _has_failed_to_write(context, record):
+        elif record.node_id in parts and not is_current and _has_failed_to_write(context, record):
             full[record.volume] = f"{record.name} could not write its ledger: most likely no space is left (ENOSPC)"
         elif use is None or not use.is_nearly_full:
             continue
@@ -285,6 +286,8 @@ def _nodes_without_room(context: ReadOnlyContext) -> Iterator[Obstacle]:
             full[record.volume] = f"no space will be left on it soon (ENOSPC): {describe_use(use)}"
         elif record.ended is not None and describe_ccf_failure(record.ended) is not None and record.node_id in parts:
             words = "no space was left on it (ENOSPC), as it seems, when its node gave up: before that,"
+            if is_current:
+                words = f"{record.name} aborted, and the volume is out of disk space or inodes (ENOSPC):"
             full[record.volume] = f"{words} {describe_use(use)}"
     for name, words in sorted(full.items()):
         about = f"PersistentVolumeClaim {name}"
@@ -292,10 +295,12 @@ def _nodes_without_room(context: ReadOnlyContext) -> Iterator[Obstacle]:
 
 
 def _has_failed_to_write(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Whether a node has ended as on a full disk, which may have filled long after it was measured. In a recovery
-    `stage` measures it anew."""
+    """Return whether a node's log suggests a full disk. This only adds a hint while the volume is not measured.
+
+    In a recovery, `stage` measures it.
+    """
     ended = record.ended
-    return context.status.attempt is None and ended is not None and could_not_write_ledger(ended.message or "")
+    return context.status.attempt is None and ended is not None and suggests_full_disk(ended.message or "")
 
 
 def _other_user(context: ReadOnlyContext) -> Iterator[Obstacle]:

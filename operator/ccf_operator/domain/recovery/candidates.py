@@ -70,7 +70,7 @@ def gather_result(context: ReadOnlyContext, candidate: Mutable[Candidate], recor
     found = _with_silence(context, record, _update_and_judge(context, candidate, record))
     if found is not None and (found.again or found.result is not candidate.result):
         event = record_result(context, candidate, found)
-        return [event, _try_again(context, candidate, record)] if found.again else [event]
+        return [event, _try_again(context, candidate, record, immediately=found.aborted)] if found.again else [event]
     if has_waited_too_long(record, context.spec.recovery, context.now):
         return _give_up_not_started(context, candidate, record)
     return []
@@ -174,13 +174,16 @@ def skip_if_refused(context: ReadOnlyContext, candidate: Mutable[Candidate]) -> 
     return [event, Stop(record, StopReason.NOT_STARTED)]
 
 
-def _try_again(context: ReadOnlyContext, candidate: Mutable[Candidate], record: NodeRecord) -> Stop:
+def _try_again(
+    context: ReadOnlyContext, candidate: Mutable[Candidate], record: NodeRecord, *, immediately: bool = False
+) -> Stop:
     """Let go of a node that something else than its ledger has ended; another follows, later each time.
 
-    After a few tries the others do not wait for it any more, and it comes seldom: whatever ends it may heal.
+    After a few tries the others do not wait for it any more, and it comes seldom: whatever ends it may heal. Until
+    then, `immediately` skips the delay, so that the volume is measured soon after an abort.
     """
     candidate.tries += 1
-    wait = candidate.tries * RETRY_AFTER
+    wait = timedelta() if immediately else candidate.tries * RETRY_AFTER
     if is_spent(candidate):
         wait = wait_after(candidate.tries - TRIES + 1, RETRY_SPENT_AFTER, RETRY_SPENT_LONGEST)
     candidate.retry_at = context.now + wait

@@ -31,6 +31,7 @@ def retry_if_corrected(context: ReadOnlyContext, candidate: Mutable[Candidate]) 
         return []
     detach_node(candidate)
     candidate.tries = candidate.unstarted = 0
+    candidate.aborts = None
     candidate.retry_at = context.now
     candidate.spec_digest = None
     candidate.result, candidate.detail, candidate.stage = CandidateResult.UNREACHABLE, ANEW, CandidateStage.DONE

@@ -16,7 +16,6 @@ from datetime import datetime, timedelta
 
 from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult, CandidateStage, Survey
 from ccf_operator.api.node_status import Ended, EndEvidence, NeverRan, NodeRecord, PodState
-from ccf_operator.ccf.failure_log import could_not_write
 from ccf_operator.ccf.node_responses import NodeAnswers, NodeState
 from ccf_operator.ccf.states import IN_A_SERVICE
 from ccf_operator.contract.stage_report import ExitCode, Report, SurveyReport, parse_report
@@ -26,6 +25,7 @@ from ccf_operator.domain.nodes.termination import (
     OUT_OF_MEMORY,
     describe_ccf_failure,
     describe_last_message,
+    found_no_room,
     missing_bytes,
 )
 from ccf_operator.domain.observation import PodView, RefusedEffect
@@ -46,12 +46,21 @@ _STAGE_OF = {
 
 _SURVEY_LIMIT = 4
 
+ABORTS = 3
+"""How many times CCF must abort on a ledger that may be intact before the ledger counts as damaged.
+
+CCF aborts in the same way on a full volume as on a damaged ledger, and its log wording changes between releases. So the
+volume is measured instead: the init container of the next node refuses to start on a full volume, which resets the
+count. One retry is not enough, because space can be freed between an abort and that measurement.
+"""
+
 
 @dataclass(frozen=True)
 class Judgement:
     """A candidate's result, and for `Recovered` what it recovered.
 
-    `again`: what happened says nothing about the ledger, so another node may do better.
+    `again`: what happened says nothing about the ledger, so another node may do better. `aborted`: CCF aborted on a
+    ledger that may be intact, and the next node measures the volume.
     """
 
     result: CandidateResult
@@ -61,6 +70,7 @@ class Judgement:
     service_certificate: str | None = None
     service_key: str | None = None
     again: bool = False
+    aborted: bool = False
     out_of_memory: bool = False
     missing_bytes: int | None = None
 
@@ -118,6 +128,10 @@ def update_candidate(
     if pod is None and refused is not None:
         candidate.stage = CandidateStage.REFUSED
     candidate.read = record.staged
+    if record.ended is not None and found_no_room(record.ended):
+        candidate.aborts = None
+    elif record.ended is not None and describe_ccf_failure(record.ended) is not None:
+        candidate.aborts = (candidate.aborts or 0) + 1
     report = _stage_report(pod)
     if report is not None and report.survey is not None:
         candidate.survey, candidate.snapshot = _recorded(report.survey), report.snapshot
@@ -144,7 +158,11 @@ def judge_candidate(
 ) -> Judgement | None:
     """The candidate's result, or None while there is none yet. `ended` is the proof of its node's end, if there is."""
     if ended is not None:
-        return _judge_end(ended, candidate.survey)
+        found = _judge_end(ended)
+        if describe_ccf_failure(ended) is None or not _may_be_intact(candidate, attempt):
+            return found
+        detail = f"{found.detail}; its next node checks that the volume has free space"
+        return replace(_tried(detail), aborted=True)
     if answers is not None and answers.state is not None and answers.state.state in IN_A_SERVICE:
         recovered = judge_recovery(attempt, answers, _stage_report(pod))
         if recovered is not None:
@@ -152,18 +170,30 @@ def judge_candidate(
     return judge_deadlines(candidate, answers.state if answers is not None else None, deadlines, now)
 
 
+def _may_be_intact(candidate: Candidate, attempt: Attempt) -> bool:
+    """Return whether the survey and the aborts so far leave it possible that the ledger can be recovered."""
+    if (candidate.aborts or 0) >= ABORTS:
+        return False
+    survey = candidate.survey
+    if survey is None:
+        return True
+    return survey.sound and survey.last_signed is not None and survey.service_key in (None, attempt.base_service)
+
+
 def blame_snapshot(candidate: Candidate, found: Judgement | None) -> Judgement | None:
     """The result of a candidate that may owe its failure to the snapshot it started from: it is tried without."""
-    failed = found is not None and found.result in (CandidateResult.DAMAGED, CandidateResult.TIMED_OUT)
-    if found is None or not failed or candidate.snapshot is None:
+    if found is None or candidate.snapshot is None:
         return found
-    return _tried(f"{found.detail}; it had started from the snapshot at {candidate.snapshot}")
+    if not found.aborted and found.result not in (CandidateResult.DAMAGED, CandidateResult.TIMED_OUT):
+        return found
+    detail = f"{found.detail}; it had started from the snapshot at {candidate.snapshot}"
+    return replace(_tried(detail), aborted=found.aborted)
 
 
 def blame_uncompared_files(found: Judgement | None, candidate: Candidate, failure: str | None) -> Judgement | None:
     """The result of a candidate whose comparer has this `failure`, or that seems damaged before all is compared: it is
     tried again. Else `found` itself."""
-    damage = found.detail if found is not None and found.result is CandidateResult.DAMAGED else None
+    damage = found.detail if found is not None and (found.aborted or found.result is CandidateResult.DAMAGED) else None
     why = failure or (damage if candidate.awaits_comparison and not candidate.compares_first else None)
     return found if why is None else _tried(f"{why}; its next node compares all files before it starts")
 
@@ -173,7 +203,7 @@ def judge_recovered_since(
 ) -> Judgement | None:
     """What has become of a candidate that had recovered: it must still answer to be chosen, and is given some time."""
     if ended is not None:
-        found = _judge_end(ended, candidate.survey)
+        found = _judge_end(ended)
         then = _tried(f"it had recovered {candidate.tx_id}, then {found.detail}")
         return replace(then, out_of_memory=found.out_of_memory)
     if candidate.silent_since is not None and now - candidate.silent_since > deadlines.progress:
@@ -181,7 +211,7 @@ def judge_recovered_since(
     return None
 
 
-def _judge_end(ended: Ended, survey: Survey | None) -> Judgement:
+def _judge_end(ended: Ended) -> Judgement:
     said = describe_last_message(ended.message)
     if ended.out_of_memory:
         which = "stage" if ended.evidence is EndEvidence.NEVER_STARTED else "CCF"
@@ -189,15 +219,13 @@ def _judge_end(ended: Ended, survey: Survey | None) -> Judgement:
     if ended.evidence is EndEvidence.NEVER_STARTED and ended.never_ran is NeverRan.STAGE_FAILED:
         if ended.exit_code == ExitCode.EMPTY:
             return Judgement(CandidateResult.EMPTY, "the volume holds no ledger")
-        if (missing := missing_bytes(ended)) is not None:
-            return replace(_tried(f"no space is left on its volume{said}"), missing_bytes=missing)
+        if found_no_room(ended):
+            return replace(_tried(f"no space is left on its volume{said}"), missing_bytes=missing_bytes(ended))
         if ended.exit_code == ExitCode.MISSING:
             return Judgement(CandidateResult.DAMAGED, f"a generation of its ledger is missing{said}")
         return _tried(f"stage gave up with exit code {ended.exit_code}{said}")
     if ended.evidence is EndEvidence.CONTAINER_TERMINATED:
         if (why := describe_ccf_failure(ended)) is not None:
-            if survey is not None and survey.sound and could_not_write(ended.message or ""):
-                return _tried(f"it could not write, as where no space is left on its volume; {why}")
             return Judgement(CandidateResult.DAMAGED, why)
         return _tried(f"CCF was ended from outside (exit code {ended.exit_code})")
     return _tried(f"its node ended: {ended.reason or ended.evidence.value}{said}")

@@ -94,3 +94,20 @@ def test_a_full_disk_is_told_by_its_name(free: int, node: dict[str, Any], full: 
     for one in found:
         assert "ENOSPC" in one.message
         assert one.message == wording
+
+
+@pytest.mark.parametrize(
+    ("measured", "message", "is_reported"),
+    [
+        pytest.param(check(0, without_node=True), "unknown wording", True, id="measured full"),
+        pytest.param(check(900, without_node=True), "No space left on device", False, id="measured with space"),
+        pytest.param(check(900), "No space left on device", True, id="not measured yet"),
+        pytest.param(check(900), "Failed to write entry to ledger", True, id="not measured yet, 7.0.19"),
+        pytest.param(check(900, without_node=True, failure="Other"), "No space left on device", True, id="failed"),
+    ],
+)
+def test_a_measurement_after_the_abort_overrides_the_log(
+    measured: LedgerCheck, message: str, is_reported: bool
+) -> None:
+    aborted = network(measured, ended=GAVE_UP.model_copy(update={"message": message}))
+    assert any(one.reason == "VolumeFull" for one in find_obstacles(aborted)) is is_reported

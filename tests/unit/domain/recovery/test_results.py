@@ -159,41 +159,42 @@ def ended_with(code: int, evidence: EndEvidence = EndEvidence.CONTAINER_TERMINAT
 
 
 @pytest.mark.parametrize("code", [134, 1, 139])
-def test_a_node_that_gave_up_on_its_ledger_speaks_of_damage(code: int) -> None:
-    found = judged(ended=ended_with(code, message="Could not open ledger file"))
+@pytest.mark.parametrize("message", ["Could not open ledger file", "No space left on device", None])
+@pytest.mark.parametrize(
+    ("surveyed", "aborts", "expected"),
+    [
+        pytest.param(survey(), 1, CandidateResult.UNREACHABLE, id="intact"),
+        pytest.param(survey(), 2, CandidateResult.UNREACHABLE, id="intact, second abort"),
+        pytest.param(survey(), 3, CandidateResult.DAMAGED, id="intact, third abort"),
+        pytest.param(None, 1, CandidateResult.UNREACHABLE, id="no survey"),
+        pytest.param(None, 3, CandidateResult.DAMAGED, id="no survey, third abort"),
+        pytest.param(survey().model_copy(update={"sound": False}), 1, CandidateResult.DAMAGED, id="unsound"),
+        pytest.param(survey(None), 1, CandidateResult.DAMAGED, id="nothing signed"),
+        pytest.param(survey().model_copy(update={"service_key": NEW}), 1, CandidateResult.DAMAGED, id="foreign"),
+    ],
+)
+def test_the_log_does_not_decide_between_damage_and_a_retry(
+    code: int, message: str | None, surveyed: Survey | None, aborts: int, expected: CandidateResult
+) -> None:
+    found = judged(ended=ended_with(code, message=message), of=candidate("a", survey=surveyed, aborts=aborts))
     assert found is not None
-    assert (found.result, found.again) == (CandidateResult.DAMAGED, False)
-    assert "Could not open" in found.detail
-
-
-ABORTED = "Exception while processing message <::consensus::{}:1234> of size 80"
+    assert (found.result, found.again) == (expected, expected is CandidateResult.UNREACHABLE)
+    assert (message or "") in found.detail
 
 
 @pytest.mark.parametrize(
-    ("message", "surveyed", "expected", "again"),
+    ("ended", "aborts"),
     [
-        (ABORTED.format("ledger_no_entry_range"), survey("2.20"), CandidateResult.DAMAGED, False),
-        (ABORTED.format("ledger_append"), survey("2.20"), CandidateResult.UNREACHABLE, True),
-        (
-            ABORTED.format("ledger_append"),
-            survey("2.20").model_copy(update={"sound": False}),
-            CandidateResult.DAMAGED,
-            False,
-        ),
-        ("Failed to write to file: /ledger/current/node.pem", survey("2.20"), CandidateResult.UNREACHABLE, True),
-        (ABORTED.format("ledger_append"), None, CandidateResult.DAMAGED, False),
+        pytest.param(None, 2, id="running"),
+        pytest.param(ended_with(134), 3, id="aborted"),
+        pytest.param(ended_with(137), 2, id="killed"),
+        pytest.param(ended_with(8, EndEvidence.NEVER_STARTED, never_ran=NeverRan.STAGE_FAILED), None, id="full"),
     ],
-    ids=["unreadable entry", "failed append", "unsound ledger", "failed file write", "no survey"],
 )
-def test_a_node_that_could_not_write_says_nothing_against_a_sound_ledger(
-    message: str, surveyed: Survey | None, expected: CandidateResult, again: bool, wording
-) -> None:
-    # CCF facts §14.6: its last words on a full disk, and §4.6: on a file that does not read.
-    ended = ended_with(134, message=message)
-    found = judged(ended=ended, of=candidate("a", survey=surveyed))
-    assert found is not None
-    assert (found.result, found.again) == (expected, again)
-    assert found.detail == wording
+def test_aborts_stop_counting_when_the_volume_is_found_full(ended: Ended | None, aborts: int | None) -> None:
+    counted = candidate("a", aborts=2)
+    update_candidate(counted, record("r-a", ended=ended), None, None, at(0))
+    assert counted.aborts == aborts
 
 
 def test_of_the_report_of_stage_people_are_told_the_error_alone(wording) -> None:
@@ -239,7 +240,7 @@ def test_what_stage_ended_with(code: int, expected: CandidateResult, again: bool
 
 
 def test_an_end_stands_whatever_the_node_said() -> None:
-    assert result(judged(recovering(), ended=ended_with(134))) is CandidateResult.DAMAGED
+    assert result(judged(recovering(), ended=ended_with(134))) is CandidateResult.UNREACHABLE
 
 
 # Time
@@ -328,3 +329,9 @@ def test_the_survey_is_kept_with_what_decisions_need() -> None:
     assert of.survey is not None
     assert (of.survey.service_key, of.survey.opened, of.survey.configuration_seqnos) == (OLD, True, [10])
     assert of.survey.problems == ["x" * 200] * 4
+
+
+def test_the_detail_of_an_abort_says_what_happens_next(wording) -> None:
+    found = judged(ended=ended_with(134, message="Failed to write entry to ledger"), of=candidate("a", survey=survey()))
+    assert found is not None
+    assert found.detail == wording

@@ -129,7 +129,8 @@ def _node_row(row: Mapping[str, Any]) -> NodeRow:
 def _config(config: Mapping[str, Any]) -> ConsensusConfig:
     return ConsensusConfig(
         seqno=_kept(config, "idx"),
-        reconfiguration_id=required(config, "rid", int),
+        # No decision uses it. Only `kubectl ccf report` shows it.
+        reconfiguration_id=optional(config, "rid", int) or 0,
         nodes=frozenset(required(config, "nodes", dict)),
     )
 

@@ -88,6 +88,12 @@ def test_the_primary_acknowledges_each_peer() -> None:
     assert set(leader.acks) | {leader.primary_id} == config.nodes
 
 
+def test_a_configuration_needs_no_reconfiguration_id() -> None:
+    details = {"configs": [{"idx": 7, "nodes": {"a": {}}}], "membership_state": "Active", "current_view": 3}
+    [config] = response_parsing.parse_consensus({"details": details}).configs
+    assert (config.seqno, config.nodes) == (7, {"a"})
+
+
 def test_what_ccf_may_leave_out() -> None:
     state = {"node_id": "ab", "state": "Pending", "last_signed_seqno": 0, "startup_seqno": 0}
     assert response_parsing.parse_state(state).recovery_target_seqno is None

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from simulator import quote
 from simulator.config import Config, ConfigError, parse
-from simulator.exits import ABORT, ABORT_OF_PROCESS_1, FatalError, NodeExit, abort
+from simulator.exits import ABORT, ABORT_OF_PROCESS_1, FatalError, NodeExit, TaskFailure, abort
 from simulator.faults import Faults
 from simulator.node import SimulatedNode
 from simulator.units import seconds
@@ -60,7 +60,7 @@ def main(build: Build | None = None) -> None:
         reason = error
     if isinstance(reason, FatalError) and build.has(Behaviour.FATAL_ERRORS_SHUT_DOWN_INFERRED):
         reason = reason.after_shutdown()
-    _leave(reason)
+    _leave(reason, build)
 
 
 def _arguments(build: Build) -> argparse.Namespace:
@@ -138,14 +138,26 @@ async def _run(config: Config) -> NodeExit:
     return await node.wait()
 
 
-def _leave(reason: NodeExit) -> None:
+def report_exit(reason: NodeExit, build: Build) -> None:
+    """Write why the node exits to the log and to standard error."""
+    if not isinstance(reason, TaskFailure):
+        logging.error(reason.reason)
+        sys.stdout.flush()
+        print(reason.stderr, file=sys.stderr, flush=True)
+    elif build.has(Behaviour.FATAL_MESSAGES_ON_STDERR_INFERRED):
+        print(reason.reason, reason.STACK_TRACE, sep="\n", file=sys.stderr, flush=True)
+    else:
+        logging.critical(reason.reason)
+        logging.critical(reason.STACK_TRACE)
+    sys.stdout.flush()
+
+
+def _leave(reason: NodeExit, build: Build) -> None:
     """End the process without looking back, as CCF does."""
     if reason.code == 0:
         sys.stdout.flush()
         os._exit(0)
-    logging.error(reason.reason)
-    sys.stdout.flush()
-    print(reason.stderr, file=sys.stderr, flush=True)
+    report_exit(reason, build)
     if reason.code != ABORT:
         os._exit(reason.code)
     if os.getpid() == 1:

@@ -54,6 +54,15 @@ def disk_full(message: str) -> NodeExit:
     return NodeExit(ABORT, "the host has aborted", _thrown(f"{message}:0", 0))
 
 
+class TaskFailure(NodeExit):
+    """The abort of a node whose task threw an exception. A stack trace follows the reason."""
+
+    STACK_TRACE = "Stack trace:\n" + "".join(f"  #{frame}: 0x{0x5600_0000 + 64 * frame:x}\n" for frame in range(16))
+
+    def __init__(self, task: str, error: str) -> None:
+        super().__init__(ABORT, f"{task} task failed with exception: {error}")
+
+
 def _thrown(message: str, size: int) -> str:
     return (
         "2026-01-01T00:00:00.000000Z 0   [fail ] CCF/src/ds/messaging.h:168           | "

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import BinaryIO
 
 from simulator.exits import abort
+from simulator.versions import Behaviour, Build
 
 ANYBODY = 0o666
 """But for what the process' umask forbids."""
@@ -31,14 +32,16 @@ def write(path: Path, text: str, mode: int) -> None:
 
 
 @contextmanager
-def dumping(path: Path, text: str) -> Iterator[None]:
-    """Around the writing of a whole file: that a short one does not fit goes unnoticed (CCF facts §14.6).
+def dumping(path: Path, text: str, build: Build) -> Iterator[None]:
+    """Around the writing of a whole file. Before 7.0.5, a short one that does not fit goes unnoticed (CCF facts §14.6).
 
     Raises NodeExit in place of any other OSError.
     """
     try:
         yield
     except OSError as error:
+        if build.has(Behaviour.FAILED_WRITES_NAME_THE_ERROR_INFERRED):
+            raise abort(f"Failed to write to file {path}: {error.strerror}") from error
         if error.errno != errno.ENOSPC or len(text) >= UNBUFFERED:
             raise abort(f"Failed to write to file: {path}") from error
 

@@ -18,7 +18,7 @@ from typing import Any
 
 from simulator import files, frontend, http1, identity, raft, secrets_table, startup, tls
 from simulator.config import Address, BackupFetch, Config, Interface, JoinCommand, RecoverCommand, StartCommand
-from simulator.exits import BAD_START, NO_SERVICE_CERTIFICATE, PID_FILE_EXISTS, NodeExit, abort, disk_full
+from simulator.exits import BAD_START, NO_SERVICE_CERTIFICATE, PID_FILE_EXISTS, NodeExit, TaskFailure, abort, disk_full
 from simulator.faults import Faults
 from simulator.frontend import Frontend
 from simulator.gov_tables import SERVICE_INFO, read_json
@@ -116,7 +116,10 @@ class SimulatedNode:
             reason = abort(str(error))
         elif isinstance(error, OSError) and error.errno == errno.ENOSPC:
             leads = self.consensus is not None and self.consensus.is_primary
-            reason = disk_full("ccf::node_outbound" if leads else "::consensus::ledger_append")
+            if self.config.build.has(Behaviour.LEDGER_WRITTEN_BY_TASK):
+                reason = TaskFailure("Ledger operations", "Failed to write entry to ledger")
+            else:
+                reason = disk_full("ccf::node_outbound" if leads else "::consensus::ledger_append")
         else:
             reason = abort("".join(traceback.format_exception(error)))
         self._finish(reason)
@@ -225,7 +228,7 @@ class SimulatedNode:
 
     def _latch(self) -> None:
         path, pid = self.config.pid_file, str(os.getpid())
-        with files.dumping(path, pid):
+        with files.dumping(path, pid, self.config.build):
             try:
                 with files.create(path, self.config.file_mode) as file:
                     file.write(pid.encode())
@@ -310,7 +313,7 @@ class SimulatedNode:
     def _write(self, path: Path | None, text: str) -> None:
         if path is None:
             return
-        with files.dumping(path, text):
+        with files.dumping(path, text, self.config.build):
             files.write(path, text, self.config.file_mode)
 
     # What startup does.

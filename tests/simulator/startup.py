@@ -205,7 +205,7 @@ def read_json_file(path: Path) -> Any:
 
 def _new_service(node: SimulatedNode, subject: str, days: int) -> ServiceIdentity:
     service = ServiceIdentity.create(subject, days, node.config.node_certificate.curve)
-    with dumping(node.config.service_certificate_file, service.certificate):
+    with dumping(node.config.service_certificate_file, service.certificate, node.config.build):
         node.config.service_certificate_file.write_text(service.certificate)
     return service
 

@@ -211,6 +211,23 @@ class Behaviour(enum.Enum):
         since="7.0.4",
     )
 
+    # Full disks.
+    FAILED_WRITES_NAME_THE_ERROR_INFERRED = _row(
+        "every failed write of a whole file aborts and names the error; before, a short file fails unnoticed",
+        "src/ds/files.h, which does not say in which version",
+        since="7.0.5",
+    )
+    LEDGER_WRITTEN_BY_TASK = _row(
+        "a failed ledger write is a failed task with a stack trace; before, a ring buffer message",
+        "#8405",
+        since="7.0.19",
+    )
+    FATAL_MESSAGES_ON_STDERR_INFERRED = _row(
+        "a failed task is reported on standard error; before, in the log",
+        ".changes/fatal-diagnostics.changed.md, which does not give the format",
+        since="7.0.24",
+    )
+
     # The application.
     COSE_ONLY = _row("an application may choose to sign with COSE alone", "#7772", since="7.0.0-rc2")
 

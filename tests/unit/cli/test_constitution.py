@@ -91,17 +91,17 @@ def test_who_decides_is_told(sample: SampleService) -> None:
 
 
 @pytest.mark.parametrize(
-    ("before", "after", "action", "why"),
+    ("before", "after", "action", "error"),
     [
-        ("remove_node(args)", "retire_node(args)", "remove_node", "there is no such action"),
-        ("transition_service_to_open(args)", "open(args)", "transition_service_to_open", "there is no such action"),
-        ('table("nodes.virtual.host_data").set', "missing", "add_virtual_host_data", "apply: ReferenceError"),
-        ("triggerSnapshot()", "makeSnapshot()", "trigger_snapshot", "untried"),
-        ('write("nodes.info", id, node);', "missing();", "remove_node", "apply: ReferenceError"),
-        ("const id = ccf.strToBuf(args.node_id);", "const id = args.node_id;", "remove_node", "apply: TypeError"),
-        ("unknown.length === 0", '!input.includes("remove_node")', "remove_node", "validate: "),
-        ("set_member_data(args) {", "set_member_data(args) { missing();", "set_member_data", "apply: ReferenceError"),
-        ("remove_node(args)", f"{UVM}(args) {{ missing(); }}, remove_node(args)", UVM, "apply: ReferenceError"),
+        ("remove_node(args)", "retire_node(args)", "remove_node", ""),
+        ("transition_service_to_open(args)", "open(args)", "transition_service_to_open", ""),
+        ('table("nodes.virtual.host_data").set', "missing", "add_virtual_host_data", "ReferenceError"),
+        ("triggerSnapshot()", "makeSnapshot()", "trigger_snapshot", None),
+        ('write("nodes.info", id, node);', "missing();", "remove_node", "ReferenceError"),
+        ("const id = ccf.strToBuf(args.node_id);", "const id = args.node_id;", "remove_node", "TypeError"),
+        ("unknown.length === 0", '!input.includes("remove_node")', "remove_node", "validate"),
+        ("set_member_data(args) {", "set_member_data(args) { missing();", "set_member_data", "ReferenceError"),
+        ("remove_node(args)", f"{UVM}(args) {{ missing(); }}, remove_node(args)", UVM, "ReferenceError"),
     ],
     ids=[
         "missing",
@@ -115,33 +115,38 @@ def test_who_decides_is_told(sample: SampleService) -> None:
         "utility VM",
     ],
 )
-def test_an_action_that_would_fail(sample: SampleService, before: str, after: str, action: str, why: str) -> None:
+def test_an_action_that_would_fail(
+    sample: SampleService, before: str, after: str, action: str, error: str | None, wording
+) -> None:
     [found, *_] = [
         one
         for one in try_constitution(changed(before, after), OLD, sample)
         if one.action == action and one.verdict is not Verdict.WORKS
     ]
-    assert found.verdict is (Verdict.DOUBTFUL if why == "untried" else Verdict.FAILS)
-    assert why in found.why or "cannot be tried here" in found.why
+    assert found.verdict is (Verdict.DOUBTFUL if error is None else Verdict.FAILS)
+    if error and error.endswith("Error"):
+        assert error in found.why  # the rest is the JavaScript engine's
+    else:
+        assert found.why == wording
 
 
 @pytest.mark.parametrize(
-    ("source", "why"),
+    "source",
     [
-        (OURS + "}", "it does not evaluate"),
-        (changed("export function validate", "function validate"), "it exports no function validate"),
-        (changed("apply(proposal, proposalId)", "apply(proposal)"), "its function apply takes 1 arguments"),
-        (OURS + "for (;;);", "it takes longer than"),
+        OURS + "}",
+        changed("export function validate", "function validate"),
+        changed("apply(proposal, proposalId)", "apply(proposal)"),
+        OURS + "for (;;);",
     ],
     ids=["syntax", "export", "parameters", "endless"],
 )
 def test_one_that_no_service_could_use(
-    sample: SampleService, monkeypatch: pytest.MonkeyPatch, source: str, why: str
+    sample: SampleService, monkeypatch: pytest.MonkeyPatch, source: str, wording
 ) -> None:
     monkeypatch.setattr("ccf_operator.cli.constitution.engine.SECONDS", 1)
     [found] = try_constitution(source, NEW, sample)
     assert found.verdict is Verdict.FAILS
-    assert why in found.why
+    assert found.why.partition("SyntaxError")[0] == wording
 
 
 def test_names_that_only_ccfs_sample_for_operators_knows(sample: SampleService) -> None:
@@ -177,12 +182,13 @@ def check(*options: str) -> int:
     return run(["constitution", "check", *map(str, FILES), *options])
 
 
-def test_the_command_fails_if_an_action_would(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_command_fails_if_an_action_would(kubectl: Stub, capsys: pytest.CaptureFixture[str], wording) -> None:
     assert check("--ccf-version", "7.0.6") == Exit.DONE
     assert check() == Exit.USAGE
     said = capsys.readouterr()
     assert "✗  set_member" in said.out
-    assert "the constitution has 3 faults" in said.err
+    assert "3" in said.err
+    assert said.err == wording
     assert not (kubectl.root / "calls").exists()
 
 
@@ -191,7 +197,7 @@ def test_a_version_that_nobody_knows_is_not_guessed_at(kubectl: Stub, version: s
     assert check("--ccf-version", version) == Exit.USAGE
 
 
-def test_the_version_is_that_of_the_network(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_version_is_that_of_the_network(kubectl: Stub, capsys: pytest.CaptureFixture[str], wording) -> None:
     raw = phases.network_object(phases.running())
     kubectl.put("ccfnetworks", raw)
     assert check("--network", "bank") == Exit.NOT_NOW
@@ -202,10 +208,10 @@ def test_the_version_is_that_of_the_network(kubectl: Stub, capsys: pytest.Captur
     assert check("--network", "bank", "-o", "json") == Exit.DONE
     document = json.loads(capsys.readouterr().out)
     assert (document["ccfVersion"], document["fails"]) == ("7.0.3", 0)
+    assert document["findings"][0].pop("reason") == wording
     assert document["findings"][0] == {
         "action": "transition_service_to_open",
         "proposedBy": "members",
         "service": "new service",
         "verdict": "works",
-        "reason": "passes if members vote for it",
     }

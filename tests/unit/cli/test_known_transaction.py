@@ -47,7 +47,7 @@ def checked(monkeypatch):
         expected = expected if recovering else replace(expected, recovered_from=None)
         known_service = KnownService(tx_id=TxID.parse(known))
         async with session.connect_session(None, observed.network, expected, answers, known=known_service) as at:
-            [found] = [one for one in at.checks if f"transaction {known}" in one.what]
+            *_, found = [one for one in at.checks if known in one.what]
             if found.finding is BAD:
                 with pytest.raises(Failure) as refused:
                     at.insist()

@@ -25,6 +25,9 @@ from ccf_operator.ccf.node_responses import ConsensusConfig, ConsensusDetails
 from ccf_operator.ccf.states import LeadershipState
 from ccf_operator.domain.quorum.loss import NodeIds, cannot_form_again
 
+_NOT_PRIMARY = frozenset(LeadershipState) - {LeadershipState.LEADER}
+"""Known states only: a node in a state that this operator does not know may be the primary."""
+
 
 @dataclass(frozen=True)
 class Survivor:
@@ -91,7 +94,7 @@ def may_commit_past(survivor: Survivor, config: ConsensusConfig, ended: Set[str]
     """Return whether a primary may hold enough acknowledgements to commit the next configuration (step 5)."""
     consensus = survivor.consensus
     following = next((other for other in survivor.configs if other.seqno > config.seqno), None)
-    if consensus is None or consensus.leadership != LeadershipState.LEADER or following is None:
+    if consensus is None or consensus.leadership in _NOT_PRIMARY or following is None:
         return False
     behind = {node for node, ack in consensus.acks.items() if ack.seqno < following.seqno}
     return not cannot_form_again(config.nodes, behind & ended)

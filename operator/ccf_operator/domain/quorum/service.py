@@ -60,7 +60,7 @@ class ServiceView:
                 leads=a.consensus.leadership == LeadershipState.LEADER,
             )
             for a in self.answers.values()
-            if a.consensus is not None and a.node_id is not None and a.consensus.membership == MembershipState.ACTIVE
+            if a.consensus is not None and a.node_id is not None and a.consensus.membership != MembershipState.RETIRED
         )
 
     def commit(self) -> TxID | None:

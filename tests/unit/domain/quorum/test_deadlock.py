@@ -103,6 +103,12 @@ def test_a_primary_keeps_the_acknowledgements_of_terminated_nodes() -> None:
     assert judge(a=blocked("a", primary="a", acks={"d": 20, "e": 20})) is Deadlock.NOT_SHOWN
 
 
+def test_a_survivor_with_an_unknown_leadership_state_may_be_the_primary() -> None:
+    said = blocked("a", primary="a", acks={"c": 30, "d": 20, "e": 20})
+    for leadership, expected in (("Candidate", Deadlock.CONFIRMED), ("Hibernating", Deadlock.NOT_SHOWN)):
+        assert judge(a=replace(said, consensus=replace(said.consensus, leadership=leadership))) is expected
+
+
 def test_answers_count_only_if_they_are_newer_than_every_termination() -> None:
     assert judge(after=CHANCE_SECONDS + FRESH_SECONDS) is Deadlock.EXPECTED
     assert judge(after=SETTLE_TIME.total_seconds()) is Deadlock.CONFIRMED

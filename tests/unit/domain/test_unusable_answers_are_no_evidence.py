@@ -1,0 +1,28 @@
+"""An error or an unknown value from a node never supports a decision that stops nodes or abandons an attempt."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from ccf_operator.api.node_status import Command
+from ccf_operator.domain.quorum.verdict import judge_service_loss
+from unit.domain.given import answers, config, configuration, context, end, pending, record, status, view
+
+UNKNOWN = "Hibernating"
+
+
+@pytest.mark.parametrize(("membership", "proven"), [("Active", False), (UNKNOWN, False), ("Retired", True)])
+def test_only_a_retired_survivor_cannot_contradict_a_loss_of_quorum(membership, proven):
+    said = answers("c", configs=[config("c", "d", "e", seqno=30)])
+    said = replace(said, consensus=replace(said.consensus, membership=membership))
+    nodes = record("a", ended=end()), record("b", ended=end()), record("c")
+    known = context(status(*nodes, configuration=configuration("a", "b", "c")), answers={"c": said})
+    assert judge_service_loss(known, view(known)).proven is proven
+
+
+def test_a_node_that_reports_a_service_is_not_waiting_to_join():
+    waiting = replace(pending("j"), state=None, store_not_ready=True, has_no_consensus=True)
+    assert waiting.startup_state(Command.JOIN) == "Pending"
+    assert replace(waiting, network=answers("j").network).startup_state(Command.JOIN) is None

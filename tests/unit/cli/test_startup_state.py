@@ -1,0 +1,22 @@
+"""The plugin shows the state of a node that refuses `/node/state` as it does on older CCF releases."""
+
+from __future__ import annotations
+
+from ccf_operator.api.attempt_status import CandidateStage
+from ccf_operator.cli.attempt_view import how_far
+from ccf_operator.cli.commands.status import Observation, document
+from unit.cli import phases
+from unit.cli.test_screen import shown
+from unit.domain.given import at, candidate
+
+
+def test_a_waiting_joiner_is_pending():
+    observed = phases.observe(phases.degraded())
+    [joiner] = [name for name, answers in observed.node_answers.items() if answers.store_not_ready]
+    assert document(Observation(observed.network, observed.node_answers))["nodes"][joiner]["state"] == "Pending"
+    assert any(joiner in line and "Pending" in line for line in shown(observed, 160).splitlines())
+
+
+def test_a_replay_shows_its_seqno_or_else_its_duration(wording):
+    candidates = [candidate("a", stage=CandidateStage.READING, started_at=at(0), progress=seqno) for seqno in (17, 0)]
+    assert [how_far(one, at(720)) for one in candidates] == wording

@@ -903,11 +903,21 @@ spec:
                     items:
                       type: string
                     x-kubernetes-list-type: atomic
+                  maxReadSize:
+                    description: 'Refused: `memory.maxMsgSize` sets it in every supported release.'
+                    type: string
+                  maxPendingAppendBytes:
+                    description: 'Refused: `memory.circuitSize` sets it in every supported release.'
+                    type: string
                 x-kubernetes-validations:
                 - rule: '!has(self.directory)'
                   message: 'leave directory out: each node writes a generation of its own'
                 - rule: '!has(self.readOnlyDirectories)'
                   message: 'leave readOnlyDirectories out: each node writes a generation of its own'
+                - rule: '!has(self.maxReadSize)'
+                  message: 'leave maxReadSize out: `memory.maxMsgSize` sets it in every supported release'
+                - rule: '!has(self.maxPendingAppendBytes)'
+                  message: 'leave maxPendingAppendBytes out: `memory.circuitSize` sets it in every supported release'
               snapshots:
                 description: Snapshots of the service's state.
                 type: object
@@ -1690,6 +1700,14 @@ spec:
               pendingNodeTimeout:
                 description: 'Refused: it is always 0s, because otherwise each join retry grows the ledger.'
                 type: string
+              nodeToNode:
+                description: 'Refused: `memory.maxMsgSize` sets it in every supported release.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+              observability:
+                description: 'Refused: the export of traces is experimental, and it is neither encrypted nor authenticated.'
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
               filesCleanup:
                 description: 'Refused: what no recovery needs is removed once the ledger is verified: `storage.retention`,
                   `snapshots.keep`.'
@@ -1739,6 +1757,10 @@ spec:
               message: 'leave nodeClientInterface out: a pod has one network interface'
             - rule: '!has(self.pendingNodeTimeout)'
               message: 'leave pendingNodeTimeout out: it is always 0s, because otherwise each join retry grows the ledger'
+            - rule: '!has(self.nodeToNode)'
+              message: 'leave nodeToNode out: `memory.maxMsgSize` sets it in every supported release'
+            - rule: '!has(self.observability)'
+              message: 'leave observability out: the export of traces is experimental, and it is neither encrypted nor authenticated'
             - rule: '!has(self.filesCleanup)'
               message: 'leave filesCleanup out: what no recovery needs is removed once the ledger is verified: `storage.retention`,
                 `snapshots.keep`'

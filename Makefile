@@ -43,14 +43,15 @@ lint: $(STAMP) ## Style, and that each layer uses only those below it
 types: $(STAMP) ## Check the types of the source
 	$(BIN)/mypy operator/ccf_operator hack
 
-UNIT := tests/unit --ignore=tests/unit/simulation
+# Tests of whole decisions drive the simulation's model through `unit.domain.world`.
+SIMULATED = tests/unit/simulation $(shell grep -rl --include='test_*.py' unit.domain.world tests/unit/domain)
 
 unit: $(STAMP) ## The pure tests, without the simulation
-	$(PYTEST) --numprocesses=logical --dist=worksteal $(UNIT)
+	$(PYTEST) --numprocesses=logical --dist=worksteal tests/unit $(addprefix --ignore=,$(SIMULATED))
 
 # The slow suite repeats only the random histories, which Hypothesis marks.
 simulation: $(STAMP) ## Fixed and random histories, and every mutation; HISTORIES=n random ones of each kind (default 20)
-	CCF_HISTORIES=$(or $(HISTORIES),20) $(PYTEST) --numprocesses=logical --dist=worksteal tests/unit/simulation \
+	CCF_HISTORIES=$(or $(HISTORIES),20) $(PYTEST) --numprocesses=logical --dist=worksteal $(SIMULATED) \
 		$(if $(filter slow,$(SUITE)),-m hypothesis)
 
 golden: $(STAMP) ## Regenerate the golden files that hold the product's wording; review them with `git diff`

@@ -16,6 +16,7 @@ from inspect import iscoroutine, signature
 from pathlib import Path
 from pkgutil import resolve_name
 from typing import Any, get_args
+from unittest.mock import ANY
 
 import pytest
 
@@ -103,8 +104,9 @@ class Mutation:
             self.shown_by()
             return
         test = self.shown_by.function
-        directory = {"tmp_path": tmp_path} if "tmp_path" in signature(test).parameters else {}
-        done = test(**directory, **self.shown_by.parameters)
+        available = {"tmp_path": tmp_path, "wording": ANY}  # a change of wording alone must not catch a mutation
+        fixtures = {name: value for name, value in available.items() if name in signature(test).parameters}
+        done = test(**fixtures, **self.shown_by.parameters)
         if iscoroutine(done):
             await done
 

@@ -8,7 +8,6 @@ from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
 from ccf_operator.api.service_status import Configuration, QuorumStatus, ServiceStatus, Verdict
 from ccf_operator.api.status import Condition, NetworkStatus, Phase
 from ccf_operator.api.volume_status import LedgerCheck
-from ccf_operator.domain.cluster.deletions import find_deletion
 from ccf_operator.domain.presentation.conditions import updated_conditions
 from unit.domain.given import (
     at,
@@ -19,26 +18,9 @@ from unit.domain.given import (
     record,
     service,
     spec,
-    status,
     volume,
 )
-
-
-def conditions(of: NetworkStatus, *, after: float = 0, **observed: Any) -> dict[str, Condition]:
-    ctx = context(of, after=after, **observed)
-    return {c.type: c for c in updated_conditions(ctx, find_deletion(ctx))}
-
-
-def running(*, serving: int = 3, **fields: Any) -> NetworkStatus:
-    nodes = [record(name, serving=n < serving) for n, name in enumerate("abc")]
-    known: dict[str, Any] = {
-        "phase": Phase.RUNNING,
-        "reason": "Running",
-        "message": "the service is open",
-        "configuration": configuration("a", "b", "c"),
-        "quorum": QuorumStatus(verdict=Verdict.HEALTHY),
-    }
-    return status(*nodes, **{**known, **fields})
+from unit.domain.presentation.running_network import conditions, running
 
 
 def state(of: NetworkStatus, kind: str, **observed: Any) -> str:

@@ -6,7 +6,7 @@ from ccf_operator.api.status import Condition
 from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.domain.presentation.version_summary import summarize_version
 from unit.domain.given import spec
-from unit.domain.presentation.test_conditions import conditions, running
+from unit.domain.presentation.running_network import conditions, running
 
 
 def conditions_running(*versions: str) -> dict[str, Condition]:

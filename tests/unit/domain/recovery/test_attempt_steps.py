@@ -12,6 +12,7 @@ from ccf_operator.domain.pipeline import decide
 from ccf_operator.domain.quorum.loss import QuorumLoss
 from ccf_operator.domain.recovery.attempt_steps import reconcile_attempt
 from ccf_operator.domain.recovery.fencing import skip_if_silent
+from ccf_operator.domain.recovery.results import ABORTS
 from unit.domain.given import (
     START,
     answers,
@@ -80,7 +81,7 @@ def test_a_candidate_that_fails_with_a_snapshot_is_followed_by_one_without(
     """`next_ones`: the least snapshot that each further node on its volume may start from."""
     ended = end().model_copy(update={"exit_code": exit_code})
     failed = record("r-a", volume="v-a", generation=1, command=Command.RECOVER, attempt=1, ended=ended)
-    running = attempt(candidate("a", snapshot=snapshot), timeline=Timeline(proven_at=START))
+    running = attempt(candidate("a", snapshot=snapshot, aborts=ABORTS - 1), timeline=Timeline(proven_at=START))
     known = status(record("a", ended=end()), failed, attempt=running)
     for after in (0, 60):
         ctx = context(known, after=after)

@@ -128,7 +128,8 @@ def load(content: bytes) -> Manifest:
         found = Manifest.model_validate_json(content)
     except ValidationError as error:
         first = error.errors()[0]
-        raise BadManifest(f"{'.'.join(map(str, first['loc']))}: {first['msg']}") from error
+        field = ".".join(map(str, first["loc"]))
+        raise BadManifest(f"{field}: {first['msg']}" if field else first["msg"]) from error
     if found.version != VERSION:
         raise BadManifest(f"version {found.version}, this is version {VERSION}")
     return found

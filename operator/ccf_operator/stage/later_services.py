@@ -57,7 +57,8 @@ def _possible_opening(volume: Path, plan: StagePlan, number: int, read: Read) ->
             f"{name} shows that service {key[:8]} was opened, and goes on to {survey.last_signed}", key
         )
     if later and not survey.sound:
-        return PossibleOpening(f"{name} is damaged after {survey.last_signed}, it may hold a service that was opened")
+        where = "before its first signature" if survey.last_signed is None else f"after {survey.last_signed}"
+        return PossibleOpening(f"{name} is damaged {where} and may hold a service that was opened")
     return None
 
 

@@ -53,6 +53,7 @@ def test_so_is_one_that_is_damaged_before_it_shows_anything(tmp_path: Path, word
     for file in ledger.iterdir():
         file.write_bytes(b"\xff" * 64)
     [opening] = found(tmp_path, 3)
+    assert "None" not in opening.why
     assert opening.opened is None
     assert opening.why == wording
 

@@ -200,7 +200,8 @@ def _next_step_of_attempt(context: ReadOnlyContext) -> NextStep:
     step = _decisions_about(context)
     unheard_of = any(is_running_unheard(context, record) for record in _candidates(context))
     if unheard_of and is_isolated(context.observation.operator, context.now):
-        return replace(step, words=f"{check_isolated_operator(context.observation.operator)}. Else, {step.words}")
+        words = f"{check_isolated_operator(context.observation.operator)}. Else, {step.words}"
+        return for_person(words, ActionKind.FIX_NETWORK)
     silent = [
         record
         for record in unresponsive.unresponsive_nodes(context, _candidates(context))

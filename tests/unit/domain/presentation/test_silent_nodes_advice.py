@@ -382,4 +382,6 @@ def test_what_a_person_may_decide_about_an_attempt_comes_after_the_operators_own
     cut_off = OperatorView(pods=6, networks=2, unreached_since=at(0))
     summary = told(of, pods={"r-a": pod("r-a")}, operator=cut_off)
     assert summary.next_step.index("kubectl get networkpolicy") < summary.next_step.index('"Abort"')
+    required = summary.step.required
+    assert (required.kind, required.decision, required.command) == (ActionKind.FIX_NETWORK, None, None)
     assert summary.next_step == wording

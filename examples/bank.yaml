@@ -50,7 +50,7 @@ spec:
     mode: Automatic
     quorumLossWindow: 30s
     startDeadline: 10m
-    candidateDeadline: 30m # longer for a big ledger: counted without progress
+    candidateDeadline: 30m # increase it for a long ledger; it also scales the time limit of a replay
 
   certificates: {nodeValidityDays: 180, serviceValidityDays: 365, subjectAltNames: ["dNSName:bank.example.com"]}
   serviceIdentity: {overlap: 24h}

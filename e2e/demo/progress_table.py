@@ -44,7 +44,9 @@ def candidates(attempt: Attempt) -> ProgressTable:
 def _progress(candidate: Candidate) -> str:
     if candidate.result is not None:
         return candidate.result.value
-    return f"{candidate.stage} {candidate.progress}" if candidate.stage == "Reading" else candidate.stage
+    if candidate.stage == "Reading" and candidate.progress:
+        return f"{candidate.stage} {candidate.progress}"
+    return candidate.stage
 
 
 def _state(record: NodeRecord) -> str:

@@ -50,3 +50,8 @@ def test_the_winner_is_marked_and_nodes_are_shown_again() -> None:
 
 def test_nothing_is_unfinished_where_all_have_joined() -> None:
     assert draw(NetworkStatus(nodes=[node("bank-0", joined_at=NOON)])).unfinished == ""
+
+
+def test_a_replay_that_reports_no_progress_shows_no_seqno() -> None:
+    replaying = attempt(candidate("ledger-1", node="bank-4", stage="Reading", progress=0))
+    assert candidates(replaying).rows == (("ledger-1", "bank-4", "–", "Reading"),)

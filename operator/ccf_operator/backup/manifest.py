@@ -8,12 +8,22 @@ from datetime import UTC
 from pathlib import Path
 from typing import Annotated
 
-from pydantic import AfterValidator, AwareDatetime, ConfigDict, Field, PlainSerializer, PlainValidator, ValidationError
+from pydantic import (
+    AfterValidator,
+    AwareDatetime,
+    ConfigDict,
+    FailFast,
+    Field,
+    PlainSerializer,
+    PlainValidator,
+    ValidationError,
+)
 
 from ccf_operator.api.base import ApiModel
 from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.ccf.ledger.files import ledger_file
 from ccf_operator.ccf.ledger.snapshots import snapshot_file
+from ccf_operator.model.limits import LimitExceeded, check_json
 from ccf_operator.model.txid import TxID
 
 VERSION = 1
@@ -98,9 +108,11 @@ class Manifest(_Model):
     created_at: AwareDatetime
     tx_id: Annotated[TxID, PlainValidator(_tx_id), PlainSerializer(str, return_type=str)]
     recovery_count: int
-    services: Annotated[tuple[ServiceIdentity, ...], AfterValidator(distinct_services)] = Field(min_length=1)
-    chunks: tuple[StoredFile, ...] = Field(min_length=1)
-    snapshots: tuple[StoredFile, ...] = ()
+    services: Annotated[tuple[ServiceIdentity, ...], FailFast(), AfterValidator(distinct_services)] = Field(
+        min_length=1
+    )
+    chunks: Annotated[tuple[StoredFile, ...], FailFast()] = Field(min_length=1)
+    snapshots: Annotated[tuple[StoredFile, ...], FailFast()] = ()
     versions: LedgerVersions | None = None
     checkpoint: str | None = None
     listing: Digest | None = None
@@ -124,6 +136,10 @@ def digest_manifest(manifest: Manifest) -> str:
 
 def load(content: bytes) -> Manifest:
     """What `dump` has made. Raises BadManifest for anything else."""
+    try:
+        check_json(content.decode("latin-1"), "it")  # brackets, commas and quotes are the same bytes in UTF-8
+    except LimitExceeded as error:
+        raise BadManifest(str(error)) from error
     try:
         found = Manifest.model_validate_json(content)
     except ValidationError as error:

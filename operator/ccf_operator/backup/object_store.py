@@ -26,6 +26,7 @@ from obstore.store import LocalStore, S3Store
 from ccf_operator.backup.manifest import BadManifest, Manifest, dump, load
 from ccf_operator.contract.backup_order import AUTHORITIES, Location
 from ccf_operator.contract.backup_report import Failure
+from ccf_operator.model.limits import BACKUP_MANIFEST
 from ccf_operator.stage.durable_files import write_pieces
 
 if TYPE_CHECKING:
@@ -125,11 +126,15 @@ class BackupStore:
         return self._read(EXPIRED, name)
 
     def add_manifest(self, manifest: Manifest) -> None:
-        """Store a manifest, never over another: then the backup exists. Raises FileExistsError."""
-        path = f"{MANIFESTS}/{manifest.backup}.json"
+        """Store a manifest, never over another: then the backup exists. Raises FileExistsError.
+
+        Raises LimitExceeded for a manifest that would be too large to read.
+        """
+        path, content = f"{MANIFESTS}/{manifest.backup}.json", dump(manifest)
+        BACKUP_MANIFEST.check(len(content), f"the manifest of backup {manifest.backup}")
         with _failures(path):
             try:
-                obstore.put(self._writer, path, dump(manifest), mode="create")
+                obstore.put(self._writer, path, content, mode="create")
             except AlreadyExistsError as error:
                 raise FileExistsError(f"there is a backup {manifest.backup} already") from error
 
@@ -218,7 +223,10 @@ class BackupStore:
 
     def _read(self, directory: str, name: str) -> Manifest:
         with _failures(f"backup {name}"):
-            content = bytes(obstore.get(self._store, f"{directory}/{name}.json").bytes())
+            stored = obstore.get(self._store, f"{directory}/{name}.json")
+            if stored.meta["size"] > BACKUP_MANIFEST.maximum:  # the library reads no more than this size
+                raise BadManifest(str(BACKUP_MANIFEST.exceeded(f"the manifest of backup {name}")))
+            content = bytes(stored.bytes())
         self._advance()
         try:
             found = load(content)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import json
 import socket
 import ssl
 from contextlib import suppress
@@ -14,11 +13,10 @@ import httptools
 
 from ccf_operator.ccf import response_parsing
 from ccf_operator.ccf.pinned_tls import PeerIdentity, handshake_only
-from ccf_operator.model import names
+from ccf_operator.model import limits, names
 from ccf_operator.model.identity import BadCertificate
 from ccf_operator.model.text import printable_line
 
-LARGEST_ANSWER = 4 * 1024 * 1024
 TAKEN_OVER_SECONDS = 1.0
 """How long the first answer on a connection of an earlier use is waited for: a firewall or proxy may have lost it."""
 CONNECTION_FAILURES = (OSError, BadCertificate, httptools.HttpParserError, httptools.HttpParserUpgrade)
@@ -34,9 +32,16 @@ class Response(NamedTuple):
     def json(self) -> object:
         """The body. Raises Unreadable if it is not JSON."""
         try:
-            return json.loads(self.text)
-        except (ValueError, RecursionError) as error:
+            return limits.load_json(self.text, "the answer")
+        except limits.LimitExceeded as error:
+            raise response_parsing.Unreadable(str(error)) from error
+        except ValueError as error:
             raise response_parsing.Unreadable("not JSON") from error
+
+
+def answer_limit(path: str) -> limits.Limit:
+    """Return the limit for a node's answer to a request for `path`."""
+    return limits.GOVERNANCE_ANSWER if path.startswith("/gov/") else limits.NODE_ANSWER
 
 
 class NodeConnection:
@@ -116,10 +121,10 @@ class NodeConnection:
         assert self._streams is not None
         reader, writer = self._streams
         # Paths hold ids that nodes have told.
-        target, host = quote(path, safe="/:?="), names.authority(self._host, self._port)
+        target, host = quote(path, safe="/:?=", errors="replace"), names.authority(self._host, self._port)
         writer.write(f"{method} {target} HTTP/1.1\r\nhost: {host}\r\ncontent-length: 0\r\n\r\n".encode())
         try:
-            return await _read_response(reader)
+            return await read_response(reader, answer_limit(path))
         except BaseException:  # what is left of this answer would pass for the next
             self.close()
             raise
@@ -145,14 +150,15 @@ class _Message:
         self.is_complete = True
 
 
-async def _read_response(reader: asyncio.StreamReader) -> Response:
+async def read_response(reader: asyncio.StreamReader, limit: limits.Limit) -> Response:
+    """Read one response. Its headers count towards `limit`. Raises Unreadable and CONNECTION_FAILURES."""
     message, received = _Message(), 0
     parser = httptools.HttpResponseParser(message)
     while not message.is_complete:
-        if not (piece := await reader.read(LARGEST_ANSWER)):
+        if not (piece := await reader.read(limits.MIB)):
             raise ConnectionResetError("the connection was closed before the answer was complete")
-        if (received := received + len(piece)) > LARGEST_ANSWER:
-            raise response_parsing.Unreadable("longer than any answer of a node")
+        if (received := received + len(piece)) > limit.maximum:
+            raise response_parsing.Unreadable(str(limit.exceeded("the answer")))
         parser.feed_data(piece)
     return Response(parser.get_status_code(), bytes(message.body))
 

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import json
 from dataclasses import dataclass
 from typing import Self
 
+from ccf_operator.model.limits import load_json
 from ccf_operator.model.text import printable_line
 
 LONGEST_ENDPOINT, LONGEST_CODE, LONGEST_MESSAGE = 200, 64, 200
@@ -41,8 +41,8 @@ class UnusableAnswer:
     def error(cls, endpoint: str, status: int, body: bytes) -> Self:
         """Read CCF's error object from a response. Any other body becomes the message."""
         try:
-            parsed = json.loads(body)
-        except (ValueError, RecursionError):
+            parsed = load_json(body)
+        except ValueError:
             parsed = None
         match parsed:
             case {"error": {"code": str(code), "message": str(message)}}:

@@ -9,7 +9,7 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
-from ccf_operator.ccf.governance.gov_api import Answer, GovernanceClient, GovernanceError, NotCommitted
+from ccf_operator.ccf.governance.gov_api import Answer, AnswerRejected, GovernanceClient, GovernanceError, NotCommitted
 from ccf_operator.ccf.governance.messages import Message
 from ccf_operator.ccf.governance.refusals import Refusal, refusal_in
 from ccf_operator.ccf.node_responses import NodeAnswers
@@ -225,6 +225,13 @@ _HELP: Mapping[Refusal | None, str] = {
 
 
 def _failure(error: GovernanceError, network: str) -> Failure:
+    if isinstance(error, AnswerRejected):
+        return Failure(
+            Exit.UNREACHABLE,
+            f"the plugin cannot use the node's answer: {error}",
+            "choose another node with --node. If you sent a message, first check whether it took effect: "
+            f"kubectl ccf proposals {network}",
+        )
     if error.status == 0:
         return _unreachable(str(error))
     if error.may_have_been_done:

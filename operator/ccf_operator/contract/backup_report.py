@@ -6,6 +6,7 @@ import json
 from dataclasses import asdict, dataclass
 from enum import StrEnum
 
+from ccf_operator.contract.pod_report import UNREADABLE, load_report
 from ccf_operator.model.txid import TxID
 
 _LIMIT = 400
@@ -60,9 +61,9 @@ def dump_report(report: BackupReport) -> str:
 def parse_report(text: str) -> BackupReport | None:
     """What `dump_report` has made; None for anything else."""
     try:
-        found = json.loads(text)
+        found = load_report(text)
         failure = Failure(found["failure"]) if found.get("failure") else None
         tx_id = TxID.parse(found["tx_id"]) if found.get("tx_id") else None
         return BackupReport(**{**found, "tx_id": tx_id, "failure": failure, "removed": tuple(found["removed"])})
-    except (ValueError, KeyError, TypeError, RecursionError):
+    except UNREADABLE:
         return None

@@ -6,6 +6,7 @@ import json
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
+from ccf_operator.contract.pod_report import UNREADABLE, load_report
 from ccf_operator.contract.volume_annotation import VolumeAnnotation, read_annotation, write_annotation
 
 _PROBLEMS, _PROBLEM_LENGTH = 4, 120
@@ -47,7 +48,7 @@ def dump_report(report: ScanReport) -> str:
 def parse_report(text: str) -> ScanReport | None:
     """What `dump_report` has made; None for anything else."""
     try:
-        found = json.loads(text)
+        found = load_report(text)
         said = found.get("manifests") or {}  # earlier operators' pods did not say it
         manifests = {key: tuple(said.get(key) or ()) for key in ("networks", "volumes", "generations")}
         annotation = found["annotation" if "annotation" in found else "facts"]  # the name in their reports
@@ -56,5 +57,5 @@ def parse_report(text: str) -> ScanReport | None:
             manifests=ManifestSummary(**manifests),
             problems=tuple(found["problems"]),
         )
-    except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
+    except UNREADABLE:
         return None

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from dataclasses import asdict, dataclass
 
+from ccf_operator.contract.pod_report import UNREADABLE, load_report
 from ccf_operator.model.txid import TxID
 
 _DAMAGE_LIMIT = 400
@@ -52,10 +53,10 @@ def dump_report(report: ScrubReport) -> str:
 def parse_report(text: str) -> ScrubReport | None:
     """What `dump_report` has made; None for anything else."""
     try:
-        found = json.loads(text)
+        found = load_report(text)
         up_to = TxID.parse(found["up_to"]) if found["up_to"] is not None else None
         listed = ("removed", "proven_snapshots", "unproven_snapshots", "generations_with_snapshots")
         lists = {key: tuple(found.get(key, ())) for key in listed}
         return ScrubReport(**{**found, "up_to": up_to, **lists})
-    except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
+    except UNREADABLE:
         return None

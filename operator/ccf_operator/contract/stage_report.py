@@ -11,6 +11,7 @@ from enum import IntEnum, StrEnum
 from functools import lru_cache
 from typing import Any
 
+from ccf_operator.contract.pod_report import UNREADABLE, load_report
 from ccf_operator.model.txid import TxID
 
 VERSION = 1
@@ -175,7 +176,7 @@ def parse_report(text: str) -> Report | None:
     What is absent counts as not found, and unknown keys are passed over. An unknown outcome is read as Failed.
     """
     try:
-        found = json.loads(text)
+        found = load_report(text)
         outcome, survey, room = found.get("outcome"), found.get("survey"), found.get("room")
         return Report(
             outcome=Outcome(outcome) if outcome in list(Outcome) else Outcome.FAILED,
@@ -189,7 +190,7 @@ def parse_report(text: str) -> Report | None:
             missing_bytes=_number(found.get("missingBytes")),
             room=RoomReport(_number(room.get("freeBytes")), int(room.get("ledgerBytes") or 0)) if room else None,
         )
-    except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
+    except UNREADABLE:
         return None
 
 

@@ -73,7 +73,51 @@ KEY_FILE = Limit(
 NODE_ANSWER = Limit(
     "a node's answer",
     4 * MIB,
-    "The longest answers list nodes or members, at a few KiB each.",
+    "The longest answers list the nodes, at a few KiB each.",
+)
+GOVERNANCE_ANSWER = Limit(
+    "a node's answer about governance",
+    16 * MIB,
+    "A service lists every proposal that it remembers, at about 500 bytes each. When the plugin reads the actions of "
+    "one proposal, the limit for a proposal applies instead.",
+)
+BACKUP_MANIFEST = Limit(
+    "a backup manifest",
+    64 * MIB,
+    "A manifest lists each ledger file in about 250 bytes. With files of 5 MB, the limit allows a ledger of over 1 TB.",
+)
+LEDGER_METADATA = Limit(
+    "node, service and signature records in one ledger entry",
+    128 * MIB,
+    "These records are normally a few KiB, and CCF's default limit for a whole transaction is 32 MB. Application data "
+    "does not count.",
+)
+SNAPSHOT_RECEIPT = Limit(
+    "the receipt at the end of a snapshot",
+    1 * MIB,
+    "A receipt is a few KiB.",
+)
+CHECKPOINT = Limit(
+    "a ledger checkpoint file",
+    64 * MIB,
+    "A checkpoint lists each verified ledger file in about 180 bytes.",
+)
+POD_REPORT = Limit(
+    "a pod's report",
+    64 * KIB,
+    "A report is a termination message, which the kubelet truncates at 4 KiB.",
+)
+CBOR_DEPTH = Limit(
+    "nesting in COSE or CBOR",
+    64,
+    "CCF's signatures and receipts are nested fewer than 10 levels deep.",
+    "levels",
+)
+CBOR_VALUES = Limit(
+    "the number of values in COSE or CBOR",
+    100_000,
+    "A receipt has three values for each level of the Merkle tree, which has at most 64 levels.",
+    "values",
 )
 JSON_DEPTH = Limit(
     "nesting in JSON or YAML",

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ccf_operator.contract.layout import VERIFIED
+from ccf_operator.model.limits import CHECKPOINT, read_file
 
 if TYPE_CHECKING:
     from ccf_operator.ccf.ledger.checkpoints import VerifiedLedger
@@ -23,7 +24,7 @@ def read_verified(volume: Path) -> VerifiedLedger:
     from ccf_operator.ccf.ledger.checkpoints import NOTHING, load
 
     try:
-        return load((volume / VERIFIED / NAME).read_bytes())
+        return load(read_file(volume / VERIFIED / NAME, CHECKPOINT))
     except (OSError, ValueError):
         return NOTHING
 

@@ -40,6 +40,10 @@ AMPLE = Patience(connection=5.0, answer=30.0, better=30.0)
 
 _SAID = 1 << 16
 """Bytes that are read of an answer that is no part of a file."""
+_LONGEST_NAME = 255
+"""Characters of a file name on Linux."""
+_LONGEST_SIZE = 19
+"""Digits of a file size, which has 63 bits."""
 
 
 class NotToBeHad(Exception):
@@ -84,8 +88,11 @@ class NodeFiles:
         response, _ = self._get(directory + query)
         if response.status != HTTPStatus.PERMANENT_REDIRECT:
             return None
-        parent, _, name = urlsplit(response.getheader("location", "")).path.rpartition("/")
-        return name if parent == directory else None
+        try:
+            parent, _, name = urlsplit(response.getheader("location", "")).path.rpartition("/")
+        except ValueError as error:
+            raise NotToBeHad("the node redirects to an invalid URL") from error
+        return name if parent == directory and len(name) <= _LONGEST_NAME else None
 
     def offer(self, path: str, seqno: int) -> Offer | None:
         """Return the file at a path, which ends with this entry, or None if the node does not serve it.
@@ -95,7 +102,7 @@ class NodeFiles:
         """
         response, _ = self._get_range(path, 0, 1)
         size = response.getheader("content-range", "").rpartition("/")[2]
-        if response.status == HTTPStatus.PARTIAL_CONTENT and size.isdecimal():
+        if response.status == HTTPStatus.PARTIAL_CONTENT and size.isdecimal() and len(size) <= _LONGEST_SIZE:
             return Offer(self.source, path, int(size), seqno)
         return None
 
@@ -132,6 +139,8 @@ class NodeFiles:
                     raise BadCertificate("the service has not endorsed its certificate")
             connection.request("GET", path, headers=headers or {})
             with connection.getresponse() as response:
+                if response.chunked:  # http.client ignores `limit` for a chunk with a negative size
+                    raise http.client.HTTPException("the answer is chunked, but CCF sends files with a length")
                 body = response.read(limit)
                 if response.length:
                     self.close()

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from io import BytesIO
 from typing import Any
 
 import cbor2
@@ -17,6 +16,8 @@ from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.asymmetric.utils import decode_dss_signature, encode_dss_signature
+
+from ccf_operator.ccf.governance.cbor_structure import check_structure
 
 ALGORITHM, KEY_ID = 1, 4
 """Labels of the protected header."""
@@ -70,14 +71,11 @@ def read_sign1(encoded: bytes) -> Sign1:
 
 def decode(encoded: bytes) -> Any:
     """The one value that is encoded there in CBOR, and nothing after it. Raises ValueError."""
-    source = BytesIO(encoded)
+    check_structure(encoded)
     try:
-        found = cbor2.CBORDecoder(source).decode()
-    except (cbor2.CBORDecodeError, RecursionError, TypeError) as error:
+        return cbor2.loads(encoded)
+    except Exception as error:  # cbor2 passes on whatever the constructor of a tagged value raises
         raise ValueError(f"it is no CBOR: {error!r}") from error
-    if source.tell() != len(encoded):
-        raise ValueError("something follows it")
-    return found
 
 
 def to_sign(payload: bytes, key: ec.EllipticCurvePublicKey, key_id: bytes, header: Mapping[str, Value]) -> ToSign:

@@ -43,10 +43,12 @@ from ccf_operator.ccf.governance.actions import (
 )
 from ccf_operator.ccf.governance.messages import NO, YES, Action, Message, Request
 from ccf_operator.ccf.governance.signing import sign1
+from ccf_operator.ccf.http import answer_limit
 from ccf_operator.ccf.response_parsing import Unreadable, as_object, required
 from ccf_operator.ccf.states import TransactionStatus, VotingState
 from ccf_operator.ccf.unusable_answer import UnusableAnswer
 from ccf_operator.ccf.versions import GOVERNANCE_API
+from ccf_operator.model import limits
 from ccf_operator.model.text import printable_line
 
 __all__ = [
@@ -155,6 +157,13 @@ class GovernanceError(Exception):
         return self.status in (0, HTTPStatus.GATEWAY_TIMEOUT)
 
 
+class AnswerRejected(GovernanceError):
+    """The client discarded an answer that is compressed or past a limit. The request may have been carried out."""
+
+    def __init__(self, request: str, message: str) -> None:
+        super().__init__(request, 0, "AnswerRejected", message)
+
+
 class NotAccepted(Exception):
     """Everyone voted and the proposal is not Accepted."""
 
@@ -227,7 +236,7 @@ class GovernanceClient:
             verify=ssl.create_default_context(cadata=trusted),
             transport=transport,
             timeout=timeout,
-            headers={"connection": "close"},
+            headers={"connection": "close", "accept-encoding": "identity"},
             trust_env=False,
             limits=httpx.Limits(max_keepalive_connections=0),
         )
@@ -344,10 +353,15 @@ class GovernanceClient:
     async def _ask(self, method: str, path: str, **arguments: Any) -> Answer:
         request = f"{method} {path.partition('?')[0]}"
         try:
-            response = await self._http.request(method, path, extensions=dict(self._extensions), **arguments)
+            async with self._http.stream(method, path, extensions=dict(self._extensions), **arguments) as response:
+                # CCF never compresses, and a small compressed piece can expand past any limit before it is counted.
+                if response.headers.get("content-encoding", "identity").lower() != "identity":
+                    raise AnswerRejected(request, "the answer is compressed, which the client did not request")
+                body = _json(await _content(response, _limit(path)))
+        except limits.LimitExceeded as error:
+            raise AnswerRejected(request, str(error)) from error
         except _NO_ANSWER as error:
             raise GovernanceError(request, 0, type(error).__name__, str(error) or "no answer") from error
-        body = _json(response)
         if not response.is_success:
             raise _refusal(request, response.status_code, body)
         return Answer(response.status_code, body, response.headers.get("x-ms-ccf-transaction-id"))
@@ -359,16 +373,33 @@ def _proposal(answer: Answer) -> Proposal:
     return Proposal(identity, state, required(body, "ballotCount", int), answer.transaction_id)
 
 
-def _json(response: httpx.Response) -> Any:
+def _limit(path: str) -> limits.Limit:
+    """A member must be able to read any proposal that another member could submit."""
+    return limits.PROPOSAL if path.endswith("/actions") else answer_limit(path)
+
+
+async def _content(response: httpx.Response, limit: limits.Limit) -> bytes:
+    content = bytearray()
+    async for piece in response.aiter_bytes():
+        limit.check(len(content) + len(piece), "the answer")
+        content += piece
+    return bytes(content)
+
+
+def _json(content: bytes) -> Any:
+    """Return the parsed body, or its text if it is not JSON. Raises LimitExceeded."""
     try:
-        return response.json() if response.content else None
+        return limits.load_json(content, "the answer") if content else None
+    except limits.LimitExceeded:
+        raise
     except ValueError:
-        return response.text
+        return content.decode(errors="replace")
 
 
 def _refusal(request: str, status: int, body: Any) -> GovernanceError:
     error = body.get("error") if isinstance(body, dict) else None
     if not isinstance(error, dict):
         return GovernanceError(request, status, "Unexplained", str(body or "empty answer"))
-    details = [str(detail.get("message")) for detail in error.get("details") or [] if isinstance(detail, dict)]
+    listed = error["details"] if isinstance(error.get("details"), list) else []
+    details = [str(detail.get("message")) for detail in listed if isinstance(detail, dict)]
     return GovernanceError(request, status, str(error.get("code")), "; ".join([str(error.get("message")), *details]))

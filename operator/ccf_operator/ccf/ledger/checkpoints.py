@@ -22,6 +22,7 @@ from xxhash import xxh3_128
 
 from ccf_operator.ccf.ledger.files import LedgerFile
 from ccf_operator.ccf.ledger.public_tables import Configuration, PublicState, ServiceRow, SnapshotEvidence
+from ccf_operator.model.limits import load_json
 from ccf_operator.model.txid import TxID
 
 VERSION = 4
@@ -202,7 +203,7 @@ def load(content: bytes) -> VerifiedLedger:
     if digest != hashlib.sha256(body).hexdigest().encode():
         raise ValueError("the digest does not fit")
     try:
-        found = json.loads(body)
+        found = load_json(body, "the checkpoint")
         if found["version"] != VERSION:
             raise ValueError(f"version {found['version']!r}, this is version {VERSION}")
         return VerifiedLedger(
@@ -211,7 +212,7 @@ def load(content: bytes) -> VerifiedLedger:
             checkpoints=tuple(_checkpoint_from_json(one) for one in found["checkpoints"]),
             read_at=found["readAt"],
         )
-    except (KeyError, TypeError, RecursionError) as error:
+    except (KeyError, TypeError, AttributeError) as error:
         raise ValueError(f"not what was written: {error!r}") from error
 
 

@@ -6,19 +6,21 @@ view u32), the size of the public domain (u64), the public domain, and the priva
 
 Nearly all entries touch no table that anybody asks for. Of those only digests are made, in one loop over a block of the
 file; any other entry, and whatever is irregular, is read by itself. One that is longer than a block is read in pieces,
-so that the memory used does not grow with the ledger.
+and only the rows that were asked for are kept. An entry can therefore have any size.
 """
 
 from __future__ import annotations
 
 import hashlib
 import struct
-from collections.abc import Iterator, Mapping, Sequence
+from array import array
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from io import BytesIO
+from io import SEEK_CUR, BytesIO
 from typing import BinaryIO
 
 from ccf_operator.ccf.versions import LEDGER_ENTRY
+from ccf_operator.model.limits import LEDGER_METADATA
 
 FILE_HEADER = 8
 ENTRY_HEADER = 8
@@ -39,6 +41,10 @@ _BEGINNING = struct.Struct("<BxIH16xQIQBq32s32s")
 of that the entry type, seqno again, and two digests, as far as the type has them."""
 _SHORTEST = [1 + 2 * _I64.size + _DIGEST * sum(_TYPES[it]) if it in _TYPES else 1 << 64 for it in range(256)]
 """The least size of a public domain by entry type; of a type that there is not, none is long enough."""
+_LONGEST_NAME = 256
+"""No table that can be asked for has a longer name."""
+_ROW_OVERHEAD = 128
+"""Bytes of memory that a kept row needs in addition to its key and value."""
 
 _TABLES_OF_CCF = b"public:ccf."
 """What the names of the tables begin with that can be asked for."""
@@ -107,7 +113,7 @@ class _Walk:
         self._seqno, self._view = first, view
         self._at = FILE_HEADER
         self._block, self._offset = b"", 0
-        self.positions: list[int] = []
+        self.positions = array("Q")
 
     def entries(self) -> Iterator[Entry | Run]:
         while self._at < self._end:
@@ -155,7 +161,7 @@ class _Walk:
             positions.append(before + offset)
             offset = stop
             seqno += 1
-        self.positions += positions
+        self.positions.fromlist(positions)
         self._at, self._offset, self._seqno = before + offset, offset, seqno
         return leaves
 
@@ -209,14 +215,15 @@ def _parse(file: BinaryIO, header: bytes, body: int, needles: list[tuple[str, by
     private_size = body - _FIXED_BODY - public_size
     if private_size < 0:
         raise ValueError("the public part is longer than the entry")
-    public = _read(file, public_size)
     digest = hashlib.sha256(header + fixed)
-    digest.update(public)
-    while private_size:
-        piece = _read(file, min(private_size, _BLOCK))
-        digest.update(piece)
-        private_size -= len(piece)
-    reader = _Reader(public)
+    if public_size <= _BLOCK:
+        public = _read(file, public_size)
+        digest.update(public)
+        present = {needle: name for name, needle in needles if needle in public}
+        reader = _Reader(BytesIO(public), public_size)
+    else:
+        reader = _Reader(file, public_size)
+        present = _search(file, public_size, needles, digest.update)
     if (kind := reader.take(1)[0]) not in _TYPES:
         raise ValueError(f"entry type {kind}")
     claims, evidence = _TYPES[kind]
@@ -224,64 +231,112 @@ def _parse(file: BinaryIO, header: bytes, body: int, needles: list[tuple[str, by
         raise ValueError(f"its public part is not of seqno {seqno}")
     claims_digest = reader.take(_DIGEST) if claims else b""
     evidence_digest = reader.take(_DIGEST) if evidence else b""
+    reader.number(_I64)  # the version up to which it may conflict
+    tables = _tables(reader, present) if present else {}
+    reader.skip(reader.left)
+    while private_size:
+        piece = _read(file, min(private_size, _BLOCK))
+        digest.update(piece)
+        private_size -= len(piece)
     leaf = digest.digest()
     if claims or evidence:
         leaf = hashlib.sha256(leaf + evidence_digest + claims_digest).digest()
-    reader.number(_I64)  # the version up to which it may conflict
-    present = [name for name, needle in needles if needle in public]
-    return Entry(view & _VIEW_BITS, seqno, leaf, _tables(reader, present) if present else {})
+    return Entry(view & _VIEW_BITS, seqno, leaf, tables)
 
 
-def _tables(reader: _Reader, wanted: Sequence[str]) -> Tables:
+def _search(
+    file: BinaryIO, size: int, needles: list[tuple[str, bytes]], digest: Callable[[bytes], None]
+) -> dict[bytes, str]:
+    """Digest the next `size` bytes in pieces, seek back to their start, and return the table names in them."""
+    start, overlap = file.tell(), b""
+    present: dict[bytes, str] = {}
+    for offset in range(0, size, _BLOCK):
+        piece = _read(file, min(size - offset, _BLOCK))
+        digest(piece)
+        window, overlap = overlap + piece, piece[-_LONGEST_NAME:]
+        if _TABLES_OF_CCF in window:
+            present |= {needle: name for name, needle in needles if needle in window}
+    file.seek(start)
+    return present
+
+
+def _tables(reader: _Reader, wanted: Mapping[bytes, str]) -> Tables:
     found: dict[str, dict[bytes, bytes | None]] = {}
-    while not reader.at_end():
-        name = reader.sized().decode()
+    while reader.left:
+        name = wanted.get(reader.name())
         reader.number(_U64)  # the version it was read at
         if reader.number(_U64):
             raise ValueError("it holds reads")
-        writes: dict[bytes, bytes | None] = {}
+        if name is None:
+            reader.skip_values(2 * reader.number(_U64))
+            reader.skip_values(reader.number(_U64))
+            continue
+        writes = found[name] = {}
         for _ in range(reader.number(_U64)):
-            key = reader.sized()
-            writes[key] = reader.sized()
+            key = reader.keep()
+            writes[key] = reader.keep()
         for _ in range(reader.number(_U64)):
-            writes[reader.sized()] = None
-        if name in wanted:
-            found[name] = writes
+            writes[reader.keep()] = None
     return found
 
 
 class _Reader:
-    """Takes values off the front of a buffer. Raises ValueError beyond its end."""
+    """Takes values from the `size` bytes of a public domain that follow in `source`. Raises ValueError beyond them."""
 
-    def __init__(self, buffer: bytes) -> None:
-        self._buffer = buffer
-        self._at = 0
-
-    def at_end(self) -> bool:
-        return self._at >= len(self._buffer)
+    def __init__(self, source: BinaryIO, size: int) -> None:
+        self._source = source
+        self.left = size
+        self._kept = 0
 
     def take(self, size: int) -> bytes:
-        end = self._at + size
-        if end > len(self._buffer):
+        self.left -= size
+        if self.left < 0:
             raise ValueError("its public part ends too early")
-        taken = self._buffer[self._at : end]
-        self._at = end
-        return taken
+        return _read(self._source, size)
+
+    def skip(self, size: int) -> None:
+        self.left -= size
+        if self.left < 0:
+            raise ValueError("its public part ends too early")
+        self._source.seek(size, SEEK_CUR)
 
     def number(self, kind: struct.Struct) -> int:
         value: int = kind.unpack(self.take(kind.size))[0]
         return value
 
-    def sized(self) -> bytes:
-        return self.take(self.number(_U64))
+    def name(self) -> bytes:
+        """Return the next table's name, or nothing if it is too long to be one that was asked for."""
+        size = self.number(_U64)
+        if size <= _LONGEST_NAME:
+            return self.take(size)
+        self.skip(size)
+        return b""
+
+    def keep(self) -> bytes:
+        """Return the next key or value, which counts towards LEDGER_METADATA."""
+        size = self.number(_U64)
+        if size <= self.left:  # otherwise `take` reports the wrong size
+            self._kept += size + _ROW_OVERHEAD
+            LEDGER_METADATA.check(self._kept, "it")
+        return self.take(size)
+
+    def skip_values(self, count: int) -> None:
+        """Skip this many keys or values."""
+        if count * _U64.size > self.left:
+            raise ValueError("its public part ends too early")
+        for _ in range(count):
+            self.skip(self.number(_U64))
 
 
-def _check_positions(file: BinaryIO, size: int, expected: list[int]) -> None:
-    found = _read(file, size)
+def _check_positions(file: BinaryIO, size: int, expected: Sequence[int]) -> None:
     if size != 4 * len(expected):
         raise Damaged(f"{len(expected)} entries, and a position table of {size} bytes")
-    if found != struct.pack(f"<{len(expected)}I", *expected):
-        raise Damaged("the position table does not fit the entries")
+    for start in range(0, len(expected), _BLOCK):
+        part = expected[start : start + _BLOCK]
+        if part[-1] >> 32:  # CCF stores only the low 32 bits
+            part = [position & 0xFFFFFFFF for position in part]
+        if _read(file, 4 * len(part)) != struct.pack(f"<{len(part)}I", *part):
+            raise Damaged("the position table does not fit the entries")
 
 
 def _read(file: BinaryIO, size: int) -> bytes:

@@ -16,6 +16,7 @@ from pathlib import Path
 from ccf_operator.ccf.ledger.files import LedgerFile, chain
 from ccf_operator.ccf.ledger.receipts import BadReceipt, verify_receipt
 from ccf_operator.ccf.ledger.survey import Survey
+from ccf_operator.model.limits import SNAPSHOT_RECEIPT
 
 _NAME = re.compile(r"snapshot_(?P<seqno>\d+)_(?P<evidence>\d+)\.committed")
 _UNFINISHED = re.compile(r"\.?snapshot_\d+_(?P<evidence>\d+)(\.committed\.part)?")
@@ -109,7 +110,7 @@ def _read(path: Path) -> tuple[bytes, bytes]:
         while left and (piece := file.read(min(left, _PIECE))):
             digest.update(piece)
             left -= len(piece)
-        receipt = file.read(_PIECE)  # a few KB, or the size in the header is wrong
+        receipt = file.read(SNAPSHOT_RECEIPT.maximum)  # a longer one is cut off and fails verification
     return (digest.digest(), receipt) if len(header) == _HEADER and not left else (b"", b"")
 
 

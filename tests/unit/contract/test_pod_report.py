@@ -1,0 +1,17 @@
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from ccf_operator.contract import backup_report, scan_report, scrub_report, stage_report
+
+
+@pytest.mark.parametrize("module", [backup_report, scan_report, scrub_report, stage_report])
+@pytest.mark.parametrize(
+    "text",
+    ["[]", "[" * 4000, '{"generation": 1e999, "tx_id": 1}', json.dumps({"error": "x" * 100_000})],
+    ids=["array", "deep", "wrong numbers", "long"],
+)
+def test_a_malformed_or_oversized_report_counts_as_none(module, text: str) -> None:
+    assert module.parse_report(text) is None

@@ -1,0 +1,23 @@
+"""Runs the targets of `make fuzz` on their seeds, and on a few seeded mutations of each."""
+
+from __future__ import annotations
+
+import random
+
+import pytest
+
+from fuzz.targets import TARGETS
+
+
+def mutated(data: bytes, chance: random.Random) -> bytes:
+    at = chance.randrange(len(data))
+    inserted = chance.choice([b"", b"\xff" * 8, b"[", b"1e999", chance.randbytes(1)])
+    return data[:at] + inserted + data[at + chance.choice([len(inserted), 1, len(data)]) :]
+
+
+@pytest.mark.parametrize("name", TARGETS)
+def test_a_parser_raises_only_its_own_errors(name: str, tmp_path_factory) -> None:
+    target, scratch, chance = TARGETS[name], tmp_path_factory.mktemp("scratch"), random.Random(name)
+    seeds = list(target.seeds(tmp_path_factory.mktemp("seeds")))
+    assert any([target.run(seed, scratch) for seed in seeds])
+    assert not all([target.run(mutated(chance.choice(seeds), chance), scratch) for _ in range(100)])

@@ -106,14 +106,30 @@ def test_the_operator_is_told_by_what_network_policies_find_its_pods(helm: Helm)
     assert rendered("--set", "networkPolicies.enabled=false")[1:] == (None, ["get", "list", "watch", "delete"])
 
 
+def _switches(values: dict[str, Any], prefix: str = "") -> list[str]:
+    """`--set` arguments that enable every optional feature."""
+    nested = (_switches(value, f"{prefix}{key}.") for key, value in values.items() if isinstance(value, dict))
+    own = [f"{prefix}{key}=true" for key, value in values.items() if value is False]
+    return own + [switch for found in nested for switch in found]
+
+
 @pytest.mark.quick
-def test_the_values_of_the_first_chart_are_enough(helm: Helm, tmp_path: Path) -> None:
-    """`helm upgrade --reuse-values` has those of the chart before in place of a chart's own."""
+@pytest.mark.parametrize("release", sorted((REPOSITORY / "tests/fixtures/releases").glob("*/")), ids=lambda it: it.name)
+def test_the_values_of_each_release_render_like_the_defaults(helm: Helm, tmp_path: Path, release: Path) -> None:
+    """`helm upgrade --reuse-values` uses the previous chart's values.yaml in place of this chart's."""
     chart = shutil.copytree(CHART, tmp_path / "chart")
-    shutil.copy(REPOSITORY / "tests/fixtures/chart/first-values.yaml", chart / "values.yaml")
-    arguments = ("template", "ccf-operator", "--namespace", OPERATOR_NAMESPACE)
-    for switch in ("logLevel=info", "metrics.dashboard.enabled=true,metrics.serviceMonitor.enabled=true"):
-        assert helm(*arguments, str(chart), "--set", switch) == helm(*arguments, str(CHART), "--set", switch)
+    shutil.copy(release / "values.yaml", chart / "values.yaml")
+    features = _switches(yaml.safe_load((CHART / "values.yaml").read_text()))
+    assert "metrics.podMonitor.enabled=true" in features
+    for switches in ([], [*features, "replicas=2", "shards=2"], ["replicas=0"]):
+        arguments = ("template", "ccf-operator", "--set", ",".join(["crd.install=false", *switches]))
+        assert helm(*arguments, str(chart)) == helm(*arguments, str(CHART))
+
+
+@pytest.mark.quick
+def test_the_argo_cd_health_check_is_also_at_its_first_path() -> None:
+    current = CHART / "argocd/ccf.dev/CCFNetwork/health.lua"
+    assert (CHART / "argocd-health.lua").read_text() == current.read_text(), f"copy {current} to argocd-health.lua"
 
 
 @pytest.mark.quick

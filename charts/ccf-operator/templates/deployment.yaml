@@ -13,7 +13,7 @@ metadata:
 spec:
   # Status is written by compare-and-swap, so two operators could not harm a network; they would only disturb each other.
   # Of several, the one that holds the Lease looks after the networks.
-  replicas: {{ .Values.replicas }}
+  replicas: {{ hasKey .Values "replicas" | ternary .Values.replicas 1 }}
   strategy:
     type: RollingUpdate
     rollingUpdate: {maxSurge: 0, maxUnavailable: 1}

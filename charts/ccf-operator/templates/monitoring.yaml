@@ -1,4 +1,8 @@
-{{- if .Values.metrics.podMonitor.enabled }}
+{{- /* `helm upgrade --reuse-values` leaves out the values that the previous chart lacks, so each needs a default here. */}}
+{{- $metrics := default dict .Values.metrics }}
+{{- $podMonitor := default dict $metrics.podMonitor }}
+{{- $prometheusRule := default dict $metrics.prometheusRule }}
+{{- if $podMonitor.enabled }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
@@ -6,7 +10,7 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels:
     {{- include "ccf-operator.labels" . | nindent 4 }}
-    {{- with .Values.metrics.labels }}
+    {{- with $metrics.labels }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
 spec:
@@ -15,11 +19,11 @@ spec:
   podMetricsEndpoints:
     - port: health
       path: /metrics
-      interval: {{ .Values.metrics.podMonitor.interval }}
+      interval: {{ default "30s" $podMonitor.interval }}
       # A network's own namespace stands in its series, not that of the operator.
       honorLabels: true
 {{- end }}
-{{- if .Values.metrics.prometheusRule.enabled }}
+{{- if $prometheusRule.enabled }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
@@ -28,14 +32,13 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels:
     {{- include "ccf-operator.labels" . | nindent 4 }}
-    {{- with .Values.metrics.labels }}
+    {{- with $metrics.labels }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
 {{- $page := "docs/how-to/monitor.md" }}
-spec: {{- .Files.Get "alerts.yaml" | replace $page (default $page .Values.metrics.prometheusRule.runbookUrl) | fromYaml | toYaml | nindent 2 }}
+spec: {{- .Files.Get "alerts.yaml" | replace $page (default $page $prometheusRule.runbookUrl) | fromYaml | toYaml | nindent 2 }}
 {{- end }}
-{{- /* `helm upgrade --reuse-values` brings none of the values that are new in a chart. */}}
-{{- $serviceMonitor := default dict .Values.metrics.serviceMonitor }}
+{{- $serviceMonitor := default dict $metrics.serviceMonitor }}
 {{- if $serviceMonitor.enabled }}
 ---
 apiVersion: v1
@@ -61,7 +64,7 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels:
     {{- include "ccf-operator.labels" . | nindent 4 }}
-    {{- with .Values.metrics.labels }}
+    {{- with $metrics.labels }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
 spec:
@@ -74,7 +77,7 @@ spec:
       # A network's own namespace stands in its series, not that of the operator.
       honorLabels: true
 {{- end }}
-{{- $dashboard := default dict .Values.metrics.dashboard }}
+{{- $dashboard := default dict $metrics.dashboard }}
 {{- if $dashboard.enabled }}
 ---
 apiVersion: v1

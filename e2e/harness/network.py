@@ -9,6 +9,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from ccf_operator.api.compatibility import with_surpassed_results
 from ccf_operator.ccf.failure_log import suggests_full_disk
 from e2e.harness.client import Client, Written, missing
 from e2e.harness.connectivity import Connectivity
@@ -98,8 +99,7 @@ class Network:
         return self.kubectl.get("ccfnetwork", self.name)
 
     def status(self) -> dict[str, Any]:
-        status: dict[str, Any] = self.object().get("status") or {}
-        return status
+        return with_surpassed_results(self.object().get("status") or {})
 
     def put_back_status(self, status: dict[str, Any]) -> None:
         """kubectl replace of the status by another, one of before for instance."""
@@ -122,7 +122,7 @@ class Network:
         poll = self.kubectl.poller("ccfnetwork", self.name)
 
         def checked() -> dict[str, Any]:
-            status: dict[str, Any] = poll().get("status") or {}
+            status = with_surpassed_results(poll().get("status") or {})
             if not check(status):
                 raise _reported(status)
             return status

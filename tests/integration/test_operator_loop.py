@@ -17,6 +17,7 @@ from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.controller.dropped_status_fields import StatusNotPersisted
 from ccf_operator.controller.executor import Executor
 from ccf_operator.controller.loop import FAILURES_BEFORE_EVENT, NetworkLoop, PassResult, Withheld
+from ccf_operator.controller.network_object import to_wire
 from ccf_operator.controller.observer import Observer
 from ccf_operator.controller.operator_member import OperatorMember
 from ccf_operator.domain.effects import ApplyIdentity, CreateClaim, CreateNode, Effect, RemoveFinalizer
@@ -342,3 +343,41 @@ def report(control_plane: ControlPlane, namespace: str, pod: str, *, ip: str, st
         "patch", "pod", pod, "--namespace", namespace, "--subresource=status", "--type=merge", "-p", json.dumps(status)
     )
     assert done.returncode == 0, done.stderr
+
+
+def _serving() -> NetworkStatus:
+    node = NodeRecord(name="bank-x-0", volume=VOLUME, generation=0, command=Command.START, planned_at=NOW, serving=True)
+    return NetworkStatus(nodes=[node])
+
+
+@pytest.mark.quick
+async def test_an_unchanged_status_gets_its_deprecated_fields_in_one_write(
+    gateway: Gateway, namespace: str, create_network: Create
+) -> None:
+    network = await adopted(gateway, create_network(minimal()))
+    await gateway.replace_status(namespace, "bank", network["metadata"]["resourceVersion"], to_wire(_serving()))
+    loop = loop_of(gateway, network, planning(_serving()))
+
+    assert [await loop.reconcile() for _ in range(2)] == [PassResult.AGAIN, PassResult.SETTLED]
+
+    found = await gateway.get_network(namespace, "bank")
+    assert found is not None
+    assert found["status"]["nodes"][0]["fit"] is True
+    assert await loop_of(gateway, network, planning(_serving())).reconcile() is PassResult.SETTLED
+
+
+async def test_an_api_server_that_drops_deprecated_fields_does_not_stop_the_loop(
+    gateway: Gateway, namespace: str, create_network: Create, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    network = await adopted(gateway, create_network(minimal()))
+    replace_status = gateway.replace_status
+
+    async def without_fit(namespace: str, name: str, version: str, status: Raw, uid: str) -> Raw:
+        del status["nodes"][0]["fit"]
+        return await replace_status(namespace, name, version, status, uid)
+
+    monkeypatch.setattr(gateway, "replace_status", without_fit)
+    loop = loop_of(gateway, network, planning(_serving(), CreateClaim(VOLUME)))
+
+    assert [await loop.reconcile() for _ in range(2)] == [PassResult.AGAIN, PassResult.SETTLED]
+    assert await claims(gateway, namespace) == [VOLUME]

@@ -2168,7 +2168,7 @@ spec:
                           description: What else is known, where it does not answer.
                           type: string
                         seen:
-                          description: 'Earlier name of `observation`: it is read, and never written.'
+                          description: 'Deprecated: use `observation`. It has the same value.'
                           type: string
                       required:
                       - at
@@ -2597,7 +2597,8 @@ spec:
                       description: Whether it serves clients, or will once its `backfill` is over.
                       type: boolean
                     stop:
-                      description: Why the operator stops it; absent while it should run.
+                      description: Why the operator stops it; absent while it should run. Stranded is the deprecated name
+                        of RolledBack.
                       type: string
                       enum:
                       - Replaced
@@ -2620,6 +2621,7 @@ spec:
                       - RecoveryStarted
                       - Deleted
                       - Other
+                      - Stranded
                     history:
                       description: 'How it is spared the ledger before a snapshot. Absent: a joiner copies all of the ledger.'
                       type: object
@@ -2770,18 +2772,18 @@ spec:
                       description: What a person should know about it.
                       type: string
                     fit:
-                      description: 'Earlier name of `serving`: it is read, and never written.'
+                      description: 'Deprecated: use `serving`. It has the same value.'
                       type: boolean
-                    lives:
-                      description: 'Earlier name of `aliveEvidence`: it is read, and never written.'
-                      type: string
-                    madeOf:
-                      description: 'Earlier name of `specDigest`: it is read, and never written.'
-                      type: string
                     strandedSince:
-                      description: 'Earlier name of `rolledBackSince`: it is read, and never written.'
+                      description: 'Deprecated: use `rolledBackSince`. It has the same value.'
                       type: string
                       format: date-time
+                    lives:
+                      description: 'Deprecated: use `aliveEvidence`. The operator does not write it.'
+                      type: string
+                    madeOf:
+                      description: 'Deprecated: use `specDigest`. The operator does not write it.'
+                      type: string
                   required:
                   - command
                   - generation
@@ -3245,7 +3247,8 @@ spec:
                           - done
                           - total
                         result:
-                          description: What became of it.
+                          description: 'What became of it. Surpassed is not stored, because older plugins reject it: once
+                            the attempt has a winner, a candidate in the stage Done without a result is Surpassed.'
                           type: string
                           enum:
                           - Recovered
@@ -3424,7 +3427,7 @@ spec:
                           - name
                           - requestedAt
                         madeOf:
-                          description: 'Earlier name of `specDigest`: it is read, and never written.'
+                          description: 'Deprecated: use `specDigest`. The operator does not write it.'
                           type: string
                       required:
                       - lineage
@@ -3481,7 +3484,7 @@ spec:
                           description: What else is known, where it does not answer.
                           type: string
                         seen:
-                          description: 'Earlier name of `observation`: it is read, and never written.'
+                          description: 'Deprecated: use `observation`. It has the same value.'
                           type: string
                       required:
                       - at
@@ -3619,7 +3622,7 @@ spec:
                         type: string
                         format: date-time
                       approvedLoss:
-                        description: 'Earlier place of `status.attempt.approvedLoss`: it is read, and never written.'
+                        description: 'Deprecated: use `status.attempt.approvedLoss`. It has the same value.'
                         x-kubernetes-preserve-unknown-fields: true
                     required:
                     - chosenAt
@@ -3717,20 +3720,21 @@ spec:
                         type: string
                         format: date-time
                   unsettled:
-                    description: 'Earlier name of `baseAttempt`: it is read, and never written.'
+                    description: 'Deprecated: use `baseAttempt`. It has the same value.'
                     type: integer
                     format: int64
+                  membersOf:
+                    description: 'Deprecated: use `nodeVolumes`. It has the same value.'
+                    type: object
+                    additionalProperties:
+                      type: string
                   givenUp:
-                    description: 'Earlier name of `approvedLoss`: it is read, and never written.'
+                    description: 'Deprecated: use `approvedLoss`. It has the same value after an administrator has chosen
+                      between two services, and is empty otherwise.'
                     type: array
                     items:
                       type: string
                     x-kubernetes-list-type: atomic
-                  membersOf:
-                    description: 'Earlier name of `nodeVolumes`: it is read, and never written.'
-                    type: object
-                    additionalProperties:
-                      type: string
                 required:
                 - baseCertificate
                 - baseRecoveryCount
@@ -3823,7 +3827,7 @@ spec:
                         is seen committed, that service had come back.'
                       type: string
                     membersOf:
-                      description: 'Earlier name of `nodeVolumes`: it is read, and never written.'
+                      description: 'Deprecated: use `nodeVolumes`. The operator does not write it.'
                       type: object
                       additionalProperties:
                         type: string
@@ -3893,7 +3897,7 @@ spec:
                       not waited for.'
                     type: string
                   madeOf:
-                    description: 'Earlier name of `specDigest`: it is read, and never written.'
+                    description: 'Deprecated: use `specDigest`. The operator does not write it.'
                     type: string
                 required:
                 - count
@@ -4301,17 +4305,17 @@ spec:
                     items:
                       type: string
                     x-kubernetes-list-type: atomic
+                  membersOf:
+                    description: 'Deprecated: use `nodeVolumes`. It has the same value.'
+                    type: object
+                    additionalProperties:
+                      type: string
                   mayBeMissing:
-                    description: 'Earlier name of `possibleLoss`: it is read, and never written.'
+                    description: 'Deprecated: use `possibleLoss`. The operator does not write it.'
                     type: array
                     items:
                       type: string
                     x-kubernetes-list-type: atomic
-                  membersOf:
-                    description: 'Earlier name of `nodeVolumes`: it is read, and never written.'
-                    type: object
-                    additionalProperties:
-                      type: string
                 required:
                 - at
                 - decision
@@ -4627,7 +4631,7 @@ spec:
                   - reason
                 x-kubernetes-list-type: atomic
               found:
-                description: 'Earlier name of `orphanedVolumes`: it is read, and never written.'
+                description: 'Deprecated: use `orphanedVolumes`. It has the same value.'
                 type: object
                 properties:
                   token:
@@ -4697,16 +4701,16 @@ spec:
                 required:
                 - volumes
               disowned:
-                description: 'Earlier name of `ignored`: it is read, and never written.'
+                description: 'Deprecated: use `ignored`. It has the same value.'
                 type: array
                 items:
                   type: string
                 x-kubernetes-list-type: atomic
               unsettled:
-                description: 'Earlier place of `status.priorNetworks`: it is read, and never written.'
+                description: 'Deprecated: use the item of `priorNetworks` with `opening: Possible`.'
                 x-kubernetes-preserve-unknown-fields: true
               doubted:
-                description: 'Earlier place of `status.priorNetworks`: it is read, and never written.'
+                description: 'Deprecated: use the item of `priorNetworks` with `opening: Doubtful`.'
                 x-kubernetes-preserve-unknown-fields: true
             x-kubernetes-map-type: atomic
             default:

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from datetime import datetime
 from enum import StrEnum
-from typing import Any, ClassVar
 
-from pydantic import Field, model_validator
+from pydantic import Field
 
-from ccf_operator.api.base import Moment, RecordedTxID, RenamedStatusModel, StatusModel
+from ccf_operator.api.base import Moment, RecordedTxID, StatusModel
 from ccf_operator.api.node_status import StageProgress
 from ccf_operator.api.reasons import KnownReason
 from ccf_operator.api.service_status import (
@@ -117,10 +116,8 @@ class VolumeSnapshotRecord(StatusModel):
     problem: str | None = Field(default=None, description="What the API server or the storage driver says against it.")
 
 
-class Candidate(RenamedStatusModel):
+class Candidate(StatusModel):
     """A `Recover` node on a surviving volume."""
-
-    earlier_names: ClassVar = {"madeOf": "specDigest"}
 
     volume: str = Field(description="The volume.")
     claim_uid: str | None = Field(default=None, description="UID of the claim when the attempt began.")
@@ -148,7 +145,11 @@ class Candidate(RenamedStatusModel):
     read: StageProgress | None = Field(
         default=None, description="How far its init container has come, while that reads the ledger."
     )
-    result: CandidateResult | None = Field(default=None, description="What became of it.")
+    result: CandidateResult | None = Field(
+        default=None,
+        description="What became of it. Surpassed is not stored, because older plugins reject it: once the attempt has "
+        "a winner, a candidate in the stage Done without a result is Surpassed.",
+    )
     tx_id: RecordedTxID | None = Field(
         default=None,
         alias="txID",
@@ -227,8 +228,6 @@ class Approval(StatusModel):
 
 class Winner(StatusModel):
     """The chosen candidate; written once."""
-
-    moved: ClassVar = {"approvedLoss": "status.attempt.approvedLoss"}
 
     node: str = Field(description="Name of the node.")
     volume: str = Field(description="Its volume.")
@@ -309,10 +308,8 @@ class RecoveryBase(StatusModel):
     candidates: list[Candidate] = Field(default_factory=list, description="One per surviving volume.")
 
 
-class Attempt(RecoveryBase, RenamedStatusModel):
+class Attempt(RecoveryBase):
     """One disaster recovery: everything it has decided."""
-
-    earlier_names: ClassVar = {"unsettled": "baseAttempt", "givenUp": "approvedLoss", "membersOf": "nodeVolumes"}
 
     number: int = Field(description="Number of the attempt.")
     phase: AttemptPhase = Field(description="Step it is in.")
@@ -355,16 +352,6 @@ class Attempt(RecoveryBase, RenamedStatusModel):
     stuck_at: RecordedTxID | None = Field(default=None, description="TxID that its primary had committed then.")
     timeline: Timeline = Field(default_factory=Timeline, description="When each step was done.")
 
-    @model_validator(mode="before")
-    @classmethod
-    def _read_approved_loss_of_winner(cls, said: Any) -> Any:
-        """An earlier operator kept it with the winner, until a person gave up more."""
-        winner = said.get("winner") if isinstance(said, dict) else None
-        earlier = winner.get("approvedLoss") if isinstance(winner, dict) else None
-        if not earlier or said.get("approvedLoss") or said.get("givenUp"):
-            return said
-        return {**said, "approvedLoss": earlier}
-
 
 class AttemptSummary(StatusModel):
     """A past attempt."""
@@ -395,13 +382,11 @@ class Opening(StrEnum):
     """They had not been asked: the service before it is recovered, unless a volume shows that they had."""
 
 
-class PriorNetwork(RenamedStatusModel):
+class PriorNetwork(StatusModel):
     """A recovered network that was lost before it was known whether its members had opened it.
 
     If they had, it is what must be recovered next; if not, nothing of it counts.
     """
-
-    earlier_names: ClassVar = {"membersOf": "nodeVolumes"}
 
     opening: Opening = Field(
         description="Possible: the members had been asked to open it, or had the time; it is recovered next. Doubtful: "

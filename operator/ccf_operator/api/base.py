@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from datetime import UTC, datetime
 from enum import StrEnum
-from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Self
+from typing import TYPE_CHECKING, Annotated, Any, Self
 
-from pydantic import BaseModel, ConfigDict, PlainSerializer, PlainValidator, WithJsonSchema, model_validator
+from pydantic import BaseModel, ConfigDict, PlainSerializer, PlainValidator, WithJsonSchema
 from pydantic.alias_generators import to_camel
 
 from ccf_operator.model.txid import TxID
@@ -71,27 +70,10 @@ class ApiModel(BaseModel):
     )
 
 
-def _with_earlier_fields(schema: dict[str, Any], model: type[Any]) -> None:
-    """Keep the earlier fields in the schema: an API server drops what its definition does not name, even on reading."""
-    for earlier, name in (model.earlier_names if issubclass(model, RenamedStatusModel) else {}).items():
-        schema["properties"][earlier] = {
-            **schema["properties"][name],
-            "description": f"Earlier name of `{name}`: it is read, and never written.",
-        }
-    for earlier, place in model.moved.items():
-        schema["properties"][earlier] = {
-            "description": f"Earlier place of `{place}`: it is read, and never written.",
-            "x-kubernetes-preserve-unknown-fields": True,
-        }
-
-
 class StatusModel(ApiModel):
     """A part of the status; fields of a newer operator are ignored, so that a rollback can read them."""
 
-    model_config = ConfigDict(extra="ignore", validate_assignment=True, json_schema_extra=_with_earlier_fields)
-
-    moved: ClassVar[Mapping[str, str]] = {}
-    """Names on the wire of earlier fields that a validator of the model reads, with where their content is by now."""
+    model_config = ConfigDict(extra="ignore", validate_assignment=True)
 
     if not TYPE_CHECKING:  # for mypy, a class with this method has every attribute
 
@@ -112,18 +94,3 @@ class StatusModel(ApiModel):
         object.__setattr__(copy, "__pydantic_extra__", None)
         object.__setattr__(copy, "__pydantic_private__", None)
         return copy
-
-
-class RenamedStatusModel(StatusModel):
-    """A part of the status of which fields had other names. Only these pay for a validator in Python."""
-
-    earlier_names: ClassVar[Mapping[str, str]]
-    """Names on the wire that fields had in an earlier version of the operator, with their present ones."""
-
-    @model_validator(mode="before")
-    @classmethod
-    def _read_earlier_names(cls, said: Any) -> Any:
-        if not isinstance(said, dict) or cls.earlier_names.keys().isdisjoint(said):
-            return said
-        earlier = {name: said[before] for before, name in cls.earlier_names.items() if before in said}
-        return earlier | {name: value for name, value in said.items() if name not in cls.earlier_names}

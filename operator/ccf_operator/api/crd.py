@@ -14,6 +14,7 @@ from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus
 from ccf_operator.api.backup_cel_rules import BACKUP_RULES, SCHEDULE_RULES
 from ccf_operator.api.backup_schedule import CCFBackupScheduleSpec, CCFBackupScheduleStatus
 from ccf_operator.api.cel_rules import RULES, Rule, matching
+from ccf_operator.api.compatibility import schema_with_deprecated_fields
 from ccf_operator.api.decision import CCFRecoveryDecisionSpec, CCFRecoveryDecisionStatus
 from ccf_operator.api.decision_cel_rules import DECISION_RULES
 from ccf_operator.api.owned_keys import REFUSED, field_of, why_owned
@@ -205,8 +206,11 @@ def _with_owned_keys(spec: Schema) -> Schema:
     return spec
 
 
-def definition() -> Schema:
-    """The CustomResourceDefinition of CCFNetwork."""
+def definition(*, deprecated_fields: bool = True) -> Schema:
+    """The CustomResourceDefinition of CCFNetwork. The operator also works with one that lacks the deprecated fields."""
+    status = without_defaults(structural(NetworkStatus, ".status"))
+    if deprecated_fields:
+        status = schema_with_deprecated_fields(status)
     return _definition(
         kind=labels.KIND,
         plural=labels.PLURAL,
@@ -217,7 +221,7 @@ def definition() -> Schema:
             **_object(
                 labels.KIND,
                 _with_owned_keys(structural(CCFNetworkSpec, ".spec")),
-                {**without_defaults(structural(NetworkStatus, ".status")), **_ONE_OWNER, "default": UNSEEN_STATUS},
+                {**status, **_ONE_OWNER, "default": UNSEEN_STATUS},
             ),
             "x-kubernetes-validations": [rule.to_schema() for rule in RULES[""]],
         },

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from enum import StrEnum
-from typing import Any, ClassVar, Self
+from typing import Any
 
 from pydantic import Field, model_validator
 
-from ccf_operator.api.base import Moment, OpenEnum, RecordedTxID, RenamedStatusModel, StatusModel
+from ccf_operator.api.base import Moment, OpenEnum, RecordedTxID, StatusModel
 from ccf_operator.model.node_command import Command as Command
 
 
@@ -96,10 +96,6 @@ class StopReason(OpenEnum):
     """The network is being deleted."""
     OTHER = "Other"
     """A word that this version does not know."""
-
-    @classmethod
-    def _missing_(cls, value: object) -> Self:
-        return cls["ROLLED_BACK" if value == "Stranded" else "OTHER"]  # the word of an earlier version
 
 
 class NeverRan(StrEnum):
@@ -250,15 +246,8 @@ class Unhealthy(StatusModel):
     lag: int = Field(default=0, description="How many committed transactions it lacked then.")
 
 
-class NodeRecord(RenamedStatusModel):
+class NodeRecord(StatusModel):
     """One CCF node: one pod, one process, one node id."""
-
-    earlier_names: ClassVar = {
-        "fit": "serving",
-        "lives": "aliveEvidence",
-        "madeOf": "specDigest",
-        "strandedSince": "rolledBackSince",
-    }
 
     name: str = Field(description="Name of the node, its pod and its configuration ConfigMap.")
     volume: str = Field(description="Name of the PersistentVolumeClaim that holds its ledger.")

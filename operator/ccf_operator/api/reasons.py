@@ -62,6 +62,8 @@ class Reason(StrEnum):
 
 
 def _known(word: object) -> Reason | None:
+    if isinstance(word, Reason):  # the plugin passes an unknown reason as an instance that is no member
+        return word
     return next((reason for reason in Reason if reason == word), None)
 
 

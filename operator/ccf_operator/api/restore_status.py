@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from typing import ClassVar
-
 from pydantic import Field
 
-from ccf_operator.api.base import Moment, RenamedStatusModel, StatusModel
+from ccf_operator.api.base import Moment, StatusModel
 from ccf_operator.api.node_status import StageProgress
 
 
@@ -40,10 +38,8 @@ class OrphanedVolumes(StatusModel):
     )
 
 
-class Adopted(RenamedStatusModel):
+class Adopted(StatusModel):
     """An earlier network that a person has given to this one; forgotten once its service is open again."""
-
-    earlier_names: ClassVar = {"mayBeMissing": "possibleLoss", "membersOf": "nodeVolumes"}
 
     decision: str = Field(description="Name of the CCFRecoveryDecision.")
     at: Moment = Field(description="When.")

@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from enum import StrEnum
-from typing import ClassVar
 
 from pydantic import Field
 
-from ccf_operator.api.base import Moment, OpenEnum, RecordedTxID, RenamedStatusModel, StatusModel
+from ccf_operator.api.base import Moment, OpenEnum, RecordedTxID, StatusModel
 
 
 class Verdict(StrEnum):
@@ -111,10 +110,8 @@ class Configuration(StatusModel):
     seen_at: Moment = Field(description="When this configuration was first seen.")
 
 
-class QuorumEvidence(RenamedStatusModel):
+class QuorumEvidence(StatusModel):
     """What was observed of one node of the configuration."""
-
-    earlier_names: ClassVar = {"seen": "observation"}
 
     node: str = Field(description="Name of the node, or its CCF node id where the name is not known.")
     state: Participation | None = Field(

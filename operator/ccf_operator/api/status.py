@@ -6,9 +6,8 @@ The operator keeps no other state: whatever it must not forget between two effec
 from __future__ import annotations
 
 from enum import StrEnum
-from typing import Any, ClassVar
 
-from pydantic import Field, model_validator
+from pydantic import Field
 
 from ccf_operator.api.attempt_status import (
     Attempt,
@@ -18,7 +17,7 @@ from ccf_operator.api.attempt_status import (
     PriorNetwork,
     Start,
 )
-from ccf_operator.api.base import Moment, OpenEnum, RenamedStatusModel, StatusModel
+from ccf_operator.api.base import Moment, OpenEnum, StatusModel
 from ccf_operator.api.decision import DecisionState
 from ccf_operator.api.deletion_status import ReportedDeletion
 from ccf_operator.api.governance_status import GovernanceStatus
@@ -79,10 +78,8 @@ class RefusedAttestation(OpenEnum):
     OTHER = "Other"
 
 
-class JoinFailures(RenamedStatusModel):
+class JoinFailures(StatusModel):
     """Joiners that ended before they were part of the service, since the last one that became so."""
-
-    earlier_names: ClassVar = {"madeOf": "specDigest"}
 
     count: int = Field(description="How many times in a row.")
     last_at: Moment = Field(description="When the last one was seen to have ended.")
@@ -150,11 +147,8 @@ class CCFStatus(StatusModel):
     )
 
 
-class NetworkStatus(RenamedStatusModel):
+class NetworkStatus(StatusModel):
     """The status of a CCFNetwork."""
-
-    earlier_names: ClassVar = {"found": "orphanedVolumes", "disowned": "ignored"}
-    moved: ClassVar = {"unsettled": "status.priorNetworks", "doubted": "status.priorNetworks"}
 
     observed_generation: int | None = Field(default=None, description="The generation of the spec this is about.")
     phase: Phase = Field(default=Phase.CREATING, description="Where the network is in its life.")
@@ -272,16 +266,6 @@ class NetworkStatus(RenamedStatusModel):
     pending_events: list[PendingEvent] = Field(
         default_factory=list, description="Events that may not have been published yet, the oldest first."
     )
-
-    @model_validator(mode="before")
-    @classmethod
-    def _read_unsettled_and_doubted(cls, said: Any) -> Any:
-        """An earlier operator kept the two kinds of prior networks in fields of their own."""
-        if not isinstance(said, dict) or "priorNetworks" in said:
-            return said
-        kinds = {"unsettled": Opening.POSSIBLE, "doubted": Opening.DOUBTFUL}
-        found = [{**said[field], "opening": opening} for field, opening in kinds.items() if said.get(field)]
-        return {**said, "priorNetworks": found} if found else said
 
     def node(self, name: str) -> NodeRecord | None:
         """The record of the node with this name."""

@@ -6,11 +6,11 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from pydantic import ValidationError
-
+from ccf_operator.api.compatibility import from_stored
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.kubectl import Kubectl, KubectlFailed, Object, cluster_failure
+from ccf_operator.cli.tolerant_reading import read_status
 from ccf_operator.model import labels
 
 
@@ -83,14 +83,7 @@ async def with_pod(kubectl: Kubectl, network: Network, name: str) -> Network:
 def from_objects(raw: Object, pods: list[Object]) -> Network:
     """The network of a CCFNetwork object and a list of pods. Raises Failure if its status is not to be understood."""
     metadata = raw["metadata"]
-    try:
-        status = NetworkStatus.model_validate(raw.get("status") or {})
-    except ValidationError as error:
-        raise Failure(
-            Exit.CLUSTER,
-            f"the status of {metadata['name']} is not one this version understands: {error.errors()[0]['msg']}",
-            "install the version of kubectl-ccf that belongs to the operator on this cluster",
-        ) from error
+    status = read_status(NetworkStatus, from_stored(raw.get("status") or {}), metadata["name"])
     return Network(
         metadata["name"],
         metadata["namespace"],

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from datetime import datetime
 from typing import Any
 
@@ -10,6 +11,7 @@ from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.ccf.versions.upgrades import Refused
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.network import Network
+from ccf_operator.cli.tolerant_reading import UPGRADE, known_parts, read_spec
 from ccf_operator.domain.image_versions import refused_return
 from ccf_operator.domain.spec_digests import with_settings
 
@@ -42,7 +44,8 @@ def abort_patch(network: Network) -> Patch:
     changed: Patch = {}
     current = network.status.current_revision
     if current is not None and current.is_same(rollout.previous):
-        now = CCFNetworkSpec.model_validate(network.spec)
+        _check_settings_are_known(network, current.settings)
+        now = read_spec(CCFNetworkSpec, network.spec, network.name)
         before = with_settings(now, current.settings)
         changed = _merge_patch(
             *(one.model_dump(mode="json", by_alias=True, exclude_none=True) for one in (now, before))
@@ -63,6 +66,17 @@ def abort_patch(network: Network) -> Patch:
             f"take the last change of the spec back: kubectl edit ccf {network.name}",
         )
     return {"spec": {**changed, "rollout": {"paused": False}}}
+
+
+def _check_settings_are_known(network: Network, settings: str | None) -> None:
+    """Raises Failure if this plugin could restore only a part of the previous settings."""
+    try:
+        previous = json.loads(settings or "{}")
+    except ValueError:
+        return  # `with_settings` ignores them
+    if known_parts(CCFNetworkSpec, previous) != previous:
+        why = f"The previous spec of {network.name} has settings that this plugin does not know and cannot restore."
+        raise Failure(Exit.REFUSED, why, UPGRADE)
 
 
 def _goes_back_already(network: Network, to: str) -> Failure:

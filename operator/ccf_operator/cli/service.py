@@ -12,11 +12,13 @@ from enum import StrEnum
 
 from ccf_operator.api.attempt_status import AttemptPhase, Winner
 from ccf_operator.api.reasons import Reason
+from ccf_operator.api.required_action import ActionKind
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.states import NodeStatus
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.formatting import shorten
 from ccf_operator.cli.network import Network
+from ccf_operator.cli.tolerant_reading import UPGRADE, is_unknown
 from ccf_operator.model.identity import BadCertificate, key_fingerprint
 from ccf_operator.model.txid import TxID, recovered_tx_id
 
@@ -89,6 +91,7 @@ def insist_on_asked(network: Network) -> None:
 
     Another candidate may still run, the lost service may be back, or nodes that could join now would have to wait.
     """
+    _insist_on_known_step(network)
     attempt = network.status.attempt
     doubted = attempt is not None and attempt.reason in (Reason.LOSS_DOUBTED, Reason.TWO_SERVICES)
     if attempt is not None and (attempt.phase is not AttemptPhase.AWAITING_MEMBERS or doubted):
@@ -97,6 +100,21 @@ def insist_on_asked(network: Network) -> None:
             f"the members are not asked to go on with it yet ({network.status.phase.value}: "
             f"{shorten(network.status.message)})",
             f"wait until kubectl ccf status {network.name} says AwaitingMembers",
+        )
+
+
+def _insist_on_known_step(network: Network) -> None:
+    """An unknown reason may be a new kind of doubt, so it passes only if the operator explicitly asks the members."""
+    attempt, required = network.status.attempt, network.status.required_action
+    if attempt is None:
+        return
+    is_asked = required is not None and required.kind in (ActionKind.ACCEPT_SERVICE, ActionKind.SUBMIT_SHARES)
+    if is_unknown(attempt.phase) or (is_unknown(attempt.reason) and not is_asked):
+        step = "/".join(filter(None, (attempt.phase, attempt.reason)))
+        raise Failure(
+            Exit.NOT_NOW,
+            f"The recovery is in a step that this plugin does not know ({step}): {shorten(network.status.message)}",
+            f"Wait for the next step. If the step does not change, upgrade the plugin. {UPGRADE}",
         )
 
 

@@ -16,13 +16,14 @@ from typing import Any
 
 import structlog
 
+from ccf_operator.api.compatibility import needs_rewrite, to_stored
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.controller.attempt_trace import trace_attempt
 from ccf_operator.controller.awaited_config_maps import AwaitedConfigMaps
 from ccf_operator.controller.dropped_status_fields import StatusNotPersisted, StatusPersistence
 from ccf_operator.controller.executor import Executor, Failure
 from ccf_operator.controller.metrics import Metrics
-from ccf_operator.controller.network_object import Unreadable, is_deleting, to_wire
+from ccf_operator.controller.network_object import Unreadable, is_deleting, status_json, to_wire
 from ccf_operator.controller.node_monitor import NodeMonitor
 from ccf_operator.controller.observer import Observer
 from ccf_operator.controller.pass_queue import PassQueue, Urgency
@@ -118,6 +119,8 @@ class NetworkLoop:
     """For what is said of the last pass once its span has ended."""
     _published: set[str] = field(default_factory=set)
     _kept: StatusPersistence = field(default_factory=StatusPersistence)
+    _drops_deprecated_fields: bool = False
+    """Whether the API server dropped deprecated fields from the last write, so that another write would not help."""
     _last: tuple[dict[str, Any], tuple[Effect, ...]] | None = None
     _wake_after: float = PAUSE
     _steady: tuple[SteadyNetwork, LastPass] | None = None
@@ -231,7 +234,7 @@ class NetworkLoop:
             return None
         version = str(raw["metadata"]["resourceVersion"])
         is_held = labels.NETWORK_FINALIZER in (raw["metadata"].get("finalizers") or ())
-        if not is_held or self._read_version not in ("", version):
+        if not is_held or self._read_version not in ("", version) or self._needs_rewrite(raw):
             return None
         try:
             with self.observer.reading_from(cached):
@@ -248,7 +251,7 @@ class NetworkLoop:
                 return None
         if self._shown_version != version:
             return None
-        self._kept.read(version, raw.get("status") or {})
+        self._kept.read(version, status_json(raw))
         self._measure(observation, plan.status)
         self._read_version, self._wake_after, self.is_well = version, plan.wake_after, True
         self._wait_for(observation)
@@ -299,7 +302,7 @@ class NetworkLoop:
                 return PassResult.GONE
             return PassResult.AGAIN
         raw = await self._restored(raw)
-        self._kept.read(str(raw["metadata"]["resourceVersion"]), raw.get("status") or {})
+        self._kept.read(str(raw["metadata"]["resourceVersion"]), status_json(raw))
         try:
             observation = await self._observe(raw)
         except Unreadable as error:
@@ -311,7 +314,8 @@ class NetworkLoop:
         with tracing.span("decide"):
             plan = self.decide(observation)
         after = to_wire(plan.status)
-        if after != before:
+        must_write = after != before or self._needs_rewrite(raw)
+        if must_write:
             try:
                 with tracing.span("write status"):
                     raw = await self._write(raw, after)
@@ -327,7 +331,7 @@ class NetworkLoop:
         self._wake_after = min(plan.wake_after, self.executor.next_try())
         self.is_well = self._wake_after == STEADY
         self._wait_for(observation)
-        if after != before:
+        if must_write:
             return PassResult.AGAIN
         self._read_version = str(raw["metadata"]["resourceVersion"])
         may_rest = self.is_well and not failures and not self._may_have_missed(began)
@@ -361,11 +365,11 @@ class NetworkLoop:
 
     async def _restored(self, raw: Raw) -> Raw:
         """The network, with what its status has lost written back. Raises KubeError and StatusNotPersisted."""
-        lost = self._kept.to_restore(raw.get("status") or {})
+        lost = self._kept.to_restore(status_json(raw))
         if lost is None:
             return raw
         written = await self.gateway.replace_status(
-            self.namespace, self.name, raw["metadata"]["resourceVersion"], lost, self.uid
+            self.namespace, self.name, raw["metadata"]["resourceVersion"], to_stored(lost), self.uid
         )
         self._verify_kept(written, lost)
         _log.warning("what the status had lost is written back")
@@ -376,7 +380,12 @@ class NetworkLoop:
 
         Raises StatusNotPersisted.
         """
-        self._kept.written(str(raw["metadata"]["resourceVersion"]), wrote, raw.get("status") or {})
+        self._kept.written(str(raw["metadata"]["resourceVersion"]), wrote, status_json(raw))
+        self._drops_deprecated_fields = needs_rewrite(raw.get("status") or {})
+
+    def _needs_rewrite(self, raw: Raw) -> bool:
+        """Whether an unchanged status must be written for older plugins, as after an upgrade of the operator."""
+        return not self._drops_deprecated_fields and needs_rewrite(raw.get("status") or {})
 
     async def _write(self, raw: Raw, status: dict[str, Any]) -> Raw:
         """The swap. It is lost if anything has changed of what was decided on; annotations are no such thing.
@@ -386,7 +395,7 @@ class NetworkLoop:
         for _ in range(_SWAPS):
             try:
                 return await self.gateway.replace_status(
-                    self.namespace, self.name, raw["metadata"]["resourceVersion"], status, self.uid
+                    self.namespace, self.name, raw["metadata"]["resourceVersion"], to_stored(status), self.uid
                 )
             except Conflict:
                 now = await self.gateway.get_network(self.namespace, self.name)

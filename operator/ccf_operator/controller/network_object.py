@@ -7,6 +7,7 @@ from typing import Any
 from pydantic import ValidationError
 
 from ccf_operator.api.base import StatusModel
+from ccf_operator.api.compatibility import from_stored
 from ccf_operator.api.references import LocalRef
 from ccf_operator.api.spec import CCFNetworkSpec, Constitution
 from ccf_operator.api.status import NetworkStatus
@@ -46,13 +47,18 @@ def spec_of(raw: Raw) -> CCFNetworkSpec:
         raise Unreadable("spec", error) from error
 
 
+def status_json(raw: Raw) -> dict[str, Any]:
+    """The status as JSON with current names only, whichever release stored it."""
+    return from_stored(raw.get("status") or {})
+
+
 def status_of(raw: Raw) -> NetworkStatus:
     """The status; none yet is an empty one. Raises Unreadable, unless the object is being deleted.
 
     An empty status in place of one that cannot be read would start a second service beside the first.
     """
     try:
-        status = NetworkStatus.model_validate(raw.get("status") or {})
+        status = NetworkStatus.model_validate(status_json(raw))
     except ValidationError as error:
         if is_deleting(raw):
             return NetworkStatus()
@@ -63,5 +69,5 @@ def status_of(raw: Raw) -> NetworkStatus:
 
 
 def to_wire(status: StatusModel) -> dict[str, Any]:
-    """A status as the API server stores it."""
+    """A status as JSON. That of a network goes through `compatibility.to_stored` before it is written."""
     return status.model_dump(mode="json", by_alias=True, exclude_none=True)

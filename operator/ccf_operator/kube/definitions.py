@@ -124,7 +124,7 @@ class Definitions:
                 lacks=_lacks(made, schemas[kind]) if kind in schemas else (),
             )
             for kind, plural, made in (
-                (labels.KIND, labels.PLURAL, crd.definition()),
+                (labels.KIND, labels.PLURAL, crd.definition(deprecated_fields=False)),
                 (labels.DECISION_KIND, labels.DECISION_PLURAL, crd.decision_definition()),
                 (labels.BACKUP_KIND, labels.BACKUP_PLURAL, crd.backup_definition()),
                 (labels.SCHEDULE_KIND, labels.SCHEDULE_PLURAL, crd.schedule_definition()),

@@ -9,9 +9,10 @@ from typing import Any
 
 import pytest
 
-from ccf_operator.api.attempt_status import Attempt, Opening
+from ccf_operator.api.attempt_status import Opening
 from ccf_operator.api.base import MalformedTxID
-from ccf_operator.api.crd import structural
+from ccf_operator.api.compatibility import from_stored
+from ccf_operator.api.crd import definition
 from ccf_operator.api.node_status import StopReason
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.status import NetworkStatus
@@ -35,6 +36,10 @@ ADDED = {"outOfMemory", "neverRan"}
 """Fields that were not known then."""
 
 
+def _read(stored: Any) -> NetworkStatus:
+    return NetworkStatus.model_validate(from_stored(stored))
+
+
 def _without_nothing(value: Any) -> Any:
     """The same without empty texts and lists, and fields added since: whether they are written says nothing."""
     if isinstance(value, dict):
@@ -46,7 +51,7 @@ def _without_nothing(value: Any) -> Any:
 @pytest.mark.parametrize("phase", WRITTEN_BEFORE)
 def test_what_an_earlier_operator_has_written_is_read_whole(phase: str) -> None:
     before = deepcopy(WRITTEN_BEFORE[phase])
-    read = NetworkStatus.model_validate(before).model_dump(mode="json", by_alias=True, exclude_none=True)
+    read = _read(before).model_dump(mode="json", by_alias=True, exclude_none=True)
     if "winner" in before.get("attempt", {}):
         before["attempt"]["approvedLoss"] = before["attempt"]["winner"].pop("approvedLoss")
     assert _without_nothing(read) == _without_nothing(before)
@@ -65,7 +70,7 @@ IGNORE = {"requiredAction": {"actor": "Person", "kind": "Decide", "decision": "I
     ],
 )
 def test_names_of_before_are_read_where_the_present_ones_are_absent(before: Any, now: Any) -> None:
-    assert NetworkStatus.model_validate(before) == NetworkStatus.model_validate(now)
+    assert _read(before) == _read(now)
 
 
 LOST = {
@@ -81,14 +86,14 @@ LOST = {
 
 
 def test_networks_that_may_have_been_opened_unseen_are_not_forgotten_by_an_upgrade() -> None:
-    read = NetworkStatus.model_validate({"unsettled": LOST, "doubted": {**LOST, "attempt": 2}})
+    read = _read({"unsettled": LOST, "doubted": {**LOST, "attempt": 2}})
     possible, doubtful = read.prior_network(Opening.POSSIBLE), read.prior_network(Opening.DOUBTFUL)
     assert possible is not None
     assert doubtful is not None
     assert (possible.attempt, possible.lineages, doubtful.attempt) == (1, {"v": [0, 1]}, 2)
     assert possible.node_volumes == {"n": "v"}
     written = read.model_dump(mode="json", by_alias=True, exclude_none=True)
-    assert NetworkStatus.model_validate({**written, "priorNetworks": [], "unsettled": LOST}).prior_networks == []
+    assert _read({**written, "priorNetworks": [], "unsettled": LOST}).prior_networks == []
 
 
 def test_services_that_may_have_been_opened_outlast_an_upgrade_and_a_rollback() -> None:
@@ -98,7 +103,7 @@ def test_services_that_may_have_been_opened_outlast_an_upgrade_and_a_rollback() 
     volume = {"name": "v", "lineage": [0], "doubtful": [2]}
     before = {**WRITTEN_BEFORE["Recovering/Joining"], "volumes": [volume]}
     before["attempt"] = {**before["attempt"], "candidates": [candidate]}
-    read = NetworkStatus.model_validate(before)
+    read = _read(before)
     assert read.attempt is not None
     [known] = read.attempt.candidates
     assert known.survey is not None
@@ -119,22 +124,26 @@ def test_a_loss_that_a_person_has_approved_stays_approved_in_an_upgrade(
 ) -> None:
     before = WRITTEN_BEFORE["Recovering/Joining"]["attempt"]
     winner = {**before["winner"], "approvedLoss": of_winner}
-    read = Attempt.model_validate({**before, "winner": winner, "givenUp": given_up, "unsettled": 1})
+    read = _read({"attempt": {**before, "winner": winner, "givenUp": given_up, "unsettled": 1}}).attempt
+    assert read is not None
     assert (read.approved_loss, read.base_attempt) == (approved, 1)
 
 
 def test_a_node_keeps_why_an_earlier_operator_has_stopped_it() -> None:
-    assert [StopReason(word) for word in ("Stranded", "NoSuchWord")] == [StopReason.ROLLED_BACK, StopReason.OTHER]
+    node = WRITTEN_BEFORE["Recovering/Joining"]["nodes"][0]
+    read = _read({"nodes": [{**node, "stop": word} for word in ("Stranded", "NoSuchWord")]})
+    assert [record.stop for record in read.nodes] == [StopReason.ROLLED_BACK, StopReason.OTHER]
 
 
 def test_an_api_server_keeps_what_an_earlier_operator_has_written() -> None:
-    served = structural(NetworkStatus)["properties"]
+    served = definition()["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["status"]["properties"]
     assert {"found", "orphanedVolumes", "disowned", "ignored"} <= served.keys()
     assert {"unsettled", "doubted", "priorNetworks"} <= served.keys()
     attempt = served["attempt"]["properties"]
     assert {"unsettled", "baseAttempt", "givenUp", "approvedLoss"} <= attempt.keys()
     assert "approvedLoss" in attempt["winner"]["properties"]
     assert {"fit", "serving", "strandedSince", "rolledBackSince"} <= served["nodes"]["items"]["properties"].keys()
+    assert "Stranded" in served["nodes"]["items"]["properties"]["stop"]["enum"]
     assert "doubtful" in served["volumes"]["items"]["properties"]
     evidence = served["quorum"]["properties"]["evidence"]["items"]
     assert {"seen", "observation"} <= evidence["properties"].keys() - evidence["required"]

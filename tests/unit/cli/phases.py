@@ -10,6 +10,7 @@ from datetime import datetime, timedelta
 from functools import cache
 from typing import Any
 
+from ccf_operator.api.compatibility import to_stored
 from ccf_operator.api.decision import Action
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.cli.network import Network, Pod
@@ -27,7 +28,7 @@ class ObservedNetwork:
 
 def network_object(world: World) -> dict[str, Any]:
     """The CCFNetwork of a world, as kubectl gets it."""
-    status = json.loads(world.status.model_dump_json(by_alias=True, exclude_none=True))
+    status = to_stored(json.loads(world.status.model_dump_json(by_alias=True, exclude_none=True)))
     return {"metadata": {"name": "bank", "namespace": "prod", "uid": UID}, "spec": {}, "status": status}
 
 

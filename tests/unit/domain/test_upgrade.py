@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.attempt_status import Attempt, AttemptResult
+from ccf_operator.api.compatibility import from_stored
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.ccf.node_responses import ConsensusConfig, ConsensusDetails, NodeAnswers
@@ -80,7 +81,7 @@ def observed(of: NetworkStatus, seconds: int, service: ServiceState = ServiceSta
 
 @pytest.mark.parametrize("phase", [name for name, written in WRITTEN_BEFORE.items() if "attempt" in written])
 def test_the_attempt_of_an_earlier_operator_goes_on(phase: str) -> None:
-    before = NetworkStatus.model_validate(WRITTEN_BEFORE[phase])
+    before = NetworkStatus.model_validate(from_stored(WRITTEN_BEFORE[phase]))
     assert before.attempt is not None
     status = before
     for seconds in range(1, 4):
@@ -96,7 +97,7 @@ def test_the_attempt_of_an_earlier_operator_goes_on(phase: str) -> None:
 
 
 def test_the_attempt_of_an_earlier_operator_succeeds() -> None:
-    before = NetworkStatus.model_validate(WRITTEN_BEFORE["AwaitingMembers/AwaitingMembers"])
+    before = NetworkStatus.model_validate(from_stored(WRITTEN_BEFORE["AwaitingMembers/AwaitingMembers"]))
     assert before.attempt is not None
     after = decide(observed(before, 1, ServiceState.OPEN)).status
     assert (after.attempt, after.recoveries) == (None, before.recoveries + 1)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import json
 from collections.abc import Mapping, Sequence
 from contextlib import nullcontext
 from dataclasses import dataclass, field
@@ -13,6 +12,7 @@ from typing import Annotated, Any
 import typer
 from rich.console import RenderableType
 
+from ccf_operator.api.compatibility import with_deprecated_fields
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.status import Phase
 from ccf_operator.ccf.node_responses import NodeAnswers
@@ -119,16 +119,18 @@ def _drawn(observation: Observation, flags: Sequence[str]) -> RenderableType:
 def document(observation: Observation) -> dict[str, Any]:
     """The same for programs: the object's status, what each node said itself, and what members did."""
     network = observation.network
+    foreign_pods = sorted(pod.name for pod in network.foreign_pods)
     found = {
         "network": network.name,
         "namespace": network.namespace,
         "uid": network.uid,
-        "status": json.loads(network.status.model_dump_json(by_alias=True, exclude_none=True)),
+        "status": with_deprecated_fields(network.status.model_dump(mode="json", by_alias=True, exclude_none=True)),
         "nodes": {
             name: _answers(answers, network.status.node(name))
             for name, answers in sorted(observation.node_answers.items())
         },
-        "foreignPods": sorted(pod.name for pod in network.foreign_pods),
+        "foreignPods": foreign_pods,
+        "strangers": list(foreign_pods),  # deprecated
     }
     return found if observation.governance is None else {**found, "governance": _governance(observation.governance)}
 

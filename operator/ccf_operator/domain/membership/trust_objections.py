@@ -46,8 +46,12 @@ def trust_objection(status: NetworkStatus, joiner: NodeRecord) -> TrustObjection
         return None
     if is_target_gone(status, joiner):
         return TrustObjection.TARGET_GONE
-    if any(one.node == joiner.join_target and one.state in _SILENT for one in status.quorum.evidence):
+    target = status.node(joiner.join_target or "")
+    states = {one.state for one in status.quorum.evidence if one.node == joiner.join_target}
+    if states & _SILENT:
         return TrustObjection.TARGET_SILENT
+    if Participation.OTHER in states or (target is not None and target.stop is StopReason.OTHER):
+        return TrustObjection.TARGET_SILENT  # a newer operator's value, which does not show that the target is healthy
     if status.attempt is None and status.quorum.unseen_since is not None:
         return TrustObjection.NO_QUORUM
     return None

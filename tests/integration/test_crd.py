@@ -120,6 +120,17 @@ REFUSED: dict[str, tuple[dict[str, Any], str]] = {
     ),
     "unknown mode": (minimal(recovery={"mode": "Auto"}), '"Automatic", "Manual", "Disabled"'),
     "duration without unit": (minimal(recovery={"quorumLossWindow": "30"}), PATTERNS[DURATION_PATTERN]),
+    **{
+        f"new value: size {size}": (minimal(storage={"size": size}), message_of("", "has(self.status) || !isQuantity"))
+        for size in ("500m", "0", "10")
+    },
+    **{
+        f"new value: {name}": (
+            minimal(certificates={"subjectAltNames": [name]}),
+            message_of("", "has(self.status) || !has(self.spec.certificates"),
+        )
+        for name in ("iPAddress:bank.example", "iPAddress:10.0.0.256", "iPAddress:10.0.0.1:443", "dNSName:https://bank")
+    },
     "size without sense": (minimal(storage={"size": "10 GB"}), PATTERNS[QUANTITY_PATTERN]),
     "chunk size in Kubernetes' units": (minimal(ledger={"chunkSize": "5Mi"}), PATTERNS[ccf_settings.DATA_SIZE_PATTERN]),
     "image with a space": (minimal(image="a b"), PATTERNS[IMAGE_PATTERN]),
@@ -230,7 +241,7 @@ CHANGES: dict[str, tuple[dict[str, Any], str]] = {
     ),
     "smaller volumes": (
         {"storage": {"storageClassName": "fast", "size": "9.5Gi"}},
-        message_of("", "storage.size"),
+        message_of("", "quantity(oldSelf.spec.storage.size)"),
     ),
     "user": ({"pods": {"runAsUser": 2000}}, message_of("", "runAsUser")),
     "subject": ({"serviceSubjectName": "CN=Bank"}, message_of("", "serviceSubjectName")),
@@ -282,6 +293,54 @@ def _say_that_there_is_a_service(control_plane: ControlPlane, namespace: str) ->
         "patch", "ccf", "bank", "--namespace", namespace, "--subresource=status", "--type=merge", "-p", status
     )
     assert done.returncode == 0, done.stderr
+
+
+def test_new_values_are_checked_on_update(control_plane: ControlPlane, namespace: str) -> None:
+    names = ["dNSName:*.bank.example", "iPAddress:192.0.2.7", "iPAddress:2001:db8::7", "iPAddress:0::ffff:192.0.2.7"]
+    code, output = _apply(control_plane, namespace, minimal(certificates={"subjectAltNames": names}))
+    assert code == 0, output
+    _, output = _apply(control_plane, namespace, minimal(storage={"size": "500m"}))
+    assert message_of("", "self.spec.storage.size == oldSelf.spec.storage.size || !isQuantity") in output
+    _say_that_there_is_a_service(control_plane, namespace)
+    _, output = _apply(control_plane, namespace, minimal(certificates={"subjectAltNames": ["iPAddress:bank"]}))
+    assert message_of("", "n in oldSelf") in output
+
+
+def test_an_existing_network_keeps_values_that_new_values_may_not_have(
+    control_plane: ControlPlane, namespace: str
+) -> None:
+    """A copy of the CRD in another API group is upgraded, so that other tests keep the real one."""
+    group = f"{namespace}.example"
+    current = json.loads(control_plane.kubectl("get", "crd", "ccfnetworks.ccf.dev", "-o", "json").stdout)["spec"]
+    names = {"kind": "OldNetwork", "plural": "oldnetworks"}
+    crd = {
+        "apiVersion": "apiextensions.k8s.io/v1",
+        "kind": "CustomResourceDefinition",
+        "metadata": {"name": f"oldnetworks.{group}"},
+        "spec": {**current, "group": group, "names": names},
+    }
+    released = copy.deepcopy(crd)
+    del released["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["x-kubernetes-validations"]
+    network = minimal(storage={"size": "500m"}, certificates={"subjectAltNames": ["iPAddress:bank.example"]})
+    network |= {"apiVersion": f"{group}/{current['versions'][0]['name']}", "kind": "OldNetwork"}
+
+    def kubectl(*arguments: str, manifest: dict[str, Any] | None = None) -> None:
+        done = control_plane.kubectl(*arguments, "--namespace", namespace, stdin=json.dumps(manifest))
+        assert done.returncode == 0, done.stderr
+
+    kubectl("apply", "--server-side", "-f", "-", manifest=released)
+    try:
+        kubectl("wait", "--for=condition=Established", f"crd/oldnetworks.{group}")
+        kubectl("create", "-f", "-", manifest=network)
+        kubectl("apply", "--server-side", "-f", "-", manifest=crd)
+        another = json.dumps({**network, "metadata": {"name": "another"}})
+        attempts = (control_plane.kubectl("create", "--dry-run=server", "-f", "-", stdin=another) for _ in range(100))
+        assert any("storage.size" in one.stderr for one in attempts), "the upgraded CRD is not served"
+        patch = ("patch", f"oldnetworks.{group}", "bank", "--type=merge")
+        kubectl(*patch, "--subresource=status", "-p", json.dumps({"status": {"runAsUser": 1000}}))
+        kubectl(*patch, "-p", json.dumps({"spec": {"nodes": 5}}))
+    finally:
+        kubectl("delete", "crd", f"oldnetworks.{group}", "--wait=false")
 
 
 @pytest.mark.quick

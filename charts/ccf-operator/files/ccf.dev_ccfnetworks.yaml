@@ -4719,6 +4719,20 @@ spec:
         - rule: self.metadata.name.size() <= 40 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
           message: 'metadata.name becomes part of DNS names: write at most 40 lower-case letters, digits and ''-'', beginning
             with a letter and not ending with ''-'', for example bank or bank-2'
+        - rule: has(self.status) || !isQuantity(self.spec.storage.size) || !quantity(self.spec.storage.size).isLessThan(quantity('1Mi'))
+          message: storage.size is less than 1Mi. The suffix m means thousandths of a byte, and a number without a suffix
+            means bytes. Use a size such as 500Mi or 10Gi
+        - rule: self.spec.storage.size == oldSelf.spec.storage.size || !isQuantity(self.spec.storage.size) || !quantity(self.spec.storage.size).isLessThan(quantity('1Mi'))
+          message: storage.size is less than 1Mi. The suffix m means thousandths of a byte, and a number without a suffix
+            means bytes. Use a size such as 500Mi or 10Gi (an existing network can keep its current value)
+        - rule: has(self.status) || !has(self.spec.certificates.subjectAltNames) || self.spec.certificates.subjectAltNames.all(n,
+            n.matches('^(dNSName:[-A-Za-z0-9_.*]+|iPAddress:(((25[0-5]|2[0-4][0-9]|[01]?[0-9]?[0-9])[.]){3}(25[0-5]|2[0-4][0-9]|[01]?[0-9]?[0-9])|([0-9a-fA-F]{1,4}:){6}([0-9a-fA-F]{1,4}:[0-9a-fA-F]{1,4}|((25[0-5]|2[0-4][0-9]|[01]?[0-9]?[0-9])[.]){3}(25[0-5]|2[0-4][0-9]|[01]?[0-9]?[0-9]))|([0-9a-fA-F]{1,4}(:[0-9a-fA-F]{1,4}){0,6})?::(([0-9a-fA-F]{1,4}:){0,6}([0-9a-fA-F]{1,4}|((25[0-5]|2[0-4][0-9]|[01]?[0-9]?[0-9])[.]){3}(25[0-5]|2[0-4][0-9]|[01]?[0-9]?[0-9])))?))$'))
+          message: 'certificates.subjectAltNames has an invalid entry. Use iPAddress: with an IP address, such as iPAddress:192.0.2.7,
+            and dNSName: with one host name, such as dNSName:bank.example'
+        - rule: '!has(self.spec.certificates.subjectAltNames) || self.spec.certificates.subjectAltNames.all(n, n.matches(''^(dNSName:[-A-Za-z0-9_.*]+|iPAddress:(((25[0-5]|2[0-4][0-9]|[01]?[0-9]?[0-9])[.]){3}(25[0-5]|2[0-4][0-9]|[01]?[0-9]?[0-9])|([0-9a-fA-F]{1,4}:){6}([0-9a-fA-F]{1,4}:[0-9a-fA-F]{1,4}|((25[0-5]|2[0-4][0-9]|[01]?[0-9]?[0-9])[.]){3}(25[0-5]|2[0-4][0-9]|[01]?[0-9]?[0-9]))|([0-9a-fA-F]{1,4}(:[0-9a-fA-F]{1,4}){0,6})?::(([0-9a-fA-F]{1,4}:){0,6}([0-9a-fA-F]{1,4}|((25[0-5]|2[0-4][0-9]|[01]?[0-9]?[0-9])[.]){3}(25[0-5]|2[0-4][0-9]|[01]?[0-9]?[0-9])))?))$'')
+            || (has(oldSelf.spec.certificates.subjectAltNames) && n in oldSelf.spec.certificates.subjectAltNames))'
+          message: 'certificates.subjectAltNames has an invalid entry. Use iPAddress: with an IP address, such as iPAddress:192.0.2.7,
+            and dNSName: with one host name, such as dNSName:bank.example (an existing network can keep its current value)'
         - rule: '!(has(oldSelf.status) && has(oldSelf.status.service) && has(oldSelf.status.service.publicKey)) || (has(self.spec.recoveryThreshold)
             == has(oldSelf.spec.recoveryThreshold) && (!has(self.spec.recoveryThreshold) || self.spec.recoveryThreshold ==
             oldSelf.spec.recoveryThreshold))'

@@ -44,6 +44,28 @@ def _fixed(*path: str, message: str) -> Rule:
     return Rule(f"!({_MADE}) || ({same})", message)
 
 
+_OCTET = "(25[0-5]|2[0-4][0-9]|[01]?[0-9]?[0-9])"
+_IPV4 = f"({_OCTET}[.]){{3}}{_OCTET}"
+_GROUP = "[0-9a-fA-F]{1,4}"
+_IPV6_FULL = f"({_GROUP}:){{6}}({_GROUP}:{_GROUP}|{_IPV4})"
+_IPV6_SHORT = f"({_GROUP}(:{_GROUP}){{0,6}})?::(({_GROUP}:){{0,6}}({_GROUP}|{_IPV4}))?"
+_USABLE_NAME = f"n.matches('^(dNSName:[-A-Za-z0-9_.*]+|iPAddress:({_IPV4}|{_IPV6_FULL}|{_IPV6_SHORT}))$')"
+_NAMES = "spec.certificates.subjectAltNames"
+_USABLE_SIZE = "!isQuantity(self.spec.storage.size) || !quantity(self.spec.storage.size).isLessThan(quantity('1Mi'))"
+
+
+def _for_new_values(valid: str, valid_or_unchanged: str, message: str) -> tuple[Rule, Rule]:
+    """Return rules for a check that released CRDs did not have, so that existing objects can still be updated.
+
+    The first rule applies when an object is created, because it has no status then. The second uses `oldSelf`, so it
+    applies only to updates. Kubernetes 1.29 has neither validation ratcheting nor `optionalOldSelf` by default.
+    """
+    return (
+        Rule(f"has(self.status) || {valid}", message),
+        Rule(valid_or_unchanged, f"{message} (an existing network can keep its current value)"),
+    )
+
+
 def _pem_source(kind: str) -> tuple[Rule, ...]:
     return (
         Rule(
@@ -90,6 +112,19 @@ RULES: dict[str, tuple[Rule, ...]] = {
             "self.metadata.name.size() <= 40 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')",
             "metadata.name becomes part of DNS names: write at most 40 lower-case letters, digits and '-', beginning "
             "with a letter and not ending with '-', for example bank or bank-2",
+        ),
+        *_for_new_values(
+            _USABLE_SIZE,
+            f"self.spec.storage.size == oldSelf.spec.storage.size || {_USABLE_SIZE}",
+            "storage.size is less than 1Mi. The suffix m means thousandths of a byte, and a number without a suffix "
+            "means bytes. Use a size such as 500Mi or 10Gi",
+        ),
+        *_for_new_values(
+            f"!has(self.{_NAMES}) || self.{_NAMES}.all(n, {_USABLE_NAME})",
+            f"!has(self.{_NAMES}) || self.{_NAMES}.all(n, {_USABLE_NAME} || "
+            f"(has(oldSelf.{_NAMES}) && n in oldSelf.{_NAMES}))",
+            "certificates.subjectAltNames has an invalid entry. Use iPAddress: with an IP address, such as "
+            "iPAddress:192.0.2.7, and dNSName: with one host name, such as dNSName:bank.example",
         ),
         _fixed(
             "recoveryThreshold",

@@ -22,7 +22,7 @@ def suggestions(words: Sequence[str]) -> list[str]:
     said = io.StringIO()
     with contextlib.redirect_stdout(said), contextlib.suppress(SystemExit):
         app([], prog_name=PROGRAM, complete_var=COMPLETE_VARIABLE)
-    return [line for line in said.getvalue().splitlines() if line]
+    return [line for line in said.getvalue().splitlines() if line and line.isprintable()]
 
 
 def answer(words: Sequence[str]) -> str:

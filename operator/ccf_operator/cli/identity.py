@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
-import sys
 from dataclasses import dataclass
 from pathlib import Path
 
-from cryptography import x509
-from cryptography.hazmat.primitives.asymmetric import ec
-from cryptography.hazmat.primitives.serialization import load_pem_private_key
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
 
 from ccf_operator.ccf.governance.gov_api import Member
 from ccf_operator.ccf.governance.messages import member_id
 from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.user_files import decode_binary, name_of, read_bytes, refusing_bad_input
+from ccf_operator.model import user_keys
+
+SHARE_SIZE = 44
+"""Bytes of a recovery share: its index and ten limbs, each a 32-bit little-endian number."""
+_SMALLEST_ENCRYPTED_SHARE = 256
 
 
 @dataclass(frozen=True)
@@ -24,59 +27,65 @@ class Certificate:
     key: ec.EllipticCurvePublicKey
 
 
-def read(file: Path, what: str, do: str | None = None) -> str:
-    """The text of a file. `do`: what to do if it cannot be had. Raises Failure."""
-    try:
-        return file.read_text()
-    except (OSError, UnicodeDecodeError) as error:
-        reason = error.strerror if isinstance(error, OSError) and error.strerror else "it is not a text file"
-        raise Failure(Exit.NOT_FOUND, f"{what} {file}: {reason}", do or f"give the path of {what}, PEM") from error
-
-
 def read_share(file: Path) -> bytes:
-    """A decrypted recovery share, of a file or, as `-`, of the standard input. Raises Failure."""
-    try:
-        share = sys.stdin.buffer.read() if str(file) == "-" else file.read_bytes()
-    except OSError as error:
-        raise Failure(Exit.NOT_FOUND, f"{file}: {error.strerror}", "give the file with the decrypted share") from error
-    if not share:
-        raise Failure(Exit.USAGE, "the decrypted share is empty", "decrypt it first: kubectl ccf share --help")
-    return share
+    """Return a decrypted recovery share. Raise Failure for anything else.
+
+    If the submitted shares do not combine, CCF discards the shares of all members.
+    """
+    raw, name = read_bytes(file, "the decrypted share"), name_of(file)
+    if (share := decode_binary(raw, name, _is_share)) is not None:
+        return share
+    if not raw.strip():
+        cause = "is empty"
+    elif decode_binary(raw, name, lambda value: len(value) >= _SMALLEST_ENCRYPTED_SHARE) is not None:
+        cause = "is too long for a decrypted recovery share, and may still be encrypted"
+    else:
+        cause = f"does not contain a recovery share of {SHARE_SIZE} bytes as binary data, base64 or hex"
+    fix = "Decrypt the share into a file, and do not edit that file. For the steps, run: kubectl ccf share --help"
+    raise Failure(Exit.USAGE, f"{name} {cause}", fix)
+
+
+def _is_share(value: bytes) -> bool:
+    # The index counts the recovery members, so its upper bytes are zero.
+    return len(value) == SHARE_SIZE and value[2:4] == b"\0\0"
 
 
 def load_certificate(file: Path) -> Certificate:
     """A member's certificate. Raises Failure."""
-    return parse_certificate(read(file, "the member's certificate"), str(file))
+    return parse_certificate(read_bytes(file, "the member's certificate"), name_of(file))
 
 
-def parse_certificate(pem: str, where: str) -> Certificate:
-    """The same, of its text. Raises Failure."""
-    try:
-        identity = member_id(pem)
-        key = x509.load_pem_x509_certificate(pem.encode()).public_key()
-    except ValueError as error:
-        raise Failure(Exit.USAGE, f"{where} is not a PEM certificate", "give the member's certificate") from error
-    if not isinstance(key, ec.EllipticCurvePublicKey):
-        raise Failure(
-            Exit.USAGE, f"the key of {where} is not an elliptic curve key", "CCF takes P-256, P-384 and P-521"
-        )
-    return Certificate(pem, identity, key)
+def parse_certificate(content: bytes | str, name: str) -> Certificate:
+    """Return the first certificate in the content of a file, without anything else that it contains. Raise Failure."""
+    with refusing_bad_input():
+        certificate = user_keys.read_certificates(content, name)[0]
+        key = user_keys.member_key(certificate, name)
+    pem = user_keys.certificate_pem(certificate)
+    return Certificate(pem, member_id(pem), key)
+
+
+def load_service_certificate(file: Path) -> str:
+    """Return the first certificate in a file as PEM. Raise Failure."""
+    content = read_bytes(file, "the known service's certificate")
+    with refusing_bad_input():
+        return user_keys.certificate_pem(user_keys.read_certificates(content, name_of(file))[0])
 
 
 def load_member(certificate: Path, key: Path) -> Member:
     """A member that signs with a key file. Raises Failure, also if key and certificate do not belong together."""
-    known = load_certificate(certificate)
-    pem = read(key, "the member's signing key")
-    try:
-        private = load_pem_private_key(pem.encode(), None)
-    except (ValueError, TypeError) as error:
-        raise Failure(
-            Exit.USAGE,
-            f"{key} cannot be read as a PEM private key: {error}",
-            "give the file without a passphrase, or sign elsewhere: kubectl ccf prepare --help",
-        ) from error
-    if not isinstance(private, ec.EllipticCurvePrivateKey):
-        raise Failure(Exit.USAGE, f"{key} is not an elliptic curve key", "give the member's signing key")
-    if private.public_key().public_numbers() != known.key.public_numbers():
-        raise Failure(Exit.USAGE, f"{key} is not the key of {certificate}", "give a certificate and its own key")
-    return Member(known.pem, pem)
+    public = read_bytes(certificate, "the member's certificate")
+    private = public if key == certificate else read_bytes(key, "the member's signing key")  # a pipe is read once
+    with refusing_bad_input():
+        return Member(*user_keys.read_member_identity(public, name_of(certificate), private, name_of(key)))
+
+
+def load_encryption_key(file: Path) -> str:
+    """Return the RSA private key in a file as PEM. Raise Failure."""
+    content = read_bytes(file, "the encryption key")
+    with refusing_bad_input():
+        keys = user_keys.read_private_keys(content, name_of(file))
+    for key in keys:
+        if isinstance(key, rsa.RSAPrivateKey):
+            return user_keys.private_key_pem(key)
+    fix = "Provide your encryption key, not your signing key"
+    raise Failure(Exit.USAGE, f"{name_of(file)} contains no RSA private key", fix)

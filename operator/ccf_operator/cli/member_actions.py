@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 
 from ccf_operator.ccf.governance import messages
-from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.ccf.states import MemberStatus
 from ccf_operator.cli import proposal_messages
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.identity import read, read_share
+from ccf_operator.cli.identity import load_encryption_key, read_share
+from ccf_operator.cli.proposal_file import read_ballot, read_proposal
 from ccf_operator.cli.session import Session
 from ccf_operator.cli.signing import SigningRequest
 
@@ -29,14 +28,7 @@ async def build_ack(at: Session, member: str) -> SigningRequest | str:
 
 def build_proposal(file: Path) -> Build:
     """A proposal of the actions in a file. Raises Failure."""
-    text = read(file, "the proposal", "give the path of a JSON file with the actions to propose")
-    try:
-        actions: list[Action] = json.loads(text)["actions"]
-        assert all(isinstance(action["name"], str) for action in actions)
-    except (ValueError, KeyError, TypeError, AssertionError) as error:
-        raise Failure(
-            Exit.USAGE, f"{file} is not a proposal", 'write JSON: {"actions": [{"name": "...", "args": {...}}]}'
-        ) from error
+    actions = read_proposal(file)
 
     async def build(at: Session, member: str) -> SigningRequest | str:
         await proposal_messages.insist_on_member(at, member, MemberStatus.ACTIVE)
@@ -48,8 +40,7 @@ def build_proposal(file: Path) -> Build:
 def build_vote(proposal_id: str, choice: str) -> Build:
     """A ballot: `yes`, `no`, or the JavaScript of a file. Raises Failure."""
     plain = {"yes": (messages.YES, "a vote for"), "no": (messages.NO, "a vote against")}
-    how = "say yes, no, or the path of a JavaScript file that exports vote()"
-    source, words = plain.get(choice) or (read(Path(choice), "the ballot", how), f"the ballot in {choice} on")
+    source, words = plain.get(choice) or (read_ballot(Path(choice)), f"the ballot in {choice} on")
 
     async def build(at: Session, member: str) -> SigningRequest | str:
         await proposal_messages.insist_on_member(at, member, MemberStatus.ACTIVE)
@@ -115,7 +106,7 @@ def build_share(encryption_key: Path | None, share: Path | None) -> Build:
 async def _decrypted(at: Session, member: str, key: Path) -> bytes:
     encrypted = await proposal_messages.encrypted_share(at, member)
     try:
-        return messages.decrypt_share(read(key, "the encryption key"), encrypted)
+        return messages.decrypt_share(load_encryption_key(key), encrypted)
     except (ValueError, TypeError) as error:
         raise Failure(
             Exit.USAGE,

@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import base64
-import binascii
-import json
 from dataclasses import dataclass
 from pathlib import Path
 
+from cryptography.hazmat.primitives.asymmetric.utils import decode_dss_signature
 from pydantic import BaseModel, ValidationError
 
 from ccf_operator.ccf.governance.cose import ToSign, assemble, digest_of, is_signed_by, side_by_side, to_sign
@@ -15,6 +14,8 @@ from ccf_operator.ccf.governance.messages import Message, MessageType, Request
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.identity import Certificate, parse_certificate
 from ccf_operator.cli.signing import Then
+from ccf_operator.cli.user_files import decode_binary, name_of, read_bytes, read_text
+from ccf_operator.model import limits
 
 
 class _Stored(BaseModel):
@@ -78,7 +79,11 @@ class UnsignedMessage:
         )
         to_be_signed = beside(file)
         write_new(file, (stored.model_dump_json(indent=1) + "\n").encode())
-        write_new(to_be_signed, self.message.sig_structure)
+        try:
+            write_new(to_be_signed, self.message.sig_structure)
+        except Failure:
+            file.unlink()  # it can contain a recovery share, and it would block the next try
+            raise
         return to_be_signed
 
     def sign(self, signature: bytes) -> Message:
@@ -98,19 +103,21 @@ class UnsignedMessage:
 
 def beside(file: Path) -> Path:
     """The file with the bytes to sign, beside the one with the message."""
-    return file.with_name(f"{file.name}.tbs")
+    return Path(f"{file}.tbs")
 
 
-_HOW = "give what the signer wrote: DER or r and s side by side, binary, in base64, or in JSON under 'value'"
+_HOW = "give what the signer wrote: DER or r and s side by side, binary, in base64 or hex, or in JSON under 'value'"
+_RAW_SIGNATURE_SIZES = (64, 96, 132)
+"""Bytes of r and s together on P-256, P-384 and P-521."""
 
 
 def load(file: Path) -> UnsignedMessage:
     """A message written by `save`. Raises Failure."""
+    text = read_text(file, "the prepared request", limits.SIGNING_FILE, "give the file that prepare has written")
     try:
-        stored = _Stored.model_validate_json(file.read_text())
+        limits.check_json(text, name_of(file))
+        stored = _Stored.model_validate_json(text)
         payload = base64.b64decode(stored.payload)
-    except OSError as error:
-        raise Failure(Exit.NOT_FOUND, f"{file}: {error.strerror}", "give the file that prepare has written") from error
     except (ValidationError, ValueError) as error:
         raise Failure(
             Exit.USAGE, f"{file} was not written by prepare", "give the file that prepare has written"
@@ -121,27 +128,19 @@ def load(file: Path) -> UnsignedMessage:
 
 
 def read_signature(file: Path) -> bytes:
-    """A signature as signers write it: binary, base64 (either alphabet), or JSON with it under `value`, `result` or
-    `signature`. Raises Failure."""
+    """Return the ECDSA signature in a file, in any form that `decode_binary` accepts. Raise Failure."""
+    signature = decode_binary(read_bytes(file, "the signature"), name_of(file), _is_signature)
+    if signature is None:
+        raise Failure(Exit.USAGE, f"{name_of(file)} does not contain an ECDSA signature", _HOW)
+    return signature
+
+
+def _is_signature(value: bytes) -> bool:
     try:
-        raw = file.read_bytes()
-    except OSError as error:
-        raise Failure(Exit.NOT_FOUND, f"{file}: {error.strerror}", "give the file with the signature") from error
-    try:
-        text = raw.decode("ascii").strip()
-    except UnicodeDecodeError:
-        return raw
-    if text.startswith("{"):
-        try:
-            fields = json.loads(text)
-        except ValueError as error:
-            raise Failure(Exit.USAGE, f"{file} is not JSON", _HOW) from error
-        text = str(next((fields[key] for key in ("value", "result", "signature") if key in fields), ""))
-    try:
-        standard = "".join(text.split()).replace("-", "+").replace("_", "/").rstrip("=")
-        return base64.b64decode(standard + "=" * (-len(standard) % 4), validate=True)
-    except binascii.Error as error:
-        raise Failure(Exit.USAGE, f"{file} holds no signature", _HOW) from error
+        decode_dss_signature(value)
+    except ValueError:
+        return len(value) in _RAW_SIGNATURE_SIZES
+    return True
 
 
 def write_new(file: Path, content: bytes) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import sys
 from dataclasses import dataclass
 from typing import Any
 
@@ -17,16 +18,27 @@ from rich.text import Text
 
 from ccf_operator.cli.options import Format
 from ccf_operator.cli.service import Check, ServiceFinding
-from ccf_operator.cli.terminal import complaints, console
+from ccf_operator.cli.terminal import complaints, console, harmless
 
 
 def write(document: Any, form: Format) -> None:
     """A JSON-like document on the standard output, as JSON or YAML."""
+    text = _serialized(document, form, escaped=False)
+    print(text if is_safe_to_print(text) else _serialized(document, form, escaped=True), end="", flush=True)
+
+
+def _serialized(document: Any, form: Format, *, escaped: bool) -> str:
     if form is Format.YAML:
-        text = yaml.safe_dump(document, sort_keys=False, allow_unicode=True, explicit_start=True)
-    else:
-        text = json.dumps(document, indent=2, ensure_ascii=False) + "\n"
-    print(text, end="", flush=True)
+        return yaml.safe_dump(document, sort_keys=False, allow_unicode=not escaped, explicit_start=True)
+    return json.dumps(document, indent=2, ensure_ascii=escaped) + "\n"
+
+
+def is_safe_to_print(text: str) -> bool:
+    """Return whether the standard output writes the text as UTF-8, and a terminal would only display it."""
+    try:
+        return text.encode(sys.stdout.encoding or "utf-8") == text.encode() and harmless(text) == text
+    except UnicodeError:
+        return False
 
 
 def for_people(form: Format) -> Console:

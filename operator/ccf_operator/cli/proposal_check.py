@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable
+from collections.abc import Container, Iterable, Mapping
+from typing import Any
 
 from ccf_operator.ccf.governance.action_descriptions import key_in
 from ccf_operator.ccf.governance.actions import ActionName
@@ -30,10 +31,17 @@ def proposal_problem(actions: Iterable[Action], expected: Expected, nodes: Conta
 
 def _foreign_node(actions: Iterable[Action], nodes: Container[str]) -> str:
     for action in actions:
-        args = action.get("args") or {}
-        if action.get("name") == ActionName.TRANSITION_NODE_TO_TRUSTED and args.get("node_id") not in nodes:
-            return f"it would let in a node that the operator does not know: {shorten(str(args.get('node_id')))}"
+        node = _arguments(action).get("node_id")
+        known = isinstance(node, str) and node in nodes
+        if action.get("name") == ActionName.TRANSITION_NODE_TO_TRUSTED and not known:
+            return f"it would let in a node that the operator does not know: {shorten(str(node))}"
     return ""
+
+
+def _arguments(action: Action) -> Mapping[str, Any]:
+    """Return the named arguments of an action. Another member can have proposed any JSON value as `args`."""
+    args = action.get("args")
+    return args if isinstance(args, dict) else {}
 
 
 def opening_problem(actions: Iterable[Action], expected: Expected) -> str:
@@ -42,7 +50,7 @@ def opening_problem(actions: Iterable[Action], expected: Expected) -> str:
     for action in actions:
         if action.get("name") != ActionName.TRANSITION_SERVICE_TO_OPEN:
             continue
-        args = action.get("args") or {}
+        args = _arguments(action)
         if key_in(args.get("next_service_identity")) != expected.key:
             return "it would open another service than the one the operator offers: a fork"
         previous = args.get("previous_service_identity")

@@ -27,7 +27,7 @@ from ccf_operator.controller.node_poller import Ask, NodePoller, Target
 from ccf_operator.controller.operator_member import OperatorMember
 from ccf_operator.controller.probe_reader import ProbeReader
 from ccf_operator.controller.reachability import Reachability
-from ccf_operator.controller.spec_references import needed_config_maps, resolve
+from ccf_operator.controller.spec_references import config_map_data, needed_config_maps, resolve
 from ccf_operator.controller.stage_poller import StagePoller
 from ccf_operator.domain.cluster.namespace_termination import may_be_going
 from ccf_operator.domain.effects import PublishEvent
@@ -317,10 +317,7 @@ class Observer:
         found = await asyncio.gather(*(self._reads.get_config_map(network.namespace, name) for name in needed))
         return resolve(
             spec,
-            {
-                name: (raw.get("data") or {}) if raw is not None else None
-                for name, raw in zip(needed, found, strict=True)
-            },
+            {name: config_map_data(raw) if raw is not None else None for name, raw in zip(needed, found, strict=True)},
         )
 
     async def _persistent_volumes(

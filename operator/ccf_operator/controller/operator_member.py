@@ -14,13 +14,8 @@ from dataclasses import dataclass, field
 from http import HTTPStatus
 from typing import Any
 
-from cryptography.exceptions import UnsupportedAlgorithm
-from cryptography.hazmat.primitives.asymmetric import ec
-from cryptography.hazmat.primitives.serialization import load_pem_private_key
-
 from ccf_operator.api.reasons import MemberReason
 from ccf_operator.ccf.governance import gov_api
-from ccf_operator.ccf.governance.cose import digest_of
 from ccf_operator.ccf.governance.gov_api import GovernanceClient, GovernanceError, Member
 from ccf_operator.ccf.pinned_tls import NotTheNode, PeerIdentity, ProvenTransport
 from ccf_operator.ccf.response_parsing import Unreadable, as_object, required
@@ -31,7 +26,9 @@ from ccf_operator.domain.observation import OperatorMemberView
 from ccf_operator.kube.errors import Forbidden, KubeError
 from ccf_operator.kube.gateway import Confirm, Raw
 from ccf_operator.model import names
-from ccf_operator.model.identity import BadCertificate, load_certificate
+from ccf_operator.model.identity import BadCertificate
+from ccf_operator.model.user_keys import read_member_identity
+from ccf_operator.model.user_text import BadInput
 
 SIGN_SECONDS = 3.0
 """How long a message to a node may take, with its answer; one that takes longer may have arrived, as the next pass
@@ -167,34 +164,22 @@ def _endpoint(message: SignAsMember) -> str:
 
 def _member_in(raw: Raw, secret: str) -> Member:
     """The member of a Secret. Raises _Unusable, whose text has nothing of the key."""
-    certificate_pem, key_pem = _text(raw, secret, CERTIFICATE), _text(raw, secret, KEY)
+    certificate, key = _value(raw, secret, CERTIFICATE), _value(raw, secret, KEY)
     try:
-        shown = load_certificate(certificate_pem).public_key()
-    except (ValueError, UnsupportedAlgorithm) as error:
-        raise _unusable(f"{CERTIFICATE} of Secret {secret} is not a PEM certificate") from error
-    try:
-        key = load_pem_private_key(key_pem.encode(), None)
-    except (ValueError, TypeError, UnsupportedAlgorithm) as error:
-        raise _unusable(f"{KEY} of Secret {secret} is not a PEM private key without a passphrase") from error
-    if not isinstance(key, ec.EllipticCurvePrivateKey):
-        raise _unusable(f"{KEY} of Secret {secret} is not an elliptic curve key, and CCF takes signatures of no other")
-    try:
-        digest_of(key.public_key())
-    except ValueError as error:
-        raise _unusable(f"{KEY} of Secret {secret}: {error}") from error
-    if shown != key.public_key():
-        raise _unusable(f"{KEY} of Secret {secret} is not the key of the certificate in {CERTIFICATE}")
-    return Member(certificate_pem, key_pem)
+        pems = read_member_identity(certificate, f"{CERTIFICATE} of Secret {secret}", key, f"{KEY} of Secret {secret}")
+    except BadInput as error:
+        raise _unusable(str(error)) from None
+    return Member(*pems)
 
 
-def _text(raw: Raw, secret: str, key: str) -> str:
+def _value(raw: Raw, secret: str, key: str) -> bytes:
     data: dict[str, Any] = raw.get("data") or {}
     if not data.get(key):
         raise _unusable(f"Secret {secret} has no {key}")
     try:
-        return base64.b64decode(data[key], validate=True).decode()
-    except (binascii.Error, UnicodeDecodeError) as error:
-        raise _unusable(f"{key} of Secret {secret} is not text") from error
+        return base64.b64decode(data[key], validate=True)
+    except binascii.Error as error:
+        raise _unusable(f"{key} of Secret {secret} is not valid base64") from error
 
 
 def _unusable(detail: str) -> _Unusable:

@@ -2,22 +2,38 @@
 
 from __future__ import annotations
 
+import base64
 from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from typing import Any
 
-from cryptography.hazmat.primitives.asymmetric.rsa import RSAPublicKey
-from cryptography.hazmat.primitives.serialization import load_pem_public_key
-
-from ccf_operator.api.spec import CCFNetworkSpec, Member, PemSource
+from ccf_operator.api.spec import CCFNetworkSpec, Member, PemSource, RecoveryRole
 from ccf_operator.domain.observation import MemberFiles, SpecReferences
-from ccf_operator.model.identity import BadCertificate, load_certificate
+from ccf_operator.model import user_keys
+from ccf_operator.model.user_text import BadInput, decode_text
 from ccf_operator.render.config_map import to_json
 
 SIZE_LIMIT = 900_000
 """Bytes of the constitution and of the members' files and data together; they go into one ConfigMap, which may hold a
 MiB, beside CCF's configuration."""
 
-Data = Mapping[str, str]
-"""The data of a ConfigMap."""
+Data = Mapping[str, str | bytes]
+"""The `data` and the `binaryData` of a ConfigMap."""
+
+
+@dataclass(frozen=True, repr=False)
+class _File:
+    """A member's certificate or key as the user provided it, and what messages call it."""
+
+    name: str
+    content: str | bytes
+
+
+def config_map_data(config_map: Mapping[str, Any]) -> Data:
+    """Return all keys of a ConfigMap. kubectl stores a file that is not valid UTF-8 in `binaryData`."""
+    binary = {key: base64.b64decode(value) for key, value in (config_map.get("binaryData") or {}).items()}
+    return {**binary, **(config_map.get("data") or {})}
 
 
 def needed_config_maps(spec: CCFNetworkSpec) -> frozenset[str]:
@@ -30,8 +46,13 @@ def needed_config_maps(spec: CCFNetworkSpec) -> frozenset[str]:
 def resolve(spec: CCFNetworkSpec, config_maps: Mapping[str, Data | None]) -> SpecReferences:
     """The inputs, given the data of each needed ConfigMap (None: it does not exist)."""
     problems: list[str] = []
-    constitution = _constitution(spec, config_maps, problems)
-    members = tuple(_member(member, config_maps, problems) for member in spec.members)
+    files = _constitution_files(spec, config_maps, problems)
+    constitution = tuple((key, _constitution_text(spec, key, content, problems)) for key, content in files)
+    resolved = [_member(member, config_maps, problems) for member in spec.members]
+    members = tuple(clean for clean, _ in resolved)
+    problems.extend(_shared_certificates(members))
+    with _noting(problems):
+        _refuse_private_key(to_json(spec.service_data), "serviceData")
     sizes = dict(_sizes(constitution, members))
     if (size := sum(sizes.values())) > SIZE_LIMIT:
         largest = max(sizes, key=sizes.__getitem__)
@@ -39,7 +60,10 @@ def resolve(spec: CCFNetworkSpec, config_maps: Mapping[str, Data | None]) -> Spe
             f"the constitution and the members' files and data together are {size} bytes; at most {SIZE_LIMIT} fit "
             f"into the first node's ConfigMap; the largest is {largest} with {sizes[largest]} bytes"
         )
-    return SpecReferences(constitution=constitution, members=members, problems=tuple(dict.fromkeys(problems)))
+    as_written = SpecReferences(
+        tuple((key, _verbatim(content)) for key, content in files), tuple(written for _, written in resolved)
+    )
+    return SpecReferences(constitution, members, tuple(dict.fromkeys(problems)), as_written)
 
 
 def _sizes(constitution: tuple[tuple[str, str], ...], members: tuple[MemberFiles, ...]) -> Iterator[tuple[str, int]]:
@@ -53,9 +77,9 @@ def _sizes(constitution: tuple[tuple[str, str], ...], members: tuple[MemberFiles
             yield f"the data of member {member.name}", len(to_json(member.data).encode())
 
 
-def _constitution(
+def _constitution_files(
     spec: CCFNetworkSpec, config_maps: Mapping[str, Data | None], problems: list[str]
-) -> tuple[tuple[str, str], ...]:
+) -> tuple[tuple[str, str | bytes], ...]:
     name = spec.constitution.config_map_ref.name
     data = config_maps.get(name)
     if data is None:
@@ -66,56 +90,111 @@ def _constitution(
         problems.append(f"ConfigMap {name} (constitution) has no key that ends in .js")
     missing = [key for key in keys if key not in data]
     problems.extend(f"ConfigMap {name} (constitution) has no key {key}" for key in missing)
-    empty = [key for key in keys if key in data and not data[key].strip()]
-    problems.extend(f"key {key} of ConfigMap {name} (constitution) is empty" for key in empty)
     return tuple((key, data[key]) for key in keys if key in data)
 
 
-def _member(member: Member, config_maps: Mapping[str, Data | None], problems: list[str]) -> MemberFiles:
-    certificate = _pem(member.certificate, f"certificate of member {member.name}", config_maps, problems)
-    if certificate:
-        try:
-            load_certificate(certificate)
-        except BadCertificate as error:
-            problems.append(f"certificate of member {member.name} is {error}")
-    key: str | None = None
+def _constitution_text(spec: CCFNetworkSpec, key: str, content: str | bytes, problems: list[str]) -> str:
+    name = f"key {key} of ConfigMap {spec.constitution.config_map_ref.name} (constitution)"
+    with _noting(problems):
+        text = decode_text(content, name)
+        if not text.strip():
+            raise BadInput(f"{name} is empty", "Add its JavaScript, or remove it from the constitution")
+        _refuse_private_key(text, name)
+        return text
+    return ""
+
+
+def _member(
+    member: Member, config_maps: Mapping[str, Data | None], problems: list[str]
+) -> tuple[MemberFiles, MemberFiles]:
+    """Return the member with its files serialized for CCF, and the member with its files as they were written."""
+    certificate = _file(member.certificate, f"certificate of member {member.name}", config_maps, problems)
+    role = member.recovery_role.value if member.recovery_role is not None else None
+    clean = MemberFiles(member.name, _certificate(certificate, problems), None, member.data, role)
+    written = replace(clean, certificate=_verbatim(certificate.content if certificate else ""))
     if member.encryption_public_key is not None:
-        what = f"encryption key of member {member.name}"
-        key = _pem(member.encryption_public_key, what, config_maps, problems)
-        if key:
-            _check_key(key, what, problems)
-    return MemberFiles(
-        name=member.name,
-        certificate=certificate,
-        encryption_public_key=key,
-        data=member.data,
-        recovery_role=member.recovery_role.value if member.recovery_role is not None else None,
+        key = _file(member.encryption_public_key, f"encryption key of member {member.name}", config_maps, problems)
+        clean = replace(clean, encryption_public_key=_encryption_key(key, problems))
+        written = replace(written, encryption_public_key=_verbatim(key.content if key else ""))
+        if member.recovery_role is RecoveryRole.NON_PARTICIPANT:
+            problems.append(
+                f"member {member.name} has an encryptionPublicKey and the recoveryRole NonParticipant, which CCF "
+                "rejects. Remove one of the two"
+            )
+    with _noting(problems):
+        _refuse_private_key(to_json(member.data), f"the data of member {member.name}")
+    return clean, written
+
+
+def _certificate(file: _File | None, problems: list[str]) -> str:
+    """Return the certificate even if it is refused, so that the status of an existing network can name its member."""
+    pem = ""
+    if file is not None:
+        with _noting(problems):
+            if user_keys.has_private_key(file.content):
+                raise _exposed(file.name)
+        with _noting(problems):
+            certificates = user_keys.read_certificates(file.content, file.name)
+            pem = user_keys.certificate_pem(certificates[0])
+            user_keys.check_single_identity(certificates, file.name)
+            user_keys.member_key(certificates[0], file.name)
+    return pem
+
+
+def _encryption_key(file: _File | None, problems: list[str]) -> str:
+    if file is not None:
+        with _noting(problems):
+            if user_keys.has_private_key(file.content):
+                raise _exposed(file.name)
+            return user_keys.public_key_pem(user_keys.read_encryption_public_key(file.content, file.name))
+    return ""
+
+
+def _shared_certificates(members: tuple[MemberFiles, ...]) -> Iterator[str]:
+    """CCF identifies a member by its certificate, and ignores a second member that has the same one."""
+    owners: dict[str, str] = {}
+    for member in members:
+        if member.certificate and (owner := owners.setdefault(member.certificate, member.name)) != member.name:
+            yield (
+                f"members {owner} and {member.name} have the same certificate, so CCF would add only {owner}. Give "
+                "each member its own certificate"
+            )
+
+
+def _refuse_private_key(text: str, name: str) -> None:
+    if user_keys.embeds_private_key(text):
+        raise _exposed(name)
+
+
+def _exposed(name: str) -> BadInput:
+    return BadInput(
+        f"{name} contains a private key",
+        "Remove it and create a new key pair, because everyone who can read that object has had access to the key",
     )
 
 
-def _check_key(pem: str, what: str, problems: list[str]) -> None:
-    if "PRIVATE KEY" in pem:
-        problems.append(f"{what} is a private key; give the public one, and make a new pair: this one is exposed")
-        return
-    try:
-        key = load_pem_public_key(pem.encode())
-    except Exception as error:  # the library raises UnsupportedAlgorithm and others for keys it does not know
-        problems.append(f"{what} is not a PEM public key: {error}")
-        return
-    if not isinstance(key, RSAPublicKey):
-        problems.append(f"{what} is not an RSA public key")
-
-
-def _pem(source: PemSource, what: str, config_maps: Mapping[str, Data | None], problems: list[str]) -> str:
+def _file(source: PemSource, what: str, config_maps: Mapping[str, Data | None], problems: list[str]) -> _File | None:
     if source.value is not None:
-        return source.value
+        return _File(f"the {what} in spec.members", source.value)
     assert source.config_map_key_ref is not None
     name, key = source.config_map_key_ref.name, source.config_map_key_ref.key
     data = config_maps.get(name)
     if data is None:
         problems.append(f"ConfigMap {name} ({what}) does not exist")
-        return ""
+        return None
     if key not in data:
         problems.append(f"ConfigMap {name} ({what}) has no key {key}")
-        return ""
-    return data[key]
+        return None
+    return _File(f"key {key} of ConfigMap {name} ({what})", data[key])
+
+
+def _verbatim(content: str | bytes) -> str:
+    return content if isinstance(content, str) else content.hex()
+
+
+@contextmanager
+def _noting(problems: list[str]) -> Iterator[None]:
+    try:
+        yield
+    except BadInput as error:
+        problems.append(str(error))

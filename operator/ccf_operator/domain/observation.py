@@ -256,6 +256,9 @@ class SpecReferences:
     constitution: tuple[tuple[str, str], ...] = ()
     members: tuple[MemberFiles, ...] = ()
     problems: tuple[str, ...] = ()
+    as_written: SpecReferences | None = field(default=None, repr=False, compare=False)
+    """The same files before they were decoded and serialized again. Only `first_node_digest` may use them, because
+    they can contain a private key."""
 
 
 @dataclass(frozen=True)

@@ -109,6 +109,7 @@ def with_settings(spec: CCFNetworkSpec, settings: str | None) -> CCFNetworkSpec:
 def first_node_digest(spec: CCFNetworkSpec, inputs: SpecReferences) -> str:
     """Digest of all that a first node is made of; how many follow it and how they are recovered does not matter."""
     fields = _made_of(spec, {"nodes", "recovery", "governance", "network_policy", "restore", "rollout"})
+    inputs = inputs.as_written or inputs  # released operators recorded digests of the files as they were written
     members = [[m.name, m.certificate, m.encryption_public_key, m.data, m.recovery_role] for m in inputs.members]
     return digest([fields, inputs.constitution, members])
 

@@ -236,14 +236,13 @@ def test_history(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> None:
 
 def test_the_certificates(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> None:
     world = phases.running()
-    kubectl.put("ccfnetworks", phases.network_object(world))
-    assert run(["cert", "bank"]) == Exit.DONE
-    assert capsys.readouterr().out == f"{world.status.service.certificate}\n"
-    assert run(["cert", "bank", "--previous"]) == Exit.NOT_NOW
     known = generate_member("service").certificate_pem
     raw = phases.network_object(world)
     raw["status"]["service"]["certificate"] = known
     kubectl.put("ccfnetworks", raw)
+    assert run(["cert", "bank"]) == Exit.DONE
+    assert capsys.readouterr().out == known
+    assert run(["cert", "bank", "--previous"]) == Exit.NOT_NOW
     capsys.readouterr()
     assert run(["cert", "bank", "-o", "json"]) == Exit.DONE
     assert json.loads(capsys.readouterr().out) == {
@@ -251,8 +250,11 @@ def test_the_certificates(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> 
         "certificate": known,
         "key": key_fingerprint(known),
     }
-    kubectl.put("ccfnetworks", phases.network_object(phases.recovered()))
+    recovered = phases.network_object(phases.recovered())
+    recovered["status"]["service"]["previousCertificate"] = known
+    kubectl.put("ccfnetworks", recovered)
     assert run(["cert", "bank", "--previous"]) == Exit.DONE
+    assert capsys.readouterr().out == known
 
 
 def test_a_report_holds_what_is_needed_and_no_secret(kubectl: Stub, tmp_path: Path) -> None:

@@ -109,7 +109,7 @@ def test_what_does_not_parse_is_said_and_never_raised(wording) -> None:
     for key, value in (("cert.pem", "nonsense"), ("key.pem", "nonsense"), ("key.pem", elliptic)):
         found = problems(spec(), people={**MEMBERS, key: value})
         assert "alice" in found
-        assert found.partition(": ")[0] == wording  # the rest is the library's
+        assert found == wording
 
 
 def test_a_private_key_is_refused_and_not_repeated(wording) -> None:

@@ -10,12 +10,12 @@ from typing import Annotated, Any
 from urllib.parse import urlsplit
 
 import typer
-import yaml
 from rich.table import Table
 
 from ccf_operator.api.backup import BackupCondition, BackupReason, CCFBackupSpec, CCFBackupStatus
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.kubectl import Kubectl, KubectlFailed, cluster_failure
+from ccf_operator.cli.manifest_file import read_objects
 from ccf_operator.cli.network import load
 from ccf_operator.cli.options import DryRun, Format, NetworkName, Output, on_cluster
 from ccf_operator.cli.output import for_people, write
@@ -166,11 +166,7 @@ async def restore(
 
 def _new_network(name: str, manifest: Path) -> dict[str, Any]:
     """Spec and labels of a file's one CCFNetwork, under this name and in no namespace. Raises Failure."""
-    try:
-        documents = yaml.safe_load_all(manifest.read_text())
-        found = [one for one in documents if isinstance(one, dict) and one.get("kind") == labels.KIND]
-    except (OSError, ValueError, yaml.YAMLError) as error:
-        raise Failure(Exit.USAGE, f"{manifest} does not read: {error}", "name the manifest of the network") from error
+    found = [one for one in read_objects(manifest) if one.get("kind") == labels.KIND]
     match found:
         case [{"metadata": dict(metadata), "spec": dict(spec)}]:
             kept = {"labels": metadata["labels"]} if "labels" in metadata else {}

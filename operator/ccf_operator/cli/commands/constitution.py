@@ -15,12 +15,13 @@ from ccf_operator.cli import completion_words
 from ccf_operator.cli.constitution.sample_service import make_sample
 from ccf_operator.cli.constitution.trial import Finding, Verdict, try_constitution
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.identity import read
 from ccf_operator.cli.kubectl import Kubectl
 from ccf_operator.cli.network import load
 from ccf_operator.cli.options import Format, Output, on_cluster
 from ccf_operator.cli.output import Rows, marked, say, titled, write
 from ccf_operator.cli.terminal import console
+from ccf_operator.cli.user_files import read_text
+from ccf_operator.model import limits
 from ccf_operator.model.plurals import counted
 
 constitution = typer.Typer(no_args_is_help=True, help="Try a constitution before it is used.")
@@ -54,7 +55,7 @@ async def check(
     Runs it here, on a sample service, with each action that the operator and the members' commands propose, and with
     those that it must refuse while a service is being recovered. What may be meant so, or cannot be tried, is marked
     with '!' and is no failure. Without --ccf-version and --network it is tried for the newest version that is known."""
-    source = "\n".join(read(file, "the constitution", "give the paths of its JavaScript files") for file in files)
+    source = "\n".join(read_text(file, "the constitution", limits.PROPOSAL) for file in files)
     version = await _version(kubectl, ccf_version, network)
     findings = try_constitution(source, version, make_sample())
     failing = sum(one.verdict is Verdict.FAILS for one in findings)

@@ -166,10 +166,13 @@ def _save(out: Console, unsigned: UnsignedMessage, file: Path, service: ServiceO
     to_be_signed = unsigned.save(file)
     out.print(Text.assemble("written: ", (str(file), "command"), ", to be signed: ", (str(to_be_signed), "command")))
     out.print(f"Sign the second with ECDSA and {unsigned.digest_name}, and finish; with a key file, for instance:")
-    out.print(f"  openssl dgst -{unsigned.digest_name} -sign KEY -out {file}.sig {to_be_signed}", soft_wrap=True)
+    signature = f"{file}.sig"
+    signing = ["openssl", "dgst", f"-{unsigned.digest_name}", "-sign", "KEY", "-out", signature, str(to_be_signed)]
+    out.print(f"  {shlex.join(signing)}", soft_wrap=True)
     checks = {"--known-service": service.known_service, "--known-txid": service.known_txid}
     flags = "".join(f" {flag} {shlex.quote(str(value))}" for flag, value in checks.items() if value is not None)
-    out.print(f"  kubectl ccf finish {unsigned.network} {file} --signature {file}.sig{flags}", soft_wrap=True)
+    finishing = ["kubectl", "ccf", "finish", unsigned.network, str(file), "--signature", signature]
+    out.print(f"  {shlex.join(finishing)}{flags}", soft_wrap=True)
     if unsigned.is_secret:
         out.print("Both hold your share in the clear: keep them to yourself; 'finish' removes them.", style="warn")
     return {"file": str(file), "toBeSigned": str(to_be_signed), "digest": unsigned.digest_name}

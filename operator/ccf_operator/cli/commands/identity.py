@@ -11,7 +11,8 @@ from ccf_operator.cli.kubectl import Kubectl
 from ccf_operator.cli.network import load
 from ccf_operator.cli.options import Format, NetworkName, Output, on_cluster
 from ccf_operator.cli.output import write
-from ccf_operator.model.identity import key_fingerprint
+from ccf_operator.model.identity import BadCertificate, key_fingerprint, load_certificate
+from ccf_operator.model.user_keys import certificate_pem
 
 Previous = Annotated[bool, typer.Option("--previous", help="Of the service before the last recovery.")]
 
@@ -24,7 +25,13 @@ async def cert(kubectl: Kubectl, name: NetworkName, previous: Previous = False, 
     if found is None:
         why = "the service has not been recovered yet" if previous else "the service has not been created yet"
         raise Failure(Exit.NOT_NOW, why, f"kubectl ccf status {name} says where the network is")
+    try:
+        pem, key = certificate_pem(load_certificate(found)), key_fingerprint(found)
+    except BadCertificate as error:
+        field = f"status.service.{'previousCertificate' if previous else 'certificate'}"
+        fix = f"Check whether the status was edited. To see the state of the network, run: kubectl ccf status {name}"
+        raise Failure(Exit.UNSAFE, f"{field} of CCFNetwork {name} is not a certificate", fix) from error
     if output is Format.TEXT:
-        print(found.strip())
+        print(pem, end="")
     else:
-        write({"network": name, "certificate": found, "key": key_fingerprint(found)}, output)
+        write({"network": name, "certificate": pem, "key": key}, output)

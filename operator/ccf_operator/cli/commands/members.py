@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import shlex
 from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager
 from dataclasses import replace
@@ -16,7 +17,7 @@ from rich.text import Text
 from ccf_operator.ccf.states import MemberStatus, VotingState
 from ccf_operator.cli import confirmation, consortium, governance_view, member_actions, proposal_messages
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.identity import load_certificate, load_member, read
+from ccf_operator.cli.identity import load_certificate, load_member, load_service_certificate
 from ccf_operator.cli.kubectl import Kubectl
 from ccf_operator.cli.network import load
 from ccf_operator.cli.offline_signing import write_new
@@ -195,7 +196,8 @@ async def fetch_share(
     shown = console()
     shown.print(f"{out} is encrypted with your RSA key (OAEP, SHA-256, also for MGF1). Decrypt it, for instance:")
     shown.print(
-        f"  openssl pkeyutl -decrypt -inkey KEY -in {out} -pkeyopt rsa_padding_mode:oaep -pkeyopt rsa_oaep_md:sha256 | "
+        f"  openssl pkeyutl -decrypt -inkey KEY -in {shlex.quote(str(out))} "
+        "-pkeyopt rsa_padding_mode:oaep -pkeyopt rsa_oaep_md:sha256 | "
         f"kubectl ccf prepare submit-share {name} --share - --out submit",
         soft_wrap=True,
     )
@@ -234,7 +236,7 @@ async def _sign(
 def session_of(kubectl: Kubectl, name: str, service: ServiceOptions) -> AbstractAsyncContextManager[Session]:
     """A session at the node that the options mean."""
     file, tx_id = service.known_service, service.known_txid
-    pem = read(file, "the known service's certificate") if file is not None else None
+    pem = load_service_certificate(file) if file is not None else None
     known = KnownService(pem, _tx_id(tx_id) if tx_id is not None else None)
     return open_session(kubectl, name, node=service.node, way=service.connectivity, known=known)
 

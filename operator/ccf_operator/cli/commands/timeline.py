@@ -14,8 +14,8 @@ from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.kubectl import Kubectl
 from ccf_operator.cli.network import load
 from ccf_operator.cli.options import Format, NetworkName, on_cluster
-from ccf_operator.cli.output import write
-from ccf_operator.cli.terminal import console
+from ccf_operator.cli.output import is_safe_to_print, write
+from ccf_operator.cli.terminal import console, harmless
 
 
 class Form(StrEnum):
@@ -53,6 +53,7 @@ async def timeline(kubectl: Kubectl, name: NetworkName, attempt: Number = None, 
         case Form.TEXT:
             console().print(drawn(found))
         case Form.SVG:
-            print(picture(found), end="")
+            svg = harmless(picture(found))
+            print(svg if is_safe_to_print(svg) else svg.encode("ascii", "xmlcharrefreplace").decode(), end="")
         case Form.JSON | Form.YAML:
             write(document(found), Format(output.value))

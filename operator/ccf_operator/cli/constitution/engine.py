@@ -21,7 +21,7 @@ MEMORY = 100 * 1024 * 1024
 STACK = 1024 * 1024
 """As a node's own limits, in bytes."""
 
-_CCF_OBJECT = (files("ccf_operator.cli.constitution") / "ccf_object.js").read_text()
+_CCF_OBJECT = (files("ccf_operator.cli.constitution") / "ccf_object.js").read_text(encoding="utf-8")
 _UNTRIED = "untried: "
 _WATCH = "(evaluation) => void evaluation.catch((error) => { globalThis.failure = String(error); })"
 """Notes what an evaluation of a module ends with: it is a promise, and says nothing by itself."""

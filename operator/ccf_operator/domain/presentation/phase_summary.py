@@ -130,7 +130,9 @@ def _obstacle(context: ReadOnlyContext) -> PhaseSummary | None:
     if context.status.orphaned_volumes is not None:
         return summarize_orphaned_volumes(context, context.status.orphaned_volumes)
     first = first_node(context)
-    if observation.inputs.problems and (first is None or first.pod_uid is None or first.ended is not None):
+    # A restored service has its members and its constitution in the ledger.
+    needs_inputs = not awaits_backup(context) and (first is None or first.pod_uid is None or first.ended is not None)
+    if observation.inputs.problems and needs_inputs:
         return PhaseSummary(
             Phase.CREATING,
             Reason.INPUTS_MISSING,

@@ -25,6 +25,7 @@ from unit.domain.given import (
     claim,
     end,
     ended_container,
+    inputs,
     observation,
     pod,
     record,
@@ -57,6 +58,12 @@ def test_no_service_is_started_before_the_backup_is_there() -> None:
     plan = decided()
     assert effects(plan, FillVolume) == [FillVolume(VOLUME)]
     assert effects(plan, CreateNode) == []
+    assert plan.status.reason == Reason.RESTORING
+
+
+def test_a_restore_does_not_need_the_members_or_the_constitution() -> None:
+    plan = decided(inputs=inputs("a certificate is refused"))
+    assert effects(plan, FillVolume) == [FillVolume(VOLUME)]
     assert plan.status.reason == Reason.RESTORING
 
 

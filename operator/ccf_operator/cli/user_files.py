@@ -1,0 +1,84 @@
+"""Reads the files that a command line names, within the size limits. `-` stands for the standard input."""
+
+from __future__ import annotations
+
+import base64
+import re
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.model import limits
+from ccf_operator.model.user_text import BadInput, decode_ascii_parts, decode_text, parse_json, too_large
+
+_JSON_FIELDS = ("value", "result", "signature", "share", "plaintext")
+"""Where key vaults and KMS clients put the result of an operation."""
+
+
+@contextmanager
+def refusing_bad_input() -> Iterator[None]:
+    """Turn the errors of the readers into a Failure."""
+    try:
+        yield
+    except (BadInput, limits.LimitExceeded) as error:
+        bad = error if isinstance(error, BadInput) else too_large(error)
+        raise Failure(Exit.USAGE, bad.problem, bad.fix) from None
+
+
+def name_of(file: Path) -> str:
+    """Return what messages call the file."""
+    return "The standard input" if str(file) == "-" else str(file)
+
+
+def read_bytes(file: Path, what: str, limit: limits.Limit = limits.KEY_FILE, fix: str | None = None) -> bytes:
+    """Return the content of the file that holds `what`. Raise Failure, with `fix` if the file cannot be opened."""
+    try:
+        with refusing_bad_input():
+            if str(file) != "-":
+                return limits.read_file(file, limit)
+            return limits.read_stream(sys.stdin.buffer, limit, name_of(file)) if sys.stdin is not None else b""
+    except OSError as error:
+        problem = f"Cannot read {what} from {file}: {error.strerror}"
+        raise Failure(Exit.NOT_FOUND, problem, fix or f"Check the path of {what}") from error
+
+
+def read_text(file: Path, what: str, limit: limits.Limit, fix: str | None = None) -> str:
+    """Return the text of a file, which must not be empty. Raise Failure."""
+    with refusing_bad_input():
+        text = decode_text(read_bytes(file, what, limit, fix), name_of(file))
+    if not text.strip():
+        raise Failure(Exit.USAGE, f"{name_of(file)} is empty", f"Provide a file that contains {what}")
+    return text
+
+
+def decode_binary(raw: bytes, name: str, fits: Callable[[bytes], bool]) -> bytes | None:
+    """Return the binary value in a file, or None if no reading of the file `fits`. Raise Failure for invalid JSON.
+
+    The value can be raw, with or without a final newline, or hex or base64 text, alone or in a JSON object.
+    """
+    text = decode_ascii_parts(raw).strip()
+    if text.isascii() and "".join(text.split()).isprintable():
+        readings = _text_readings(_json_field(text, name) if text.startswith("{") else text)
+    else:
+        readings = [raw, raw.removesuffix(b"\n"), raw.removesuffix(b"\r\n")]
+    return next(filter(fits, readings), None)
+
+
+def _json_field(text: str, name: str) -> str:
+    with refusing_bad_input():
+        fields = {key.lower(): value for key, value in parse_json(text, name).items()}
+    return next((fields[key] for key in _JSON_FIELDS if isinstance(fields.get(key), str)), "")
+
+
+def _text_readings(text: str) -> list[bytes]:
+    compact = "".join(text.split()).strip("\"'")
+    digits = compact.removeprefix("0x").replace(":", "")
+    if re.fullmatch("[0-9a-fA-F]+", digits):  # base64 of a signature or share never consists of these alone
+        return [bytes.fromhex(digits)] if len(digits) % 2 == 0 else []
+    digits = compact.replace("-", "+").replace("_", "/").rstrip("=")
+    try:
+        return [base64.b64decode(digits + "=" * (-len(digits) % 4), validate=True)]
+    except ValueError:
+        return []

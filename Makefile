@@ -1,7 +1,7 @@
 # The project's commands. `make demo` and `make test` need a Debian or Ubuntu machine with Python 3.11, Go and root.
 SHELL := bash
 .DELETE_ON_ERROR:
-.PHONY: help test test-slow lint types unit simulation golden tooling contract integration e2e e2e-all bench bench-ledger bench-reader bench-rollout bench-backup soak demo demo-clean cluster cluster-down plugin release crd docs clean
+.PHONY: help test test-slow lint types unit simulation golden tooling contract integration e2e e2e-all bench bench-ledger bench-reader bench-rollout bench-backup soak fuzz demo demo-clean cluster cluster-down plugin release crd docs clean
 
 PYTHON ?= python3
 VENV := .venv
@@ -62,6 +62,13 @@ tooling: $(STAMP) ## What the tests and the docs are made with: simulator, test 
 
 soak: $(STAMP) ## Thousands of histories of the decisions' model, others each time; HISTORIES=n of each kind (default 3000)
 	CCF_SOAK=1 CCF_HISTORIES=$(or $(HISTORIES),3000) $(PYTEST) --numprocesses=logical --dist=worksteal tests/unit/simulation
+
+fuzz: $(STAMP) ## Fuzz the parsers with atheris, outside CI; TARGET=ledger for one parser; FUZZ_SECONDS=n for each (default 120)
+	test -d build/atheris || $(BIN)/pip install --quiet --disable-pip-version-check --target build/atheris atheris==3.0.0
+	for target in $(or $(TARGET),ledger snapshot cose http manifest); do \
+		PYTHONPATH=operator:tests:build/atheris $(BIN)/python -m fuzz $$target build/fuzz \
+			-max_total_time=$(or $(FUZZ_SECONDS),120) || exit; \
+	done
 
 contract: $(STAMP) ## The simulator against recordings and ledgers of real CCF nodes
 	$(PYTEST) $(DEADLINE) --numprocesses=auto --dist=loadfile tests/contract -m "$(SELECTION)"
@@ -129,6 +136,7 @@ docs: crd ## Make the pages of docs/reference, the diagram in docs/recovery.md a
 	$(BIN)/python -m hack.cli_reference docs/reference/cli.md
 	$(BIN)/python -m hack.conditions_page docs/reference/conditions.md
 	$(BIN)/python -m hack.chart_values_page docs/reference/chart-values.md
+	$(BIN)/python -m hack.limits_page docs/reference/limits.md
 	$(BIN)/python -m hack.metrics_page docs/reference/metrics.md
 	$(BIN)/python -m hack.dashboard charts/ccf-operator/dashboard.json
 	$(BIN)/python -m hack.versions_page docs/reference/versions.md

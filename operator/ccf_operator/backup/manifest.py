@@ -6,7 +6,7 @@ import hashlib
 from collections.abc import Iterable
 from datetime import UTC
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Any
 
 from pydantic import (
     AfterValidator,
@@ -18,6 +18,7 @@ from pydantic import (
     PlainValidator,
     ValidationError,
 )
+from pydantic_core import from_json
 
 from ccf_operator.api.base import ApiModel
 from ccf_operator.api.service_status import LedgerVersions
@@ -134,14 +135,24 @@ def digest_manifest(manifest: Manifest) -> str:
     return hashlib.sha256(dump(manifest)).hexdigest()
 
 
+def _fields(content: bytes) -> dict[str, Any]:
+    """Parse the JSON once. When pydantic validates JSON text, it copies the whole input into each error."""
+    try:
+        check_json(content.decode("latin-1"), "it")  # brackets, commas and quotes are the same bytes in UTF-8
+        fields = from_json(content)
+    except LimitExceeded as error:
+        raise BadManifest(str(error)) from error
+    except ValueError as error:
+        raise BadManifest(f"Invalid JSON: {error}") from error
+    if not isinstance(fields, dict):
+        raise BadManifest("Input should be an object")
+    return fields
+
+
 def load(content: bytes) -> Manifest:
     """What `dump` has made. Raises BadManifest for anything else."""
     try:
-        check_json(content.decode("latin-1"), "it")  # brackets, commas and quotes are the same bytes in UTF-8
-    except LimitExceeded as error:
-        raise BadManifest(str(error)) from error
-    try:
-        found = Manifest.model_validate_json(content)
+        found = Manifest.model_validate(_fields(content))
     except ValidationError as error:
         first = error.errors()[0]
         field = ".".join(map(str, first["loc"]))

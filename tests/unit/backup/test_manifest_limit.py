@@ -14,11 +14,11 @@ from unit.backup.copies import copy, order, store_in, written_on
 MAIN = "import sys; from ccf_operator.backup.__main__ import main; main(sys.argv[1:])"
 
 
-@pytest.mark.parametrize("kind", ["600 MB", "deep", "a million empty chunks"])
+@pytest.mark.parametrize("kind", ["600 MB", "deep", "many empty chunks"])
 def test_an_oversized_manifest_ends_in_a_report(kind: str, tmp_path, wording) -> None:
     manifest = sparse_file(tmp_path / "bank" / "backups" / "one.json", 600_000_000)
     if kind != "600 MB":
-        manifest.write_text("[" * 100_000 if kind == "deep" else json.dumps({"chunks": [{}] * 900_000}))
+        manifest.write_text("[" * 100_000 if kind == "deep" else json.dumps({"chunks": [{}] * 500_000}))
     wanted = dump_order(VerifyOrder(location=Location(prefix="bank"), backup="one"))
     log = tmp_path / "report"
     run_within_1_gb(

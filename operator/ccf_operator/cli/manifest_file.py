@@ -90,5 +90,5 @@ def _check_size(text: str, name: str) -> None:
             values, characters = values + more_values, characters + more_characters
         depths[-1] = max(depths[-1], depth)
         limits.JSON_DEPTH.check(len(parents) + depth, name)
-        limits.JSON_VALUES.check(values, name)
+        limits.MANIFEST_VALUES.check(values, name)
         limits.MANIFEST.check(characters, name)

@@ -126,9 +126,15 @@ JSON_DEPTH = Limit(
     "levels",
 )
 JSON_VALUES = Limit(
-    "the number of values in JSON or YAML",
+    "the number of values in JSON",
     2_000_000,
     "A parsed value needs far more memory than its text. A large application has some thousands of values.",
+    "values",
+)
+MANIFEST_VALUES = Limit(
+    "the number of values in a Kubernetes manifest in YAML",
+    200_000,
+    "The YAML parser needs about 1 KiB for each value. A CCFNetwork has some hundreds. An alias counts as its content.",
     "values",
 )
 

@@ -20,7 +20,8 @@ _INTRODUCTION = """\
 
 Generated from the commands; `make docs` writes it anew.
 
-`kubectl ccf` is a kubectl plugin: `pip install ".[cli]"` in a clone of this repository puts `kubectl-ccf` on the PATH.
+`kubectl ccf` is a kubectl plugin: `pip install ./plugin` in a clone of this repository
+[installs it](../how-to/install-the-plugin.md), and `kubectl ccf --version` shows its version.
 `make release` makes it one file that needs nothing but Python, and a manifest for `kubectl krew install`.
 It uses kubectl's own configuration, and kubectl itself to reach the cluster; `--kubeconfig`, `--context` and
 `--namespace` (`-n`) are kubectl's, and stand after `ccf`: kubectl hands a plugin nothing that stands before its name.
@@ -47,6 +48,8 @@ def page() -> str:
 
 def _commands(group: Any, path: str) -> Iterator[str]:
     for name, command in group.commands.items():
+        if command.hidden:
+            continue
         if hasattr(command, "commands"):
             yield f"## {path} {name}\n\n{_prose(command.help)}\n"
             yield from _commands(command, f"{path} {name}")

@@ -16,13 +16,13 @@ import hashlib
 import io
 import os
 import platform
+import runpy
 import shlex
 import shutil
 import subprocess
 import sys
 import tarfile
 import tempfile
-import tomllib
 from collections.abc import Mapping
 from pathlib import Path
 
@@ -42,7 +42,7 @@ _OF_THE_INSTALLATION = ("RECORD", "INSTALLER", "REQUESTED", "direct_url.json")
 
 def version() -> str:
     """The version that is released."""
-    return str(tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["version"])
+    return str(runpy.run_path(str(ROOT / "operator/ccf_operator/__init__.py"))["__version__"])
 
 
 def archive(files: Mapping[str, bytes], executable: frozenset[str] = frozenset()) -> bytes:
@@ -77,16 +77,15 @@ def plugin() -> bytes:
     with tempfile.TemporaryDirectory() as directory:
         work = Path(directory)
         source, site, made = work / "source", work / "site", work / "kubectl-ccf"
-        source.mkdir()
-        for name in ("pyproject.toml", "README.md"):
-            shutil.copy(ROOT / name, source)
+        (source / "plugin").mkdir(parents=True)
+        shutil.copy(ROOT / "plugin/pyproject.toml", source / "plugin")
         shutil.copytree(
             ROOT / "operator", source / "operator", ignore=shutil.ignore_patterns("__pycache__", "*.egg-info")
         )
-        _python("pip", "wheel", "--no-deps", "--no-build-isolation", "--wheel-dir", str(work), str(source))
+        _python("pip", "wheel", "--no-deps", "--no-build-isolation", "--wheel-dir", str(work), str(source / "plugin"))
         into = ("pip", "install", "--no-compile", "--target", str(site))
         _python(*into, "--require-hashes", "--only-binary", ":all:", "-r", str(ROOT / "hack/requirements/plugin.lock"))
-        _python(*into, "--no-deps", "--no-index", "--find-links", str(work), f"ccf-operator=={version()}")
+        _python(*into, "--no-deps", "--no-index", "--find-links", str(work), f"kubectl-ccf=={version()}")
         shutil.rmtree(site / "bin", ignore_errors=True)
         for name in _OF_THE_INSTALLATION:
             for file in site.glob(f"*.dist-info/{name}"):

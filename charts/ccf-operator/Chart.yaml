@@ -2,7 +2,7 @@ apiVersion: v2
 name: ccf-operator
 description: Runs CCF networks and brings them back after the loss of their majority.
 type: application
-version: 0.1.0
-appVersion: 0.1.0
+version: 0.2.0
+appVersion: 0.2.0
 kubeVersion: ">=1.29.0-0"
 keywords: [ccf, confidential-computing, ledger, operator]

@@ -43,7 +43,9 @@ def test_the_tutorial(terminal: Terminal) -> None:
         return terminal.follow(page.section(section), within=LONGEST)
 
     assert follow("A cluster").count(" Ready ") == 3
-    assert "submit-share" in follow("The operator")
+    installed = follow("The operator")
+    assert "submit-share" in installed
+    assert "image local/ccf-operator:e2e" in installed
     follow("The members and their keys")
     assert "kubectl ccf open bank" in follow("The network")
     assert "3/3" in follow("The members open it")

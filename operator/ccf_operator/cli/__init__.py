@@ -4,15 +4,17 @@ from __future__ import annotations
 
 import gc
 import sys
+from importlib.util import find_spec
 
 
 def main() -> None:
     """The program `kubectl-ccf`; exits with a code of `ccf_operator.cli.errors.Exit`."""
     # What is imported stays to the end: to look for garbage in it, now and at the exit, only makes a command slower.
     gc.disable()
-    _insist_on_libraries()
-    from ccf_operator.cli.app import run
+    _require_libraries()
+    from ccf_operator.cli.app import import_command, run
 
+    import_command(sys.argv[1:])
     gc.freeze()
     gc.enable()
     raise SystemExit(run(sys.argv[1:]))
@@ -20,20 +22,22 @@ def main() -> None:
 
 def complete() -> None:
     """The program `kubectl_complete-ccf`, which kubectl's shell completion runs."""
-    _insist_on_libraries()
+    _require_libraries()
     from ccf_operator.cli.completion import answer
 
     print(answer(sys.argv[1:]))
 
 
-def _insist_on_libraries() -> None:
-    try:
-        import rich  # noqa: F401
-        import typer  # noqa: F401
-        import yaml  # noqa: F401
-    except ImportError:
+def _require_libraries() -> None:
+    """Exit with instructions if the operator's distribution was installed without its `cli` extra."""
+    missing = [name for name in ("quickjs", "rich", "typer", "yaml") if find_spec(name) is None]
+    if missing:
         print(
-            'kubectl-ccf needs typer, rich and PyYAML: pip install "ccf-operator[cli]", or ".[cli]" in a clone',
+            f"kubectl-ccf cannot start because these Python modules are missing: {', '.join(missing)}.\n"
+            "To install the plugin, run this in a clone of the repository, in a new virtual environment:\n"
+            "    pip install ./plugin\n"
+            "To add the plugin to this environment, which contains the operator, run this instead:\n"
+            '    pip install ".[cli]"',
             file=sys.stderr,
         )
-        raise SystemExit(1) from None
+        raise SystemExit(1)

@@ -177,9 +177,6 @@ class DecidingOptions:
     output: Output = Format.TEXT
 
 
-CLUSTER_FLAGS = ("--namespace", "-n", "--context", "--kubeconfig")
-
-
 def on_cluster(command: Callable[..., Coroutine[Any, Any, None]]) -> Callable[..., None]:
     """Make a command of a coroutine whose first parameter is a `Kubectl`: it gets kubectl's flags for where it is.
 

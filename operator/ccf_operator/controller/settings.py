@@ -9,6 +9,7 @@ from typing import Any, Literal
 from pydantic import Field, ValidationError, ValidationInfo, field_validator, model_validator
 from pydantic_settings import BaseSettings, SettingsConfigDict
 
+from ccf_operator import __version__
 from ccf_operator.controller.sharding import ALL, Shard
 
 
@@ -130,9 +131,10 @@ def load(arguments: Sequence[str]) -> Settings:
     """Settings from the variables of this process, of which an empty one counts as absent, and the arguments of its
     command line, which win.
 
-    Raises BadSettings, naming the variable; SystemExit where the arguments ask for help, or make no sense.
+    Raises BadSettings, naming the variable; SystemExit for --help, --version and invalid arguments.
     """
     parser = argparse.ArgumentParser(prog="ccf-operator", epilog="All else is set by variables of the environment.")
+    parser.add_argument("--version", action="version", version=f"%(prog)s {__version__}")
     parser.add_argument(
         "--shard",
         dest="CCF_OPERATOR_SHARD",

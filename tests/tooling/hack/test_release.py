@@ -3,10 +3,7 @@ from __future__ import annotations
 import hashlib
 import io
 import os
-import subprocess
-import sys
 import tarfile
-from importlib.metadata import packages_distributions
 from pathlib import Path
 
 import yaml
@@ -40,21 +37,3 @@ def test_the_plugin_is_released_with_the_versions_that_it_is_tested_with() -> No
         return {line.partition(" ")[0] for line in lock.read_text().splitlines() if "==" in line}
 
     assert pinned(ROOT / "hack/requirements/plugin.lock") <= pinned(ROOT / "requirements-dev.lock")
-
-
-def test_the_plugin_imports_nothing_that_is_not_released_with_it() -> None:
-    script = (
-        "import sys, ccf_operator.cli.app, ccf_operator.cli.completion\n"
-        "print(*{name.partition('.')[0] for name, it in sys.modules.items() if getattr(it, '__file__', None)})"
-    )
-    imported = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=True).stdout.split()
-    lock = (ROOT / "hack/requirements/plugin.lock").read_text()
-    released = {line.partition("==")[0] for line in lock.splitlines() if "==" in line}
-    of = {
-        top: {name.lower().replace("_", "-") for name in names}
-        for top, names in packages_distributions().items()
-        if top in imported
-    }
-    missing = {top for top, names in of.items() if not names & {*released, "ccf-operator", "setuptools"}}
-    assert "typer" in of
-    assert missing <= {"click"}, "httpx imports click where there is one, and does without"

@@ -10,7 +10,6 @@ import tarfile
 import time
 from dataclasses import asdict
 from datetime import UTC, datetime
-from importlib.metadata import version
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -18,7 +17,8 @@ import typer
 import yaml
 from rich.console import RenderableType
 
-from ccf_operator.cli import completion_words
+from ccf_operator import __version__
+from ccf_operator.cli import completion_words, operator_pods
 from ccf_operator.cli.connectivity import Route, routes
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.kubectl import Kubectl, KubectlFailed, cluster_failure
@@ -44,9 +44,6 @@ KINDS = (
 _NO_PODS = "wait for one: it has none; kubectl ccf status {} says where the network is"
 
 _SUBJECT = re.compile(r"\b(namespace|network)=(\S+)")
-
-OPERATOR = "app.kubernetes.io/name=ccf-operator"
-"""The label of the operator's pods, as the chart sets it."""
 
 Out = Annotated[Path | None, typer.Option("--out", metavar="FILE", help="The archive (default: by network and time).")]
 NodeName = Annotated[
@@ -127,7 +124,7 @@ def _readme(network: Network) -> str:
     return (
         f"CCF network {network.name} in namespace {network.namespace}, collected {datetime.now(UTC):%Y-%m-%d %H:%M:%S} "
         "UTC by kubectl ccf report.\nSecrets were not asked for; private keys and tokens were taken out.\n"
-        f"By version {version('ccf-operator')} of the plugin; versions.txt: of kubectl and the API server.\n"
+        f"By version {__version__} of the plugin; versions.txt: of kubectl and the API server.\n"
         "status.txt: what kubectl ccf status shows. network.yaml: the object. nodes.json: what each node said itself.\n"
     )
 
@@ -144,7 +141,9 @@ async def _operators(kubectl: Kubectl, network: Network) -> tuple[str, str]:
     file = "logs/operator.txt"
     try:
         listed = json.loads(
-            await kubectl.run("get", "pods", "--all-namespaces", "--selector", OPERATOR, "--output", "json")
+            await kubectl.run(
+                "get", "pods", "--all-namespaces", "--selector", operator_pods.SELECTOR, "--output", "json"
+            )
         )
         said = [
             await kubectl.within(pod["metadata"]["namespace"]).run("logs", pod["metadata"]["name"], "--prefix")

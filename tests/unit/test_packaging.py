@@ -1,0 +1,102 @@
+"""The two distributions and the chart agree with each other and with the source."""
+
+from __future__ import annotations
+
+import ast
+import pkgutil
+import re
+import sys
+import tomllib
+from importlib.util import resolve_name
+
+import pytest
+import yaml
+from packaging.requirements import Requirement
+
+from ccf_operator import __version__
+from ccf_operator.controller.settings import load
+from hack import release
+from pages import ROOT
+
+SOURCE = ROOT / "operator"
+FULL = tomllib.loads((ROOT / "pyproject.toml").read_text())
+SMALL = tomllib.loads((ROOT / "plugin/pyproject.toml").read_text())
+REQUIRED = [Requirement(text) for text in SMALL["project"]["dependencies"]]
+DISTRIBUTIONS = {"yaml": "pyyaml", "quickjs": "quickjs-ng", "pydantic_core": "pydantic", "httpcore": "httpx"}
+"""Modules that are installed through a distribution with another name."""
+MODULES = {
+    ".".join(file.relative_to(SOURCE).with_suffix("").parts).removesuffix(".__init__"): file
+    for file in (SOURCE / "ccf_operator").rglob("*.py")
+}
+
+
+def imports_of(module):
+    """Include imports inside functions, and the parent packages, which Python imports first."""
+    parent = module.rpartition(".")[0]
+    package = module if MODULES[module].name == "__init__.py" else parent
+    yield parent or module
+    for node in ast.walk(ast.parse(MODULES[module].read_bytes())):
+        if isinstance(node, ast.Import):
+            yield from (alias.name for alias in node.names)
+        elif isinstance(node, ast.ImportFrom):
+            origin = resolve_name("." * node.level + (node.module or ""), package)
+            yield origin
+            yield from (f"{origin}.{alias.name}" for alias in node.names)
+
+
+def libraries_of_the_plugin():
+    """Map each distribution that the plugin can import to one module that imports it."""
+    pending = [name for name in MODULES if name.startswith("ccf_operator.cli")]
+    seen, libraries = set(pending), {}
+    while pending:
+        module = pending.pop()
+        for name in imports_of(module):
+            top = name.partition(".")[0]
+            if name in MODULES and name not in seen:
+                seen.add(name)
+                pending.append(name)
+            elif top != "ccf_operator" and top not in sys.stdlib_module_names:
+                libraries[DISTRIBUTIONS.get(top, top)] = module
+    return libraries
+
+
+def test_the_small_distribution_requires_exactly_what_the_plugin_imports():
+    imported, required = libraries_of_the_plugin(), {one.name for one in REQUIRED}
+    assert {name: module for name, module in imported.items() if name not in required} == {}
+    assert required - set(imported) == set()
+
+
+def test_the_cli_extra_has_the_same_requirements():
+    full = FULL["project"]["dependencies"] + FULL["project"]["optional-dependencies"]["cli"]
+    assert set(SMALL["project"]["dependencies"]) <= set(full)
+    assert SMALL["project"]["requires-python"] == FULL["project"]["requires-python"]
+
+
+def test_the_release_lock_satisfies_the_small_distribution():
+    pinned = dict(re.findall(r"^(\S+)==(\S+)", (ROOT / "hack/requirements/plugin.lock").read_text(), re.MULTILINE))
+    assert [one for one in REQUIRED if one.name not in pinned or pinned[one.name] not in one.specifier] == []
+
+
+def test_both_distributions_install_the_same_files():
+    assert SMALL["tool"]["setuptools"]["package-data"] == FULL["tool"]["setuptools"]["package-data"]
+    assert SMALL["project"]["scripts"].items() <= FULL["project"]["scripts"].items()
+
+
+@pytest.mark.parametrize("script", ["ccf-operator", "kubectl-ccf", "kubectl_complete-ccf"])
+def test_console_scripts_point_to_functions(script):
+    assert callable(pkgutil.resolve_name(FULL["project"]["scripts"][script]))
+
+
+def test_everything_has_the_version_of_the_source():
+    chart = yaml.safe_load((release.CHART / "Chart.yaml").read_text())
+    assert {chart["version"], chart["appVersion"], release.version()} == {__version__}
+    for project in (FULL, SMALL):
+        assert project["tool"]["setuptools"]["dynamic"]["version"] == {"attr": "ccf_operator.__version__"}
+    assert set(re.findall(r"(?:ccf-operator:|image\.tag=)(\S+)", (ROOT / "README.md").read_text())) == {__version__}
+
+
+def test_the_operator_prints_its_version_without_any_settings(capsys, monkeypatch):
+    monkeypatch.delenv("CCF_OPERATOR_IMAGE", raising=False)
+    with pytest.raises(SystemExit) as end:
+        load(["--version"])
+    assert (end.value.code, capsys.readouterr().out) == (0, f"ccf-operator {__version__}\n")

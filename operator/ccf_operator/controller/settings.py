@@ -116,7 +116,7 @@ class Settings(BaseSettings):
             raise ValueError("POD_NAMESPACE must say where those pods are")
         return {key: value for key, _, value in pairs}
 
-    @field_validator("log_level", mode="before")
+    @field_validator("log_level", "log_format", mode="before")
     @classmethod
     def _in_any_case(cls, given: str) -> str:
         return given.lower()

@@ -42,7 +42,7 @@ def test_everything_can_be_set() -> None:
             "CCF_OPERATOR_ROLE_BINDING": "operator-networks",
             "CCF_OPERATOR_CLUSTER_DOMAIN": "cluster.example.",
             "CCF_OPERATOR_LOG_LEVEL": "DEBUG",
-            "CCF_OPERATOR_LOG_FORMAT": "console",
+            "CCF_OPERATOR_LOG_FORMAT": "Console",
             "CCF_OPERATOR_HEALTH_PORT": "9090",
             "CCF_OPERATOR_SHARD": "1/2",
             "POD_NAME": "operator-abc",

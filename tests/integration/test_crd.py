@@ -14,6 +14,7 @@ from pydantic import BaseModel
 
 from ccf_operator.api import ccf_settings, owned_keys
 from ccf_operator.api.cel_rules import PATTERNS
+from ccf_operator.api.compatibility import from_stored, to_stored
 from ccf_operator.api.spec import (
     ALTERNATIVE_NAME_PATTERN,
     IMAGE_PATTERN,
@@ -422,8 +423,7 @@ def _full(model: type[BaseModel]) -> dict[str, Any]:
         if "enum" in schema:
             return schema["enum"][-1]
         if schema["type"] == "object" and "properties" in schema:
-            written = schema["properties"].items()  # but for what only an earlier operator wrote
-            return {name: value(field) for name, field in written if "Earlier" not in field.get("description", "")}
+            return {name: value(field) for name, field in schema["properties"].items()}
         if schema["type"] == "object":
             return {"key": value(schema["additionalProperties"])}
         if schema["type"] == "array":
@@ -441,14 +441,14 @@ async def test_a_status_with_every_field_comes_back_as_written(
     namespace: str, gateway: Gateway, create_network: Create
 ) -> None:
     status = NetworkStatus.model_validate({**_full(NetworkStatus), "nodesTotal": 3})
-    written = status.model_dump(mode="json", by_alias=True, exclude_none=True)
+    written = to_stored(status.model_dump(mode="json", by_alias=True, exclude_none=True))
     assert written["attempt"]["candidates"][0]["survey"]["configurations"] == [["text"]]
     created = create_network(minimal())
     await gateway.replace_status(namespace, "bank", created["metadata"]["resourceVersion"], written)
     network = await gateway.get_network(namespace, "bank")
     assert network is not None
     assert network["status"] == written
-    assert NetworkStatus.model_validate(network["status"]) == status
+    assert NetworkStatus.model_validate(from_stored(network["status"])) == status
     owned = [one["fieldsV1"] for one in network["metadata"]["managedFields"] if one.get("subresource") == "status"]
     assert owned == [{"f:status": {}}], "it is owned as a whole, and not field by field"
 

@@ -19,6 +19,7 @@ _OBJECTIONS = {
     TrustObjection.STOPPING: "is being stopped",
     TrustObjection.TARGET_GONE: "joins through {target}, which has ended or was removed",
     TrustObjection.TARGET_SILENT: "joins through {target}, which does not answer or knows no primary",
+    TrustObjection.TARGET_UNKNOWN: "joins through {target}, whose state this version of the plugin does not know",
     TrustObjection.NO_QUORUM: "would join a service of which no quorum is seen",
 }
 
@@ -64,6 +65,6 @@ def insist_on_able_joiners(network: Network, actions: Iterable[Action]) -> None:
     for joiner, objection in trust_objections(network.status, actions):
         why = f"{joiner.name} {_OBJECTIONS[objection].format(target=joiner.join_target)}"
         problem = f"{why}: it could count in the quorum without taking part"
-        if objection in (TrustObjection.TARGET_SILENT, TrustObjection.NO_QUORUM):
+        if objection in (TrustObjection.TARGET_SILENT, TrustObjection.TARGET_UNKNOWN, TrustObjection.NO_QUORUM):
             raise Failure(Exit.NOT_NOW, problem, f"wait until kubectl ccf status {network.name} asks for it again")
         raise Failure(Exit.UNSAFE, problem, f"tell the others; kubectl ccf trust {network.name} proposes what is due")

@@ -19,6 +19,7 @@ from ccf_operator.cli.manifest_file import read_objects
 from ccf_operator.cli.network import load
 from ccf_operator.cli.options import DryRun, Format, NetworkName, Output, on_cluster
 from ccf_operator.cli.output import for_people, write
+from ccf_operator.cli.tolerant_reading import read_spec, read_status
 from ccf_operator.domain.backups.conditions import is_finished
 from ccf_operator.domain.backups.verification import is_verification_pending
 from ccf_operator.model import labels
@@ -121,7 +122,7 @@ async def backups(kubectl: Kubectl, output: Output = Format.TEXT) -> None:
         return
     table = Table("Backup", "Network", "Complete", "Verified", "TxID", "Bytes", box=None)
     for one in items:
-        status = CCFBackupStatus.model_validate(one.get("status") or {})
+        status = read_status(CCFBackupStatus, one.get("status") or {}, one["metadata"]["name"])
         said = [found.status if (found := status.condition(kind)) is not None else "-" for kind in BackupCondition]
         reached = [str(value) if value is not None else "-" for value in (status.tx_id, status.bytes)]
         table.add_row(one["metadata"]["name"], one["spec"]["network"], *said, *reached)
@@ -201,10 +202,10 @@ async def _follow(kubectl: Kubectl, name: str, output: Format) -> CCFBackupStatu
     """Say how far a backup is until nothing more is due for it; its status then. Raises Failure if it is deleted."""
     printed = ""
     while (found := await kubectl.get(_RESOURCE, name)) is not None:
-        status = CCFBackupStatus.model_validate(found.get("status") or {})
+        status = read_status(CCFBackupStatus, found.get("status") or {}, name)
         request = (found["metadata"].get("annotations") or {}).get(labels.VERIFY_REQUEST)
         if is_finished(status) and not is_verification_pending(
-            CCFBackupSpec.model_validate(found["spec"]), status, request
+            read_spec(CCFBackupSpec, found["spec"], name), status, request
         ):
             return status
         if (progress := _describe_progress(status)) != printed:

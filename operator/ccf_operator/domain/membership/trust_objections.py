@@ -26,6 +26,8 @@ class TrustObjection(Enum):
     TARGET_GONE = auto()
     TARGET_SILENT = auto()
     """The node that it asks does not answer, or knows no primary. That may pass."""
+    TARGET_UNKNOWN = auto()
+    """A newer operator reports a state of the node that it asks, and this version does not know that state."""
     NO_QUORUM = auto()
     """Nobody knows which nodes take part. That may pass."""
 
@@ -51,7 +53,7 @@ def trust_objection(status: NetworkStatus, joiner: NodeRecord) -> TrustObjection
     if states & _SILENT:
         return TrustObjection.TARGET_SILENT
     if Participation.OTHER in states or (target is not None and target.stop is StopReason.OTHER):
-        return TrustObjection.TARGET_SILENT  # a newer operator's value, which does not show that the target is healthy
+        return TrustObjection.TARGET_UNKNOWN
     if status.attempt is None and status.quorum.unseen_since is not None:
         return TrustObjection.NO_QUORUM
     return None

@@ -1,0 +1,108 @@
+"""What each release stored opens intact with today's code."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+from ccf_operator.api.compatibility import to_stored
+from ccf_operator.api.status import Phase
+from ccf_operator.backup.restoring import restore
+from ccf_operator.backup.verification import verify_stored
+from ccf_operator.cli.offline_signing import load, read_signature
+from ccf_operator.contract.volume_annotation import read_annotation, write_annotation
+from ccf_operator.controller.network_object import status_of, to_wire
+from ccf_operator.model.labels import VOLUME_ANNOTATION
+from ccf_operator.stage.scan import scan_volume
+from ccf_operator.stage.scrub import ScrubOrder, scrub
+from ccf_operator.stage.staging import stage
+from unit.backup.copies import store_in, wanted
+from unit.releases.released import FIXTURES, RELEASES, copy_volume, read
+from unit.stage.volumes import fingerprints, plan, silent
+
+STATUSES = sorted(str(path.relative_to(FIXTURES)) for path in FIXTURES.glob("*/status/*.json"))
+WITH_BACKUPS = [release for release in RELEASES if release != "7e05a18"]
+
+
+def lost(stored: Any, today: Any, path: str = "") -> Iterator[str]:
+    """Yield the path of each stored value that is missing or different today. Added fields do not count."""
+    if isinstance(stored, dict) and isinstance(today, dict):
+        for key, value in stored.items():
+            yield from lost(value, today.get(key), f"{path}.{key}")
+    elif isinstance(stored, list) and isinstance(today, list) and len(stored) == len(today):
+        for index, (before, after) in enumerate(zip(stored, today, strict=True)):
+            yield from lost(before, after, f"{path}[{index}]")
+    elif stored != today and (stored, today) != ("", None):  # 7e05a18 wrote an empty `attempt.reason` for none
+        yield f"{path}: {stored!r} became {today!r}"
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_there_is_a_status_in_every_phase(release) -> None:
+    phases = {json.loads(path.read_bytes())["phase"] for path in (FIXTURES / release / "status").iterdir()}
+    prefix = "CCFNetwork.status.phase="
+    released = {one.removeprefix(prefix) for one in read(release, "surface.json")["enum values"] if prefix in one}
+    assert phases == released <= set(Phase)
+
+
+@pytest.mark.parametrize("file", STATUSES)
+def test_a_status_loses_no_value(file) -> None:
+    stored = json.loads((FIXTURES / file).read_bytes())
+    assert list(lost(stored, to_stored(to_wire(status_of({"metadata": {}, "status": stored}))))) == []
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_an_annotation_loses_no_value(release) -> None:
+    texts = [one[VOLUME_ANNOTATION] for claims in read(release, "annotations.json").values() for one in claims.values()]
+    assert texts
+    for text in texts:
+        assert list(lost(json.loads(text), json.loads(write_annotation(read_annotation(text))))) == []
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_a_volume_is_staged_for_recovery_with_the_same_result(release, tmp_path) -> None:
+    volume = copy_volume(release, tmp_path / "volume")
+    before = [fingerprints(volume / generation) for generation in ("gen-0", "gen-1")]
+    report = stage(volume, plan(2, lineage=(0, 1), history={}), silent)
+    assert list(lost(read(release, "volume.json")["staged"], report.to_json())) == []
+    assert [fingerprints(volume / generation) for generation in ("gen-0", "gen-1")] == before
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_a_volume_is_scanned_and_scrubbed(release, tmp_path) -> None:
+    volume, survey = copy_volume(release, tmp_path / "volume"), read(release, "volume.json")["staged"]["survey"]
+    found = scan_volume(volume).annotation
+    assert (found.lineage, found.service_key, found.recovery_count) == ([0, 1], survey["serviceKey"], 1)
+    scrubbed = scrub(volume, volume, ScrubOrder(1, 2, whole=True), silent)
+    assert (scrubbed.damage, scrubbed.up_to.seqno) == (None, survey["committedEnd"])
+
+
+@pytest.mark.parametrize("release", WITH_BACKUPS)
+def test_a_backup_is_verified_and_restored_byte_for_byte(release, tmp_path) -> None:
+    store, made = (
+        store_in(shutil.copytree(FIXTURES / release / "backup", tmp_path / "store")),
+        read(release, "backup.json"),
+    )
+    for name in ("scratch", "restored"):
+        (tmp_path / name).mkdir()
+    verified = verify_stored(store, "nightly", tmp_path / "scratch", silent)
+    assert (verified.verified, str(verified.tx_id)) == (True, made["tx_id"])
+    assert verified.manifest_digest == made["manifest_digest"]
+
+    restored = restore(tmp_path / "restored", wanted("nightly"), store, silent).annotation
+    assert (str(restored.high_water_mark), restored.service_key) == (made["tx_id"], made["service_key"])
+    committed = {path.name: path.read_bytes() for path in (FIXTURES / release / "volume").glob("*/ledger/*.committed")}
+    assert {path.name: path.read_bytes() for path in (tmp_path / "restored/gen-0/ledger").iterdir()} == committed
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_a_prepared_message_has_the_same_bytes_to_sign_and_can_be_finished(release, tmp_path) -> None:
+    prepared = FIXTURES / release / "prepared"
+    message = load(prepared / "vote")
+    assert message.message.sig_structure == (prepared / "vote.tbs").read_bytes()
+    assert message.sign(read_signature(prepared / "vote.sig")).body == (prepared / "vote.cose").read_bytes()
+    message.save(tmp_path / "again")
+    assert list(lost(read(release, "prepared/vote"), json.loads((tmp_path / "again").read_bytes()))) == []

@@ -155,9 +155,9 @@ def simulator_image(version: str | None = None) -> str:
     return _image(f"{SIMULATOR_IMAGE.partition(':')[0]}:{version}", dockerfile, f"CCF_VERSION={version}")
 
 
-def install_checkout(environment: Environment, checkout: Path) -> None:
+def install_checkout(environment: Environment, checkout: Path, tag: str = "earlier") -> None:
     """Build the operator of another checkout, and install it by its own chart; `install` takes that back."""
-    image = _image("ccf-operator:earlier", checkout / "Dockerfile", context=checkout)
+    image = _image(f"ccf-operator:{tag}", checkout / "Dockerfile", context=checkout)
     install(replace(environment, operator_image=image), checkout / CHART.relative_to(ROOT))
 
 

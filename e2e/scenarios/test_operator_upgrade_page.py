@@ -1,8 +1,9 @@
-"""docs/how-to/upgrade-the-operator.md, followed beside a network that runs."""
+"""docs/how-to/upgrade-the-operator.md, and the upgrade command of each release, run while a network serves."""
 
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -22,22 +23,30 @@ NewNetwork = Callable[..., Network]
 KNOWN_TO_EARLIER: dict[str, Any] = {"certificates": {}}
 """In place of the curve that scenarios choose: an earlier definition has no such field, and kubectl refuses it."""
 
-BEFORE_VERSIONS, ITS_CCF = "b9af94c4", "7.0.0-dev5"
-"""The commit of an operator that knows one version of CCF, and makes nodes without an interface for joiners."""
+UPGRADE_PAGES = {"7e05a18": "how-to/back-up-and-upgrade.md", "b6311d00": "how-to/upgrade-the-operator.md"}
+"""The released commits, oldest first, and the page on which each documents the upgrade of the operator."""
+
+ITS_CCF = "7.0.0-dev5"
+"""A CCF release that every released operator supports."""
+
+
+def unpack(release: str, directory: Path) -> Path:
+    """Return a checkout of a released commit. Skip the test if the repository lacks the commit."""
+    archive = subprocess.run(["git", "archive", f"--prefix={release}/", release], cwd=ROOT, capture_output=True)
+    if archive.returncode != 0:
+        pytest.skip(f"this checkout lacks commit {release}: fetch its history")
+    subprocess.run(["tar", "--extract"], cwd=directory, input=archive.stdout, check=True)
+    return directory / release
 
 
 @pytest.fixture
 def earlier(tmp_path: Path) -> Path:
-    """The checkout that `EARLIER_OPERATOR` names; else that of `BEFORE_VERSIONS`, and with any other CCF this one."""
+    """The checkout that `EARLIER_OPERATOR` names, or the latest release. With any other CCF, this checkout."""
     if named := os.environ.get("EARLIER_OPERATOR"):
         return Path(named)
     if os.environ.get("CCF_IMAGE") or os.environ.get("CCF_VERSION") not in (None, "", ITS_CCF):
         return ROOT
-    archive = subprocess.run(["git", "archive", "--prefix=earlier/", BEFORE_VERSIONS], cwd=ROOT, capture_output=True)
-    if archive.returncode != 0:
-        pytest.skip(f"this checkout lacks commit {BEFORE_VERSIONS}: fetch its history, or set EARLIER_OPERATOR")
-    subprocess.run(["tar", "--extract"], cwd=tmp_path, input=archive.stdout, check=True)
-    return tmp_path / "earlier"
+    return unpack([*UPGRADE_PAGES][-1], tmp_path)
 
 
 @pytest.fixture
@@ -80,23 +89,47 @@ def test_the_operator_is_upgraded_in_the_middle_of_a_recovery(
 
 @pytest.mark.extended
 @pytest.mark.alone
-def test_a_network_of_an_earlier_operator_is_taken_over(
-    network: NewNetwork, environment: Environment, earlier: Path, earlier_spec
+@pytest.mark.parametrize("release", UPGRADE_PAGES)
+def test_a_release_is_upgraded_by_its_own_documented_command(
+    network: NewNetwork, environment: Environment, terminal: Terminal, tmp_path: Path, release: str
 ) -> None:
-    """Its nodes stay, a new one joins through them, and what both kinds have written is recovered."""
+    """The nodes keep running, a new node joins through them, and a recovery keeps what both kinds wrote."""
+    if os.environ.get("CCF_IMAGE"):
+        pytest.skip(f"the releases need the simulator's image of CCF {ITS_CCF}")
+    checkout = unpack(release, tmp_path)
+    page = (checkout / "docs" / UPGRADE_PAGES[release]).read_text()
+    [upgrade] = re.findall(r"(?m)^helm upgrade .*image\.tag=\$TAG.*$", page)
+    terminal.run(f"export TAG={environment.operator_image.rpartition(':')[2]}")
+    spec = {**KNOWN_TO_EARLIER, "image": simulator_image(ITS_CCF)}
     try:
-        install_checkout(environment, earlier)
-        bank = network(spec=earlier_spec).busy()
+        install_checkout(environment, checkout, tag=release)
+        # Opening a network needs only `phase`, `readyNodes` and `nodes[].joinedAt`, which every release writes.
+        bank = network(spec=spec).busy()
+        pods = bank.uids()
+        terminal.run(upgrade, within=300)
+        bank.wait_for(
+            "the new operator has reconciled every node",
+            lambda status: all(node.get("serving") and node.get("ccfVersion") for node in status["nodes"]),
+        )
+        operators = environment.operator.kubectl.list("deployments")
+        images = {one["image"] for it in operators for one in it["spec"]["template"]["spec"]["containers"]}
+        assert images == {environment.operator_image}
+        bank.writer.wait_for_more()
+        assert bank.uids() == pods
+        replace_a_node_and_recover(bank, pods)
     finally:
         install(environment)
-    # Until this operator has written the status, that says in other words who serves.
-    bank.wait_for("all nodes are taken over", lambda s: all(r["serving"] and r["ccfVersion"] for r in s["nodes"]))
+
+
+def replace_a_node_and_recover(bank: Network, pods: set[str]) -> None:
+    """Kill a backup, check that only that node is replaced, then kill the other nodes of the earlier operator."""
     primary = bank.primary()
     lost, *others = sorted(bank.trusted(), key=lambda node: node == primary)
     bank.kill(lost)
-    bank.wait_for("its end is seen", lambda _: lost not in bank.serving())
+    bank.wait_for("the operator sees that the node has exited", lambda _: lost not in bank.serving())
     assert "rollout" not in bank.let_members_recover(recoveries=0)
     assert set(others) < set(bank.trusted())
+    assert len(pods & bank.living()) == len(others)
     bank.writer.wait_for_more()
     bank.kill(*others)
     bank.let_members_recover()

@@ -2864,6 +2864,11 @@ spec:
                     setAside:
                       description: Why no new joiner is given it, where none is.
                       type: string
+                    newerLayout:
+                      description: The layout version that a node found on the volume, if the operator did not support it.
+                        The operator does not change or reuse such a volume.
+                      type: integer
+                      format: int64
                     unstarted:
                       description: How many nodes in a row never started on it.
                       type: integer

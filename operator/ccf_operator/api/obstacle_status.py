@@ -66,6 +66,7 @@ class ObstacleReason(StrEnum):
     VOLUME_FULL = "VolumeFull"
     VOLUME_TOO_FULL = "VolumeTooFull"
     OTHER_USER = "OtherUser"
+    NEWER_FORMAT = "NewerFormat"
     ABORTED = "Aborted"
     REFUSED = "Refused"
     UNEXPECTED_ANSWER = "UnexpectedAnswer"

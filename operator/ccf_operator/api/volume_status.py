@@ -125,6 +125,11 @@ class VolumeRecord(StatusModel):
         default=None, description="The storage class that the spec named when it was made, or found; empty: none."
     )
     set_aside: str | None = Field(default=None, description="Why no new joiner is given it, where none is.")
+    newer_layout: int | None = Field(
+        default=None,
+        description="The layout version that a node found on the volume, if the operator did not support it. The "
+        "operator does not change or reuse such a volume.",
+    )
     unstarted: int = Field(default=0, description="How many nodes in a row never started on it.")
     storage: str | None = Field(default=None, description="Digest of the spec's storage that its claim is made of.")
     machine: str | None = Field(default=None, description="The Kubernetes Node on which it was last used.")

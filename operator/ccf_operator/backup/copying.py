@@ -29,11 +29,12 @@ from ccf_operator.ccf.ledger.snapshots import complete_snapshots
 from ccf_operator.ccf.ledger.survey import Survey
 from ccf_operator.contract.backup_order import CopyOrder
 from ccf_operator.contract.backup_report import MOST_REMOVED, BackupReport
+from ccf_operator.model.stored_formats import NewerFormat
 from ccf_operator.stage.generations import recorded_lineage
 from ccf_operator.stage.history import is_readable_and_proven, ledger_directories, snapshot_directories
-from ccf_operator.stage.ownership import refuse_files_of_another
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.surveying import Say, survey_on_volume, survey_whole, survey_with_progress
+from ccf_operator.stage.volume_check import check_volume
 
 CLOSED_WITHIN = 30.0
 """Seconds for which a chunk is waited for that the operator's member wants closed: members may have to vote on it."""
@@ -62,6 +63,8 @@ def copy_ledger(
     """
     manifests, unreadable = _manifests(store)
     made = next((one for one in manifests if one.backup == order.backup), None)
+    if isinstance(newer := unreadable.get(order.backup), NewerFormat):
+        return BackupReport(problem=f"a backup with this name exists: {newer}, or choose another name")
     if order.backup in unreadable or (made is not None and made.backup_uid != order.backup_uid):
         return BackupReport(problem=f"the store has another backup {order.backup}: choose another name, or place")
     sent, problem = 0, None
@@ -82,7 +85,7 @@ def copy_ledger(
     try:
         for name in _apply_retention(order, store, made, manifests, unreadable, clock(), say):
             report = replace(report, removed=(*report.removed, name))
-    except (StoreFailed, BadManifest) as error:  # the backup is there all the same
+    except (StoreFailed, BadManifest, NewerFormat) as error:  # the backup is there all the same
         say("old backups stay", why=str(error))
         return replace(report, problem=f"old backups stay: {error}")
     return report
@@ -98,7 +101,7 @@ def _make_backup(
     clock: Callable[[], datetime],
 ) -> tuple[Manifest, int]:
     """Send the files and read them back: the manifest, and how many bytes were sent. Raises _NotCopied."""
-    refuse_files_of_another(volume)
+    check_volume(volume)
     _await_closed_chunk(volume, order, say)
     lineage, stored, now = _committed(volume, order.generation), store.files(), clock()
     newest_first = sorted(others, key=lambda one: one.created_at, reverse=True)
@@ -131,20 +134,20 @@ def _make_backup(
         raise _NotCopied(f"the store does not give back what it was sent: {damage}") from damage
 
 
-def _manifests(store: BackupStore) -> tuple[list[Manifest], list[str]]:
-    """All that there are, and the names of those that do not read."""
+def _manifests(store: BackupStore) -> tuple[list[Manifest], dict[str, ValueError]]:
+    """Return all readable manifests, and the errors of the others by name."""
     return _read(store.manifest_names(), store.manifest)
 
 
-def _read(names: Iterable[str], read: Callable[[str], Manifest]) -> tuple[list[Manifest], list[str]]:
+def _read(names: Iterable[str], read: Callable[[str], Manifest]) -> tuple[list[Manifest], dict[str, ValueError]]:
     """The manifests of these names, and which do not read. One that another copy removes meanwhile is none."""
-    found, unreadable = [], []
+    found, unreadable = [], dict[str, ValueError]()
     known: dict[StoredFile, StoredFile] = {}
     for name in names:
         try:
             one = read(name)
-        except BadManifest:
-            unreadable.append(name)
+        except (BadManifest, NewerFormat) as error:
+            unreadable[name] = error
         except FileNotFoundError:
             continue
         else:
@@ -281,7 +284,7 @@ def _apply_retention(
     store: BackupStore,
     made: Manifest,
     manifests: Sequence[Manifest],
-    unreadable: Sequence[str],
+    unreadable: Mapping[str, ValueError],
     now: datetime,
     say: Say,
 ) -> Iterator[str]:
@@ -302,13 +305,16 @@ def _apply_retention(
     written = {digest: one.written_at for digest, one in store.files().items()}
     ended, unreadable_ended = _read(lately, store.expired_manifest)
     left, unreadable = _manifests(store)
-    _refuse([*unreadable, *unreadable_ended])
+    _refuse(unreadable | unreadable_ended)
     for digest in unreferenced(written, [*left, *ended], now):
         store.remove_file(digest)
     for name in ended_at.keys() - lately:
         store.forget_expired(name)
 
 
-def _refuse(unreadable: Sequence[str]) -> None:
+def _refuse(unreadable: Mapping[str, ValueError]) -> None:
+    for error in unreadable.values():
+        if isinstance(error, NewerFormat):
+            raise error
     if unreadable:
         raise BadManifest(f"the manifests of {', '.join(sorted(unreadable)[:5])} do not read")

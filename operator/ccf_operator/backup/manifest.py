@@ -24,17 +24,18 @@ from ccf_operator.api.base import ApiModel
 from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.ccf.ledger.files import ledger_file
 from ccf_operator.ccf.ledger.snapshots import snapshot_file
+from ccf_operator.model import stored_formats
 from ccf_operator.model.limits import LimitExceeded, check_json
 from ccf_operator.model.txid import TxID
 
-VERSION = 1
+_VERSION = stored_formats.BACKUP_MANIFEST.version
 
 _END = 1 << 16
 """Bytes at the end of a chunk that tell it from all others: it ends with a signature over all that is before."""
 
 
 class BadManifest(ValueError):
-    """Not the manifest of a backup, or of a later version."""
+    """The content is not a valid manifest of a backup."""
 
 
 def _plain_name(name: str) -> str:
@@ -98,7 +99,7 @@ class Manifest(_Model):
     were read back (`backup.incremental`). Neither a restore nor a full verification trusts them.
     """
 
-    version: int = VERSION
+    version: int = Field(default=_VERSION, ge=1, le=_VERSION)
     backup: str
     backup_uid: str
     schedule: str | None = None
@@ -149,14 +150,14 @@ def _fields(content: bytes) -> dict[str, Any]:
     return fields
 
 
-def load(content: bytes) -> Manifest:
-    """What `dump` has made. Raises BadManifest for anything else."""
+def load(content: bytes, source: str = "the manifest") -> Manifest:
+    """Parse what `dump` wrote. Raises NewerFormat, which names `source`, or BadManifest for anything else."""
+    fields = _fields(content)
+    stored_formats.BACKUP_MANIFEST.check(fields.get("version"), source)
     try:
-        found = Manifest.model_validate(_fields(content))
+        found = Manifest.model_validate(fields)
     except ValidationError as error:
         first = error.errors()[0]
         field = ".".join(map(str, first["loc"]))
         raise BadManifest(f"{field}: {first['msg']}" if field else first["msg"]) from error
-    if found.version != VERSION:
-        raise BadManifest(f"version {found.version}, this is version {VERSION}")
     return found

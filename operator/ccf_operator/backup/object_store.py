@@ -229,7 +229,7 @@ class BackupStore:
             content = bytes(stored.bytes())
         self._advance()
         try:
-            found = load(content)
+            found = load(content, f"backup {name}")
         except BadManifest as error:
             raise BadManifest(f"the manifest of backup {name} does not read: {error}") from error
         if found.backup != name:

@@ -29,12 +29,14 @@ from ccf_operator.contract.layout import LEDGER, SNAPSHOTS, VERIFIED, generation
 from ccf_operator.contract.scan_report import ScanReport
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
 from ccf_operator.model.node_command import Command
+from ccf_operator.model.stored_formats import VOLUME_LAYOUT
 from ccf_operator.stage.checkpoint_file import write_verified
 from ccf_operator.stage.durable_files import create_file, make_directory, sync_directory
 from ccf_operator.stage.generations import MANIFEST, read_manifest
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.scan import scan_volume
 from ccf_operator.stage.surveying import Say, survey_on_volume
+from ccf_operator.stage.volume_check import check_layout
 
 UNFINISHED = "restoring"
 """Directory of a volume whose files do not count yet."""
@@ -48,8 +50,9 @@ def restore(volume: Path, order: RestoreOrder, store: BackupStore, say: Say) -> 
     """Put a backup on an empty volume, and read it there; what the claim of the volume may then say.
 
     The generation appears once all of it is there and whole. One that an earlier run has finished stays as it is.
-    Raises NotRestored, BadManifest, Corrupted, StoreFailed, OSError.
+    Raises NotRestored, BadManifest, NewerFormat, Corrupted, StoreFailed, OSError.
     """
+    check_layout(volume)
     target, unfinished = volume / generation(0), volume / UNFINISHED
     done = read_manifest(volume, 0)
     if done.get("restoredFrom") and order.backup in (None, done.get("backup")):
@@ -136,7 +139,7 @@ def _fetch_and_verify(store: BackupStore, manifest: Manifest, into: Path, say: S
 def _claim(order: RestoreOrder, manifest: Manifest) -> dict[str, object]:
     """The manifest of the generation, as that of a node that wrote it."""
     return {
-        "version": 1,
+        "version": VOLUME_LAYOUT.version,
         "network": {"name": manifest.network, "namespace": manifest.namespace, "uid": manifest.network_uid},
         "volume": order.volume,
         "node": manifest.node,

@@ -30,9 +30,9 @@ from ccf_operator.contract.backup_report import BackupReport
 from ccf_operator.model.identity import key_fingerprint
 from ccf_operator.stage.generations import recorded_lineage
 from ccf_operator.stage.history import ledger_directories
-from ccf_operator.stage.ownership import refuse_files_of_another
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.surveying import Say, survey_whole
+from ccf_operator.stage.volume_check import check_volume
 
 Fetch = Callable[[StoredFile, Path], None]
 """Writes a file of a backup to a new one. Raises Corrupted, FileNotFoundError, StoreFailed."""
@@ -60,7 +60,7 @@ def verify_stored(store: BackupStore, backup: str, scratch: Path, say: Say) -> B
 
 def verify_volume(volume: Path, generation: int, say: Say) -> BackupReport:
     """Read all of a generation's ledger on the copy of a volume, up to its last signature. Raises OSError."""
-    refuse_files_of_another(volume)
+    check_volume(volume)
     try:
         lineage = read_lineage(ledger_directories(volume, recorded_lineage(volume, generation)))
     except FileNotFoundError as error:

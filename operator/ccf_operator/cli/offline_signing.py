@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from cryptography.hazmat.primitives.asymmetric.utils import decode_dss_signature
-from pydantic import BaseModel, ValidationError
+from pydantic import BaseModel, PositiveInt, ValidationError
 
 from ccf_operator.ccf.governance.cose import ToSign, assemble, digest_of, is_signed_by, side_by_side, to_sign
 from ccf_operator.ccf.governance.messages import Message, MessageType, Request
@@ -16,10 +16,11 @@ from ccf_operator.cli.identity import Certificate, parse_certificate
 from ccf_operator.cli.signing import Then
 from ccf_operator.cli.user_files import decode_binary, name_of, read_bytes, read_text
 from ccf_operator.model import limits
+from ccf_operator.model.stored_formats import PREPARED_MESSAGE, NewerFormat
 
 
 class _Stored(BaseModel):
-    version: int
+    version: PositiveInt
     network: str
     node: str | None
     certificate: str
@@ -65,7 +66,7 @@ class UnsignedMessage:
 
         Only the owner can read them: a recovery share is a secret. Raises Failure if one of them exists."""
         stored = _Stored(
-            version=1,
+            version=PREPARED_MESSAGE.version,
             network=self.network,
             node=self.node,
             certificate=self.certificate.pem,
@@ -116,8 +117,11 @@ def load(file: Path) -> UnsignedMessage:
     text = read_text(file, "the prepared request", limits.SIGNING_FILE, "give the file that prepare has written")
     try:
         limits.check_json(text, name_of(file))
+        PREPARED_MESSAGE.check_json(text, name_of(file))
         stored = _Stored.model_validate_json(text)
         payload = base64.b64decode(stored.payload)
+    except NewerFormat as newer:
+        raise Failure(Exit.USAGE, str(newer), "run finish with the plugin that ran prepare, or a later one") from newer
     except (ValidationError, ValueError) as error:
         raise Failure(
             Exit.USAGE, f"{file} was not written by prepare", "give the file that prepare has written"

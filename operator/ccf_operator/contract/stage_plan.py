@@ -9,10 +9,10 @@ from typing import Any, TypeVar
 
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.model.node_command import Command
+from ccf_operator.model.stored_formats import STAGE_PLAN, VOLUME_LAYOUT, NewerFormat
 from ccf_operator.model.txid import TxID
 
 T = TypeVar("T")
-VERSION = 1
 
 
 class BadPlan(ValueError):
@@ -122,7 +122,7 @@ class StagePlan:
     def recorded(self) -> dict[str, Any]:
         """What the manifest of the generation keeps: it remains when the network's object is gone."""
         return {
-            "version": VERSION,
+            "version": VOLUME_LAYOUT.version,
             "network": {"name": self.network.name, "namespace": self.network.namespace, "uid": self.network.uid},
             "volume": self.volume,
             "node": self.node,
@@ -143,7 +143,7 @@ def dump_plan(plan: StagePlan) -> str:
     """The plan as JSON, which `parse_plan` reads."""
     history = {"history": plan.history.to_json()} if plan.history is not None else {}
     size = {"leastLedgerBytes": plan.least_ledger_bytes} if plan.least_ledger_bytes is not None else {}
-    return json.dumps({**plan.recorded, **history, **size}, indent=2) + "\n"
+    return json.dumps({**plan.recorded, "version": STAGE_PLAN.version, **history, **size}, indent=2) + "\n"
 
 
 def parse_plan(text: str) -> StagePlan:
@@ -154,8 +154,12 @@ def parse_plan(text: str) -> StagePlan:
         raise BadPlan(f"not JSON: {error}") from error
     if not isinstance(plan, dict):
         raise BadPlan("not a JSON object")
-    if plan.get("version") != VERSION:
-        raise BadPlan(f"version {plan.get('version')!r}, this is version {VERSION}")
+    try:
+        STAGE_PLAN.check(plan.get("version"), "the plan")
+    except NewerFormat as newer:
+        raise BadPlan(str(newer)) from newer
+    if plan.get("version") != STAGE_PLAN.version:
+        raise BadPlan(f"'version' should be {STAGE_PLAN.version}, is {plan.get('version')!r}")
     said = _need(plan, "command", str)
     if said not in list(Command):
         raise BadPlan(f"command {said!r} is none of {', '.join(Command)}")

@@ -31,6 +31,7 @@ class Outcome(StrEnum):
     FAILED = "Failed"
     NO_ROOM = "NoRoom"
     NO_SNAPSHOT = "NoSnapshot"
+    NEWER_FORMAT = "NewerFormat"
 
 
 class ExitCode(IntEnum):
@@ -49,6 +50,8 @@ class ExitCode(IntEnum):
     """Of a scrubber: the disk or its file system has failed."""
     NO_SNAPSHOT = 10
     """Of a joiner: it may start only from a snapshot, and has got none."""
+    NEWER_FORMAT = 11
+    """A later release wrote the volume. Nothing on it was changed."""
 
 
 @dataclass(frozen=True)
@@ -143,6 +146,8 @@ class Report:
     """How much more of the volume would have to be free, where that is too little and is known."""
     room: RoomReport | None = None
     """Of a generation that is staged."""
+    layout_version: int | None = None
+    """The layout version of the volume, if it is newer than this release supports."""
 
     @property
     def exit_code(self) -> ExitCode:
@@ -164,6 +169,8 @@ class Report:
             report["snapshot"] = self.snapshot
         if self.missing_bytes is not None:
             report["missingBytes"] = self.missing_bytes
+        if self.layout_version is not None:
+            report["layoutVersion"] = self.layout_version
         if self.room is not None:
             report["room"] = {"freeBytes": self.room.free_bytes, "ledgerBytes": self.room.ledger_bytes}
         return {**report, "survey": self.survey.to_json() if self.survey is not None else None}
@@ -188,6 +195,7 @@ def parse_report(text: str) -> Report | None:
             alive=_texts(found.get("alive")),
             snapshot=_number(found.get("snapshot")),
             missing_bytes=_number(found.get("missingBytes")),
+            layout_version=_number(found.get("layoutVersion")),
             room=RoomReport(_number(room.get("freeBytes")), int(room.get("ledgerBytes") or 0)) if room else None,
         )
     except UNREADABLE:

@@ -11,8 +11,7 @@ from pydantic import Field
 from ccf_operator.api.base import RecordedTxID, StatusModel
 from ccf_operator.api.service_status import Configuration, LedgerVersions
 from ccf_operator.model.identity import key_fingerprint
-
-VERSION = 1
+from ccf_operator.model.stored_formats import PVC_ANNOTATION
 
 GREATEST_NUMBER = 10**9
 """Of a generation, a node or a volume: what says more was not written by an operator, and would be no name any more."""
@@ -21,7 +20,7 @@ GREATEST_NUMBER = 10**9
 class VolumeAnnotation(StatusModel):
     """The value of the annotation `ccf.dev/recovery`, as JSON."""
 
-    version: int = Field(default=VERSION, description="Version of this format.")
+    version: int = Field(default=PVC_ANNOTATION.version, description="Version of this format.")
     network_uid: str | None = Field(default=None, description="UID of the CCFNetwork the ledger was written for.")
     lineage: list[int] = Field(
         default_factory=lambda: [0], description="The generations that together hold the ledger."
@@ -54,7 +53,10 @@ class VolumeAnnotation(StatusModel):
 
 
 def read_annotation(text: str | None) -> VolumeAnnotation | None:
-    """What an annotation says, with the service's key; None if this operator does not understand it."""
+    """What an annotation says, with the service's key; None if this operator does not understand it.
+
+    None does not permit overwriting it, because a later release may have written it: see `PVC_ANNOTATION`.
+    """
     if not text:
         return None
     try:
@@ -63,7 +65,9 @@ def read_annotation(text: str | None) -> VolumeAnnotation | None:
             annotation.service_key = key_fingerprint(annotation.service_certificate)
     except ValueError:  # of the JSON, of the model, or of the certificate
         return None
-    sound = annotation.version == VERSION and annotation.lineage == sorted({*annotation.lineage}) and annotation.lineage
+    if annotation.version != PVC_ANNOTATION.version:
+        return None
+    sound = annotation.lineage and annotation.lineage == sorted({*annotation.lineage})
     numbers = (
         *annotation.lineage,
         annotation.next_generation or 0,

@@ -30,6 +30,7 @@ from ccf_operator.contract.scrub_report import dump_report
 from ccf_operator.contract.stage_plan import BadPlan, StagePlan, parse_plan
 from ccf_operator.contract.stage_report import ExitCode, Outcome, Report, termination_message
 from ccf_operator.model import names
+from ccf_operator.model.stored_formats import NewerFormat
 from ccf_operator.model.txid import TxID
 from ccf_operator.stage.comparison import Changed, compare
 from ccf_operator.stage.joining import HistoryRequest, Receive
@@ -94,7 +95,7 @@ def _scan(arguments: Sequence[str]) -> int:
     try:
         with _progress_server(reading := Reading(), options.progress):
             found = scan_volume(options.volume, _say, reading)
-    except OSError as error:
+    except (NewerFormat, OSError) as error:
         return _fail(error, options.termination_log)
     _say("scanned", **found.to_json())
     options.termination_log.write_text(scan_report.dump_report(found))
@@ -131,6 +132,8 @@ def _scrub(arguments: Sequence[str]) -> int:
     )
     try:
         report = scrub(options.volume, options.writable, order, _say)
+    except NewerFormat as error:
+        return _fail(error, options.termination_log)
     except OSError as error:
         failed = _fail(error, options.termination_log)
         return ExitCode.DISK_ERROR if error.errno in _DISK_ERRORS else failed
@@ -185,7 +188,7 @@ def _send(arguments: Sequence[str]) -> int:
         if plan.history is None or not plan.history.token:
             raise BadPlan(f"{plan.node} is to be sent nothing")
         send(options.volume, options.generation, plan.history.token, (options.to, names.HISTORY_PORT), _say)
-    except (BadPlan, TransferFailed, OSError) as error:
+    except (BadPlan, NewerFormat, TransferFailed, OSError) as error:
         return _fail(error, options.termination_log)
     options.termination_log.write_text("")
     return ExitCode.STAGED
@@ -205,7 +208,7 @@ def _backfill(arguments: Sequence[str]) -> int:
         plan = parse_plan(options.plan.read_text())
         with _progress_server(reading := Reading(), options.progress):
             backfill(options.volume, options.writable, plan, _say, reading, _receiver(plan, options.progress, reading))
-    except (BadPlan, NotFilled, OSError) as error:
+    except (BadPlan, NewerFormat, NotFilled, OSError) as error:
         if isinstance(error, OSError) and (report := report_failure(error, None)).outcome is Outcome.NO_ROOM:
             _say("failed", **report.to_json())
             options.termination_log.write_text(termination_message(report))
@@ -217,6 +220,9 @@ def _backfill(arguments: Sequence[str]) -> int:
 
 def _fail(error: Exception, termination_log: Path) -> int:
     _say("failed", error=str(error) or type(error).__name__)
+    if isinstance(error, NewerFormat):
+        termination_log.write_text(str(error))
+        return ExitCode.NEWER_FORMAT
     termination_log.write_text(f"{type(error).__name__}: {error}")
     return ExitCode.FAILED
 

@@ -22,9 +22,9 @@ from ccf_operator.stage.background_survey import surveying_in_background
 from ccf_operator.stage.durable_files import copy_file, sync_directory
 from ccf_operator.stage.history import held_up_to
 from ccf_operator.stage.joining import EVIDENCE, HistoryRequest, Part, Receive, files_with_evidence
-from ccf_operator.stage.ownership import refuse_files_of_another
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.surveying import Say, survey_and_remember
+from ccf_operator.stage.volume_check import check_volume
 
 
 class NotFilled(Exception):
@@ -37,7 +37,7 @@ def backfill(volume: Path, writable: Path, plan: StagePlan, say: Say, reading: R
     The volume is read-only; its history and what was verified are found below `writable` by the same paths. A run that
     was interrupted anywhere is gone on with. Raises NotFilled, OSError.
     """
-    refuse_files_of_another(volume)
+    check_volume(volume)
     generation = volume / directory_name(plan.generation)
     history = writable / generation.name / HISTORY
     held, snapshots = read_lineage([history, generation / LEDGER]), complete_snapshots([generation / SNAPSHOTS])

@@ -1,6 +1,7 @@
 """What was verified of the ledger on a volume, kept there for whoever reads it next: `verified/ledger.json`.
 
 Nothing depends on it but time: a file that is missing, torn or wrong is as good as none. So it is not synced either.
+A file that a later release wrote is neither used nor changed.
 """
 
 from __future__ import annotations
@@ -12,6 +13,8 @@ from typing import TYPE_CHECKING
 
 from ccf_operator.contract.layout import VERIFIED
 from ccf_operator.model.limits import CHECKPOINT, read_file
+from ccf_operator.model.stored_formats import NewerFormat
+from ccf_operator.stage.json_log import say
 
 if TYPE_CHECKING:
     from ccf_operator.ccf.ledger.checkpoints import VerifiedLedger
@@ -21,17 +24,36 @@ NAME = "ledger.json"
 
 def read_verified(volume: Path) -> VerifiedLedger:
     """What the last survey of this volume's ledger has verified; nothing where that cannot be read."""
-    from ccf_operator.ccf.ledger.checkpoints import NOTHING, load
+    from ccf_operator.ccf.ledger.checkpoints import NOTHING
 
     try:
-        return load(read_file(volume / VERIFIED / NAME, CHECKPOINT))
+        return _load(volume / VERIFIED)
+    except NewerFormat as newer:
+        say("checkpoint-ignored", why=str(newer))
+        return NOTHING
     except (OSError, ValueError):
         return NOTHING
+
+
+def _load(directory: Path) -> VerifiedLedger:
+    from ccf_operator.ccf.ledger.checkpoints import load
+
+    return load(read_file(directory / NAME, CHECKPOINT))
+
+
+def _is_newer(directory: Path) -> bool:
+    try:
+        _load(directory)
+    except (OSError, ValueError) as error:
+        return isinstance(error, NewerFormat)
+    return False
 
 
 def forget_verified(volume: Path) -> None:
     """Have the next survey of this volume read all. A full disk does not hinder that, and one that does lets no node
     start either."""
+    if _is_newer(volume / VERIFIED):
+        return
     with suppress(OSError):
         (volume / VERIFIED / NAME).unlink()
 
@@ -40,6 +62,8 @@ def write_verified(directory: Path, ledger: VerifiedLedger) -> None:
     """Keep what was verified, in the directory `verified` of a volume. Raises OSError."""
     from ccf_operator.ccf.ledger.checkpoints import dump
 
+    if _is_newer(directory):
+        return
     directory.mkdir(mode=0o700, exist_ok=True)
     new = directory / f"{NAME}.{os.getpid()}"
     new.write_bytes(dump(ledger))

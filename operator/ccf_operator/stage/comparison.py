@@ -17,6 +17,7 @@ from ccf_operator.stage.checkpoint_file import forget_verified, read_verified, w
 from ccf_operator.stage.durable_files import create_file
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.surveying import KnownFile, is_unchanged
+from ccf_operator.stage.volume_check import check_layout
 
 UNCOMPARED = "uncompared.json"
 
@@ -38,6 +39,7 @@ def compare(
 
     Raises Changed, after which nothing on the volume passes for verified; OSError or ValueError without their list.
     """
+    check_layout(volume)
     began = clock()
     listed = json.loads((volume / layout.generation(generation) / UNCOMPARED).read_bytes())
     files = [KnownFile(volume / path, size, digest) for path, size, digest in listed]

@@ -15,9 +15,9 @@ from ccf_operator.contract.volume_annotation import VolumeAnnotation
 from ccf_operator.model.txid import TxID
 from ccf_operator.stage.generations import generation_numbers, read_manifest, recorded_lineage
 from ccf_operator.stage.history import ledger_directories
-from ccf_operator.stage.ownership import refuse_files_of_another
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.surveying import Say, survey_on_volume
+from ccf_operator.stage.volume_check import check_volume
 
 _NAMED, _LISTED = 4, 100
 """How many names and generations are told: a termination message is short."""
@@ -32,9 +32,10 @@ def scan_volume(volume: Path, say: Say = _in_silence, reading: Reading | None = 
 
     Of the generations whose ledger, with its ancestors', is whole enough to show that its service was open, that counts
     which was recovered most often and goes on the farthest: others are of recoveries that came to nothing, or of nodes
-    that had not caught up. `reading` is kept up to how far the ledgers have been read. Raises OSError.
+    that had not caught up. `reading` is kept up to how far the ledgers have been read. Raises NewerFormat,
+    OSError.
     """
-    refuse_files_of_another(volume)
+    check_volume(volume)
     reading = reading or Reading()
     numbers = generation_numbers(volume)
     problems: list[str] = []

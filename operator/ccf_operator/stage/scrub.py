@@ -25,10 +25,10 @@ from ccf_operator.stage.durable_files import create_file
 from ccf_operator.stage.fetch_snapshot import SnapshotFetcher
 from ccf_operator.stage.generations import generation_numbers, recorded_lineage
 from ccf_operator.stage.history import is_readable_and_proven, ledger_directories, snapshot_directories
-from ccf_operator.stage.ownership import refuse_files_of_another
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.room import has_free_inodes
 from ccf_operator.stage.surveying import Say, survey_on_volume, survey_whole
+from ccf_operator.stage.volume_check import check_volume
 
 REMOVED = "removed"
 """Empty file of a generation: it is made before anything of that is removed, so that every later scrubber tells."""
@@ -61,7 +61,7 @@ def scrub(volume: Path, writable: Path, order: ScrubOrder, say: Say) -> ScrubRep
 
     Damage is what is found twice: a disk may have had its moment, and the node renames files while they are listed.
     """
-    refuse_files_of_another(volume)
+    check_volume(volume)
 
     def read_whole(ledger: Lineage) -> Survey:
         return survey_whole(ledger, say, Reading())

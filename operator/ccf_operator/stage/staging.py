@@ -12,6 +12,7 @@ from ccf_operator.ccf.ledger.files import Lineage, read_lineage
 from ccf_operator.contract.layout import HISTORY
 from ccf_operator.contract.stage_plan import StagePlan
 from ccf_operator.contract.stage_report import Outcome, Report
+from ccf_operator.model.stored_formats import NewerFormat
 from ccf_operator.stage import generations
 from ccf_operator.stage.active_writers import StillWritten, record_files, refuse_what_lives
 from ccf_operator.stage.comparison import list_uncompared
@@ -20,7 +21,7 @@ from ccf_operator.stage.generations import Claimed, Missing, Outdated
 from ccf_operator.stage.history import find_starting_point, link_by_path, link_files, snapshot_directories, start_from
 from ccf_operator.stage.joining import NoSnapshot, Receive, lay_out_history, receive_snapshot
 from ccf_operator.stage.later_services import possible_openings
-from ccf_operator.stage.ownership import BelongsToAnother, refuse_files_of_another
+from ccf_operator.stage.ownership import BelongsToAnother
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.room import (
     measure_room,
@@ -30,6 +31,7 @@ from ccf_operator.stage.room import (
     require_writable,
 )
 from ccf_operator.stage.surveying import Say, report_survey, survey_comparing_for, survey_on_volume
+from ccf_operator.stage.volume_check import check_volume
 
 if TYPE_CHECKING:
     from ccf_operator.ccf.ledger.survey import Survey
@@ -51,7 +53,7 @@ def stage(
     """
     reading = reading or Reading()
     try:
-        refuse_files_of_another(volume)
+        check_volume(volume)
         generations.refuse_what_is_outdated(volume, plan)
         refuse_full_volume(volume, plan)
         directory = generations.claim(volume, plan)
@@ -74,6 +76,8 @@ def stage(
         return Report(Outcome.MISSING, plan.generation, error=str(missing))
     except NoSnapshot as reason:
         return Report(Outcome.NO_SNAPSHOT, plan.generation, error=str(reason))
+    except NewerFormat as newer:
+        return Report(Outcome.NEWER_FORMAT, plan.generation, error=str(newer), layout_version=newer.found)
     except BelongsToAnother as reason:
         return Report(Outcome.FAILED, plan.generation, error=str(reason))
     except OSError as error:

@@ -36,10 +36,10 @@ from ccf_operator.stage.joining import (
     remove_what_is_replaced,
 )
 from ccf_operator.stage.listening import listen
-from ccf_operator.stage.ownership import refuse_files_of_another
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.room import require_room
 from ccf_operator.stage.surveying import Say
+from ccf_operator.stage.volume_check import check_volume
 
 PATIENCE = 120.0
 """Seconds that a joiner waits for somebody who has what it lacks, without the time that anybody is connected."""
@@ -107,7 +107,7 @@ def _is_readable(snapshot: Path) -> bool:
 
 def send(volume: Path, generation: int, token: str, address: tuple[str, int], say: Say) -> None:
     """Send the joiner at this address what it lacks. Raises TransferFailed, OSError."""
-    refuse_files_of_another(volume)
+    check_volume(volume)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE  # the MAC tells who it is
     with (

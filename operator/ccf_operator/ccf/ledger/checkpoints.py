@@ -22,10 +22,11 @@ from xxhash import xxh3_128
 
 from ccf_operator.ccf.ledger.files import LedgerFile
 from ccf_operator.ccf.ledger.public_tables import Configuration, PublicState, ServiceRow, SnapshotEvidence
+from ccf_operator.model import stored_formats
 from ccf_operator.model.limits import load_json
 from ccf_operator.model.txid import TxID
 
-VERSION = 4
+VERSION = stored_formats.CHECKPOINT.version
 
 SAMPLES, SAMPLE = 4, 32 << 10
 """How many samples of a file count, and their size in bytes. They are spread evenly from its head to its end, where the
@@ -198,12 +199,13 @@ def dump(ledger: VerifiedLedger) -> bytes:
 
 
 def load(content: bytes) -> VerifiedLedger:
-    """What `dump` has made. Raises ValueError for anything else."""
+    """Parse what `dump` wrote. Raises NewerFormat, or another ValueError for anything else."""
     digest, _, body = content.partition(b"\n")
     if digest != hashlib.sha256(body).hexdigest().encode():
         raise ValueError("the digest does not fit")
     try:
         found = load_json(body, "the checkpoint")
+        stored_formats.CHECKPOINT.check(found["version"], "the checkpoint")
         if found["version"] != VERSION:
             raise ValueError(f"version {found['version']!r}, this is version {VERSION}")
         return VerifiedLedger(

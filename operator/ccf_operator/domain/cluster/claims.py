@@ -12,6 +12,7 @@ from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.contract.scan_report import ManifestSummary, parse_report
 from ccf_operator.domain.changes import Mutable
 from ccf_operator.domain.cluster.deletions import volume_on_record
+from ccf_operator.domain.cluster.newer_formats import newer_format
 from ccf_operator.domain.cluster.pod_release import outlives_its_claim
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import Effect, RecreateClaim, ScanVolume
@@ -93,6 +94,8 @@ def why_not_accepted(context: ReadOnlyContext, volume: VolumeRecord, claim: Clai
     ended = pod.scanner.terminated if pod is not None and pod.owner_uid == context.uid else None
     if ended is None:
         return "the claim that was put back is being read"
+    if newer := newer_format(context, claim):
+        return newer
     report = parse_report(ended.message)
     shown = report.manifests if report is not None else ManifestSummary()
     ours = {context.uid, *(context.status.adopted.network_uids if context.status.adopted is not None else ())}

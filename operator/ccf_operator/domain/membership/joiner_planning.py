@@ -14,6 +14,7 @@ from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.backoff import wait_after
 from ccf_operator.domain.changes import PlannedNode
 from ccf_operator.domain.cluster.expansion import is_of_another_class
+from ccf_operator.domain.cluster.newer_formats import newer_format
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.backfill import may_backfill
 from ccf_operator.domain.membership.ledger_history import history_for_joiner, is_copying_long_ledger
@@ -92,7 +93,7 @@ def unused_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
         claim = context.claim(volume.name)
         if claim is None or claim.deleting or claim.phase != "Bound":
             continue
-        if volume.name in unreachable or volume.name in held:
+        if volume.name in unreachable or volume.name in held or newer_format(context, claim):
             continue
         if volume.machine is not None and (
             volume.machine in taken or not is_machine_available(context, volume.machine)
@@ -174,6 +175,7 @@ def _blank(context: ReadOnlyContext) -> VolumeRecord | None:
             volume
             for volume in context.status.volumes
             if volume.name not in held and volume.storage == wanted and is_claim_unbound(context, volume.name)
+            if (claim := context.claim(volume.name)) is None or not newer_format(context, claim)
         ),
         None,
     )

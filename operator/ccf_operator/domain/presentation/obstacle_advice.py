@@ -294,6 +294,13 @@ ADVICE: tuple[Advice, ...] = (
         "set spec.pods.runAsUser to the user that status.runAsUser names: kubectl -n {namespace} edit {kind} {name}",
     ),
     Advice(
+        _STORAGE,
+        ObstacleReason.NEWER_FORMAT,
+        "A later release of the operator wrote the volume, or the annotation of its PVC. The operator does not "
+        "overwrite it or give the volume to a joiner, and a recovery requires approval.",
+        "upgrade the operator to the release that wrote {name}, or to a later one",
+    ),
+    Advice(
         _CCF,
         ObstacleReason.ABORTED,
         "A CCF node gave up by itself; the message has its last words.",

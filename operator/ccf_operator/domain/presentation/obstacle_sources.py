@@ -10,6 +10,7 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource, UnexpectedAnswer
 from ccf_operator.ccf.failure_log import suggests_full_disk
 from ccf_operator.contract.layout import STAGE
+from ccf_operator.domain.cluster.newer_formats import newer_formats
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import unused_volumes
 from ccf_operator.domain.membership.known_to_primary import describe_unregistered, unregistered_joiners
@@ -311,6 +312,13 @@ def _other_user(context: ReadOnlyContext) -> Iterator[Obstacle]:
         yield _obstacle(context, ObstacleSource.STORAGE, f"CCFNetwork {context.name}", ObstacleReason.OTHER_USER, words)
 
 
+def _newer_formats(context: ReadOnlyContext) -> Iterator[Obstacle]:
+    """Yield an obstacle for each PVC whose annotation or volume a later release wrote."""
+    for name, message in newer_formats(context).items():
+        about = f"PersistentVolumeClaim {name}"
+        yield _obstacle(context, ObstacleSource.STORAGE, about, ObstacleReason.NEWER_FORMAT, message)
+
+
 def _wanted_pods(context: ReadOnlyContext) -> Iterator[PodView]:
     """Pods of ours that should come to run: of nodes, and those that read volumes, where somebody waits for that."""
     given_up = {record.name for record in context.status.nodes if record.stop is not None or record.ended is not None}
@@ -336,4 +344,5 @@ _SOURCES = (
     _full_backfills,
     _nodes_without_room,
     _other_user,
+    _newer_formats,
 )

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from ccf_operator.api.decision import Action
-from ccf_operator.api.obstacle_status import Obstacle
+from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.restore_status import OrphanedVolumes
@@ -15,7 +15,7 @@ from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES
 from ccf_operator.domain.observation import scanner_name
 from ccf_operator.domain.presentation.commands import decision_command
 from ccf_operator.domain.presentation.next_step import NextStep, for_decision, for_person
-from ccf_operator.domain.presentation.obstacles import obstacles_of
+from ccf_operator.domain.presentation.obstacles import advise_on_obstacles, obstacles_of
 from ccf_operator.domain.presentation.summary import PhaseSummary
 from ccf_operator.domain.restore.orphaned_volumes import service_without_volumes
 from ccf_operator.domain.restore.rebuild_status import runs_without_status
@@ -123,6 +123,9 @@ def _about_orphaned_volumes(context: ReadOnlyContext, found: OrphanedVolumes) ->
     """What to do about orphaned volumes: a decision has to wait until they have been read."""
     if running := pods_possibly_running(context):
         return _end_what_runs(context, running)
+    about_volumes = obstacles_of(context.status.obstacles, {volume.name for volume in found.volumes})
+    if newer := [one for one in about_volumes if one.reason == ObstacleReason.NEWER_FORMAT]:
+        return advise_on_obstacles(newer, context.namespace)
     if found.token is None:
         if _keeps_from_reading(context, found):
             return None  # the advice about that is the next step

@@ -9,6 +9,7 @@ from ccf_operator.api.attempt_status import (
     Attempt,
     AttemptPhase,
     Candidate,
+    CandidateResult,
     CandidateStage,
     Opening,
     PriorNetwork,
@@ -16,6 +17,7 @@ from ccf_operator.api.attempt_status import (
 )
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.spec import RecoveryMode
+from ccf_operator.domain.cluster.newer_formats import newer_formats
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.recovery.data_loss import assess_data_loss, assess_ledgers, committed_beside, shows_opening
 from ccf_operator.domain.recovery.fencing import is_next_node_awaited
@@ -54,7 +56,8 @@ def is_awaiting_results(context: ReadOnlyContext) -> bool:
     waiting, surpassed = [c for c in attempt.candidates if c.result is None], surpassed_candidates(attempt)
     if not waiting or any(c not in surpassed for c in waiting):
         return bool(waiting)
-    simple = attempt.base_attempt is None and context.spec.recovery.mode is RecoveryMode.AUTOMATIC
+    automatic = context.spec.recovery.mode is RecoveryMode.AUTOMATIC and not _newer_volumes(context)
+    simple = attempt.base_attempt is None and automatic
     return not simple or assess_data_loss(context).loss_possible
 
 
@@ -88,9 +91,19 @@ def choose(context: ReadOnlyContext, assessment: LossAssessment) -> Choice:
         return _resolve_unopened_network(context, assessment, approval)
     if best is None:
         return AttemptState(AttemptPhase.AWAITING_APPROVAL, Reason.NOTHING_RECOVERED, "; ".join(attempt.possible_loss))
-    if approval is None and (assessment.loss_possible or context.spec.recovery.mode is RecoveryMode.MANUAL):
+    manual = context.spec.recovery.mode is RecoveryMode.MANUAL
+    if approval is None and (assessment.loss_possible or manual or _newer_volumes(context)):
         return _ask(context, best, assessment)
     return _select(context, best)
+
+
+def _newer_volumes(context: ReadOnlyContext) -> list[str]:
+    """Describe each volume of a later release that no administrator has excluded.
+
+    The operator cannot tell whether such a volume holds a later service, whatever the other ledgers prove.
+    """
+    excluded = {one.volume for one in context.attempt.candidates if one.result is CandidateResult.EXCLUDED}
+    return [f"{name}: {message}" for name, message in newer_formats(context).items() if name not in excluded]
 
 
 def _is_approved(context: ReadOnlyContext, assessment: LossAssessment) -> bool:
@@ -113,7 +126,7 @@ def _ask(context: ReadOnlyContext, best: Candidate, assessment: LossAssessment) 
     """Show a person what would be recovered, and exactly what may be missing from it."""
     attempt = context.attempt
     both = attempt.base_attempt is not None and committed_beside(context.status)
-    said = [f"ready to recover {best.tx_id} from {best.volume}", *attempt.possible_loss]
+    said = [f"ready to recover {best.tx_id} from {best.volume}", *attempt.possible_loss, *_newer_volumes(context)]
     if assessment.loss_possible and not both:
         said += _if_disks_are_trusted(attempt)
     if attempt.approval is not None:

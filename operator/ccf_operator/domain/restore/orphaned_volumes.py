@@ -16,6 +16,7 @@ from ccf_operator.api.status import Counters
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
 from ccf_operator.domain.cluster.claims import claim_scanners
+from ccf_operator.domain.cluster.newer_formats import newer_format
 from ccf_operator.domain.cluster.pod_release import claim_held_by
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import Effect, ReleasePod
@@ -149,6 +150,9 @@ def adopt_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ado
     """Take the orphaned volumes for this network's own: the service they show is lost, and is to be recovered."""
     _check(context, decision)
     claims = orphaned_claims(context)
+    for claim in claims:
+        if newer := newer_format(context, claim):
+            raise RefusedDecision(f"{claim.name} may hold the newest ledger: {newer}")
     annotated = _annotations_of(claims)
     key = _service_meant(annotated, decision)
     of_service = {name: known for name, known in annotated.items() if known.service_key == key}

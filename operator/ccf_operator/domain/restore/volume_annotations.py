@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from ccf_operator.api.node_status import EndEvidence, NodeRecord
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.contract.volume_annotation import VolumeAnnotation, write_annotation
+from ccf_operator.domain.cluster.newer_formats import newer_annotation
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import AnnotateClaim
 from ccf_operator.domain.observation import annotation_on
@@ -93,7 +94,9 @@ def _without_mark(annotation: VolumeAnnotation) -> str:
 
 def _write(context: ReadOnlyContext, volume: VolumeRecord, annotation: VolumeAnnotation) -> Iterator[AnnotateClaim]:
     claim, known = context.claim(volume.name), _known(context, volume)
-    if claim is not None and not (known is not None and is_older(context, annotation, known)):
+    if claim is None or newer_annotation(claim):
+        return
+    if known is None or not is_older(context, annotation, known):
         yield AnnotateClaim(volume=volume.name, uid=claim.uid, annotation=write_annotation(annotation))
 
 

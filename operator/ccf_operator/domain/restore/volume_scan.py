@@ -12,7 +12,9 @@ from datetime import datetime, timedelta
 from ccf_operator.api.node_status import StageProgress
 from ccf_operator.api.restore_status import OrphanedVolume
 from ccf_operator.contract.scan_report import ScanReport, parse_report
+from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.contract.volume_annotation import VolumeAnnotation, write_annotation
+from ccf_operator.domain.cluster.newer_formats import newer_annotation, newer_format
 from ccf_operator.domain.cluster.pod_release import claim_held_by
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import AnnotateClaim, DeletePod, Effect, ScanVolume
@@ -50,7 +52,7 @@ def scan_changes(context: ReadOnlyContext, claims: list[ClaimView], others: Set[
     wanted = set(others)
     for claim in claims:
         known = annotation_on(claim)
-        if is_scanned(claim) or claim.deleting or pods_possibly_running(context):
+        if is_scanned(claim) or claim.deleting or newer_annotation(claim) or pods_possibly_running(context):
             continue
         pod = _scanner(context, claim)
         wanted.add(scanner_name(context.observation, claim.uid))
@@ -74,9 +76,11 @@ def _makes_way(context: ReadOnlyContext, scanner: PodView) -> bool:
         return False
     recovery = context.spec.recovery
     ended = scanner.scanner.terminated
+    now = scanner_digest(context.spec, context.observation.stage_image)
+    corrected = bool(context.observation.stage_image) and scanner.spec_digest not in (None, now)
+    if ended is not None and ended.exit_code == ExitCode.NEWER_FORMAT:
+        return corrected  # only another release can read the volume, and until then this pod is the evidence
     if ended is None:
-        now = scanner_digest(context.spec, context.observation.stage_image)
-        corrected = bool(context.observation.stage_image) and scanner.spec_digest not in (None, now)
         waits = scanner.unschedulable is not None
         return corrected or (not waits and context.now - scanner.created_at > recovery.start_deadline)
     late = context.now - (ended.finished_at or scanner.created_at) > recovery.start_deadline
@@ -140,6 +144,8 @@ def scan_failure(
     """
     if claim.deleting:
         return "its claim is being deleted"
+    if newer := newer_format(context, claim):
+        return newer
     pod, recovery, now = _scanner(context, claim), context.spec.recovery, context.now
     if context.refusal(ScanVolume, AnnotateClaim, of=claim.name) is not None:
         return None  # nothing is late that could not be done

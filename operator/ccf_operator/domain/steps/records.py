@@ -18,6 +18,7 @@ from ccf_operator.domain.cluster.claims import (
     why_not_accepted,
 )
 from ccf_operator.domain.cluster.expansion import grown_volumes
+from ccf_operator.domain.cluster.newer_formats import updated_newer_layout
 from ccf_operator.domain.context import Context, ReadOnlyContext, WorkingCopy
 from ccf_operator.domain.membership.backfill import backfill_events, updated_backfill
 from ccf_operator.domain.nodes.image_probe import image_events, probed_images, updated_images
@@ -88,6 +89,7 @@ def update_records(context: Context) -> None:
         if claim is not None and volume.uid is None:
             volume.uid = claim.uid
         volume.room = updated_room(context, volume)
+        volume.newer_layout = updated_newer_layout(context, volume)
     for record in status.nodes:
         update_pod(context, record)
         used = status.volume(record.volume)

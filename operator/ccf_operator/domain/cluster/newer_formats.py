@@ -1,0 +1,75 @@
+"""Finds the PVCs whose annotation or volume a later release of the operator wrote.
+
+The operator reads annotations itself. It learns the layout of a volume from a pod that refused it: the `stage`
+container of a node, or the scanner of a PVC that is not in the status.
+"""
+
+from __future__ import annotations
+
+from functools import lru_cache
+
+from ccf_operator.api.volume_status import VolumeRecord
+from ccf_operator.contract.stage_report import ExitCode, parse_report
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.observation import ClaimView, scanner_name
+from ccf_operator.model.labels import VOLUME_ANNOTATION
+from ccf_operator.model.stored_formats import PVC_ANNOTATION, VOLUME_LAYOUT, NewerFormat
+
+
+def newer_formats(context: ReadOnlyContext) -> dict[str, str]:
+    """Return the message for each newer PVC by its name, except for PVCs that an administrator chose to ignore."""
+    return {
+        name: message
+        for name, claim in sorted(context.observation.claims.items())
+        if claim.uid not in context.status.ignored and (message := newer_format(context, claim))
+    }
+
+
+def newer_format(context: ReadOnlyContext, claim: ClaimView) -> str | None:
+    """Return a message that names both versions if the PVC's annotation or its volume has a newer format."""
+    return newer_annotation(claim) or _recorded_layout(context, claim) or _scanned_layout(context, claim)
+
+
+def newer_annotation(claim: ClaimView) -> str | None:
+    """Return a message that names both versions if the PVC's annotation has a newer format."""
+    return _check_annotation(claim.annotations.get(VOLUME_ANNOTATION, ""))
+
+
+@lru_cache(maxsize=64)  # each reconcile checks each PVC several times
+def _check_annotation(text: str) -> str | None:
+    try:
+        PVC_ANNOTATION.check_json(text, f"the annotation {VOLUME_ANNOTATION}")
+    except NewerFormat as newer:
+        return str(newer)
+    return None
+
+
+def _recorded_layout(context: ReadOnlyContext, claim: ClaimView) -> str | None:
+    volume = context.status.volume(claim.name)
+    try:
+        VOLUME_LAYOUT.check(volume.newer_layout if volume is not None else None, "the volume")
+    except NewerFormat as newer:
+        return str(newer)
+    return None
+
+
+def _scanned_layout(context: ReadOnlyContext, claim: ClaimView) -> str | None:
+    pod = context.observation.pods.get(scanner_name(context.observation, claim.uid))
+    ended = pod.scanner.terminated if pod is not None and pod.owner_uid == context.uid else None
+    if ended is None or ended.exit_code != ExitCode.NEWER_FORMAT:
+        return None
+    return ended.message or "the volume has a newer layout than this release supports"
+
+
+def updated_newer_layout(context: ReadOnlyContext, volume: VolumeRecord) -> int | None:
+    """Return the layout version that the volume's latest node refused. A node that stages the volume clears it."""
+    for record in context.nodes_on_volume(volume.name):
+        pod = context.pod(record)
+        ended = pod.stage.terminated if pod is not None else None
+        if ended is None or record.generation + 1 < volume.next_generation:
+            continue
+        if ended.exit_code == ExitCode.STAGED:
+            return None
+        if (report := parse_report(ended.message)) is not None and report.layout_version is not None:
+            return report.layout_version
+    return volume.newer_layout

@@ -1,0 +1,58 @@
+"""The versions of the formats that this project stores, and the check that every reader of them uses.
+
+A rollback, or a member's older plugin, can meet data that a later release wrote. Such data may look valid and mean
+something else, so a reader checks the version before it interprets or changes anything.
+"""
+
+from __future__ import annotations
+
+import json
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True)
+class StoredFormat:
+    """A format, the version of it that this release writes, and the program to upgrade to read a newer one."""
+
+    name: str
+    version: int
+    program: str = "the operator"
+
+    def check(self, version: object, source: str) -> None:
+        """Raise NewerFormat if `version`, which was read from `source`, is newer than this release supports.
+
+        Any other value passes, including none at all. The reader of the format decides whether it is valid.
+        """
+        if isinstance(version, str) and version.isascii() and version.isdecimal() and len(version) < 10:
+            version = int(version)
+        if isinstance(version, int) and version > self.version:
+            raise NewerFormat(self, version, source)
+
+    def check_json(self, content: str | bytes, source: str) -> None:
+        """Check the top-level `version` of a JSON document. Content that is not a JSON object passes."""
+        try:
+            document = json.loads(content)
+        except (ValueError, RecursionError):
+            return
+        if isinstance(document, dict):
+            self.check(document.get("version"), source)
+
+
+class NewerFormat(ValueError):
+    """A later release wrote this data. It is neither damaged nor empty, and it must not be changed."""
+
+    def __init__(self, supported: StoredFormat, found: int, source: str) -> None:
+        super().__init__(
+            f"{source} uses {supported.name} version {found}, but this release supports version {supported.version}. "
+            f"Upgrade {supported.program} to read it"
+        )
+        self.found = found
+
+
+VOLUME_LAYOUT = StoredFormat("volume layout", 1)
+"""The directories and files of a volume. The manifest of each generation records the version."""
+PVC_ANNOTATION = StoredFormat("recovery annotation", 1)
+STAGE_PLAN = StoredFormat("stage plan", 1)
+CHECKPOINT = StoredFormat("checkpoint", 4)
+BACKUP_MANIFEST = StoredFormat("backup manifest", 1)
+PREPARED_MESSAGE = StoredFormat("prepared message", 1, "the kubectl ccf plugin")

@@ -1,0 +1,26 @@
+"""The checks that every program runs before it reads or changes a volume."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from ccf_operator.contract.layout import generation
+from ccf_operator.model.stored_formats import VOLUME_LAYOUT
+from ccf_operator.stage.generations import generation_numbers, read_manifest
+from ccf_operator.stage.ownership import refuse_files_of_another
+
+
+def check_volume(volume: Path) -> None:
+    """Check that this process can read the volume. Raises BelongsToAnother, NewerFormat, OSError."""
+    refuse_files_of_another(volume)
+    check_layout(volume)
+
+
+def check_layout(volume: Path) -> None:
+    """Raise NewerFormat if any generation has a newer layout. Raises OSError.
+
+    One such generation is enough, because it may depend on the files of the others. A manifest without a version, such
+    as one that an administrator wrote, has version 1.
+    """
+    for number in generation_numbers(volume):
+        VOLUME_LAYOUT.check(read_manifest(volume, number).get("version"), generation(number))

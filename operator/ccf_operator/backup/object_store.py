@@ -23,6 +23,7 @@ import obstore
 from obstore.exceptions import AlreadyExistsError, BaseError, PermissionDeniedError, UnauthenticatedError
 from obstore.store import LocalStore, S3Store
 
+from ccf_operator.backup import bucket_settings
 from ccf_operator.backup.manifest import BadManifest, Manifest, dump, load
 from ccf_operator.contract.backup_order import AUTHORITIES, Location
 from ccf_operator.contract.backup_report import Failure
@@ -270,6 +271,9 @@ class _failures:
     def __exit__(self, _kind: object, error: BaseException | None, _trace: object) -> None:
         if isinstance(error, BaseError):
             raise StoreFailed(_failure(error), f"{self._what}: {_in_short(error)}") from None
+        if type(error).__name__ == "PanicException":  # not an Exception, and its text can quote a credential
+            problem = "the S3 client could not build the request. Check the credentials and the bucket's settings"
+            raise StoreFailed(Failure.STORE_UNREACHABLE, f"{self._what}: {problem}") from None
 
 
 _FULL = re.compile(
@@ -325,7 +329,7 @@ def open_store(
     """The store at a location. `mounted` is the directory of a Secret with the credentials of a bucket, or, where the
     location is in none, of the volume that it is on. A request is given up, and said to have failed, within `patience`.
 
-    Raises OSError where the credentials cannot be read.
+    Raises OSError where the credentials cannot be read, and BadInput for a credential or setting that is unusable.
     """
     rate_limit = RateLimit(bytes_per_second)
     if location.bucket is None:
@@ -333,20 +337,22 @@ def open_store(
         if mounted.exists() and not directory.exists() and os.statvfs(mounted).f_flag & os.ST_RDONLY:
             raise FileNotFoundError(f"the volume has no backups below {location.prefix}")
         return BackupStore(LocalStore(directory, mkdir=True), rate_limit, advance)
-    options: dict[str, Any] = {"bucket": location.bucket, "region": location.region or "us-east-1"}
+    region = bucket_settings.checked_region(location.region, location.endpoint)
+    options: dict[str, Any] = {"bucket": location.bucket, "region": region}
     if location.endpoint is not None:
-        options |= {"endpoint": location.endpoint, "virtual_hosted_style_request": False}
-    if (mounted / _KEY).exists():
+        endpoint = bucket_settings.checked_endpoint(location.endpoint)
+        options |= {"endpoint": endpoint, "virtual_hosted_style_request": False}
+    if (mounted / bucket_settings.KEY_ID).exists():
         _credentials(mounted)  # one that is missing is told of by its name
         options["credential_provider"] = lambda: _credentials(mounted)
     elif not any(os.environ.get(name) for name in _IDENTITIES):
-        raise ValueError(f"there is no {_KEY}, nor has the cloud given this pod an identity")
+        raise ValueError(f"there is no {bucket_settings.KEY_ID}, nor has the cloud given this pod an identity")
     is_plain = (location.endpoint or "").startswith("http://")
     options["unsigned_payload"] = not is_plain  # TLS protects it, and a signature would hash all once more
     if location.server_side_encryption is not None:
         options["server_side_encryption"] = location.server_side_encryption
     if location.sse_kms_key_id is not None:
-        options["sse_kms_key_id"] = location.sse_kms_key_id
+        options["sse_kms_key_id"] = bucket_settings.checked_kms_key_id(location.sse_kms_key_id)
     client: Any = {
         "allow_http": is_plain,
         "timeout": patience,
@@ -354,7 +360,7 @@ def open_store(
         "read_timeout": patience / 2,
     }
     if (mounted / AUTHORITIES).exists():
-        client["root_certificate"] = (mounted / AUTHORITIES).read_text()
+        client["root_certificate"] = bucket_settings.read_authorities(mounted / AUTHORITIES)
     lock: dict[str, str] = {}
     if location.object_lock_mode is not None:
         options["checksum_algorithm"] = "SHA256"  # S3 wants one of what it locks
@@ -371,7 +377,6 @@ def open_store(
     return BackupStore(store, rate_limit, advance, writer)
 
 
-_KEY = "AWS_ACCESS_KEY_ID"
 _IDENTITIES = (
     "AWS_WEB_IDENTITY_TOKEN_FILE",
     "AWS_CONTAINER_CREDENTIALS_FULL_URI",
@@ -381,10 +386,4 @@ _IDENTITIES = (
 
 
 def _credentials(directory: Path) -> Any:
-    token = directory / "AWS_SESSION_TOKEN"
-    return {
-        "access_key_id": (directory / _KEY).read_text().strip(),
-        "secret_access_key": (directory / "AWS_SECRET_ACCESS_KEY").read_text().strip(),
-        "token": token.read_text().strip() if token.exists() else None,
-        "expires_at": datetime.now(UTC) + CREDENTIALS_GOOD_FOR,
-    }
+    return {**bucket_settings.read_credentials(directory), "expires_at": datetime.now(UTC) + CREDENTIALS_GOOD_FOR}

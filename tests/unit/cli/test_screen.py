@@ -17,13 +17,7 @@ from ccf_operator.cli.terminal import plain
 from ccf_operator.model.txid import TxID
 from unit.cli import phases
 from unit.cli.phases import WORLDS, ObservedNetwork, observe
-
-
-def shown(observed: ObservedNetwork, width: int = 80, *flags: str) -> str:
-    out = plain(width)
-    with out.capture() as captured:
-        out.print(screen(observed.network, observed.node_answers, observed.now, flags), crop=False)
-    return "".join(f"{line.rstrip()}\n" for line in captured.get().splitlines())
+from unit.cli.screens import shown
 
 
 @pytest.mark.parametrize("width", [80, 160])

@@ -6,7 +6,7 @@ from ccf_operator.api.attempt_status import CandidateStage
 from ccf_operator.cli.attempt_view import how_far
 from ccf_operator.cli.commands.status import Observation, document
 from unit.cli import phases
-from unit.cli.test_screen import shown
+from unit.cli.screens import shown
 from unit.domain.given import at, candidate
 
 

@@ -11,7 +11,7 @@ from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.domain.effects import ScrubSpareVolume
 from unit.domain.given import START, configuration, end, record, volume
 from unit.domain.nodes.scrubbed_network import NODES, changes, check, network
-from unit.domain.nodes.test_spare_volumes import GONE, reader
+from unit.domain.nodes.spare_scrubber import GONE, reader
 
 NO_PRIMARY = QuorumStatus(unseen_since=START)
 

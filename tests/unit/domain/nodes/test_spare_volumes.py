@@ -5,25 +5,22 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from nodes.spare_scrubber import GONE, reader
 
 from ccf_operator.api.service_status import QuorumStatus
 from ccf_operator.api.status import Condition, NetworkStatus, Phase
 from ccf_operator.api.volume_status import ScrubFailure, StagedRoom
 from ccf_operator.contract.scrub_report import dump_report
 from ccf_operator.domain.context import Context
-from ccf_operator.domain.effects import DeletePod, ScrubSpareVolume, ScrubVolume
+from ccf_operator.domain.effects import ScrubSpareVolume, ScrubVolume
 from ccf_operator.domain.membership.ledger_history import least_snapshot_of_candidates
 from ccf_operator.domain.nodes.scrubbing import damaged_spare_volumes, scrub_changes
-from ccf_operator.domain.observation import ContainerView, PodView, Terminated
+from ccf_operator.domain.observation import ContainerView, Terminated
 from ccf_operator.domain.presentation.conditions import updated_conditions
 from ccf_operator.domain.steps.service import update_ledger_checks
-from ccf_operator.model import labels, names
 from ccf_operator.model.txid import TxID
 from unit.domain.given import at, attempt, configuration, pod, record, volume
 from unit.domain.nodes.scrubbed_network import HOUR, NODES, changes, check, context_with, network, report
-
-POD = names.spare_scrubber("v-s", 0)
-GONE = DeletePod(POD, f"uid-{POD}", grace_seconds=0)
 
 
 def with_spare(spare: dict[str, Any] | None = None, **fields: Any) -> NetworkStatus:
@@ -32,12 +29,6 @@ def with_spare(spare: dict[str, Any] | None = None, **fields: Any) -> NetworkSta
     of = network(*recent, configuration=configuration("a", "b"), **fields)
     of.volumes.append(volume("v-s", **{"check": check(), **(spare or {})}))
     return of
-
-
-def reader(**fields: Any) -> PodView:
-    known = {"labels": {labels.ROLE: labels.Role.SCRUBBER.value}, "claim": "v-s", "created_at": at(HOUR)}
-    running = {"scanner": ContainerView(running=True), "ccf": ContainerView(), "stage": ContainerView()}
-    return pod(POD, **{**known, **running, **fields})
 
 
 def intact(ctx: Context) -> Condition:

@@ -111,15 +111,17 @@ def schema_with_deprecated_fields(status_schema: Json) -> Json:
     return schema
 
 
-def _update(value: Any, path: Path, change: Callable[[Json], Json]) -> Any:
+def _update(record: Json, path: Path, change: Callable[[Json], Json]) -> Json:
     """Apply `change` to each object at `path`. A value of the wrong type is left for the models to refuse."""
-    if isinstance(value, list):
-        return [_update(item, path, change) for item in value]
-    if not isinstance(value, dict):
-        return value
     if not path:
-        return change(value)
-    return {**value, path[0]: _update(value[path[0]], path[1:], change)} if path[0] in value else value
+        return change(record)
+    name, rest = path[0], path[1:]
+    value = record.get(name)
+    if isinstance(value, dict):
+        return record | {name: _update(value, rest, change)}
+    if isinstance(value, list):
+        return record | {name: [_update(item, rest, change) if isinstance(item, dict) else item for item in value]}
+    return record
 
 
 def _without(record: Json, *names: str) -> Json:

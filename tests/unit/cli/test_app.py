@@ -151,14 +151,12 @@ def test_without_kubectl_it_says_so(
     assert capsys.readouterr().err == wording
 
 
-def test_a_status_of_a_newer_operator_is_not_guessed_at(
-    kubectl: Stub, capsys: pytest.CaptureFixture[str], wording
-) -> None:
+def test_a_status_of_a_newer_operator_is_shown_as_it_is(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> None:
     raw = phases.network_object(phases.running())
     raw["status"]["phase"] = "Teleporting"
     kubectl.put("ccfnetworks", raw)
-    assert run(["status", "bank"]) == Exit.CLUSTER
-    assert capsys.readouterr().err.splitlines()[-1] == wording  # the lines before quote pydantic
+    assert run(["status", "bank"]) == Exit.DONE
+    assert "Teleporting" in capsys.readouterr().out
 
 
 def test_members_are_not_asked_to_sign_before_there_is_anything_to_sign_for(

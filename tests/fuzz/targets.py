@@ -35,6 +35,7 @@ from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.ccf.node_client import read_answer
 from ccf_operator.ccf.response_parsing import Unreadable
 from ccf_operator.model.limits import NODE_ANSWER
+from ccf_operator.model.stored_formats import NewerFormat
 from ccf_operator.stage.node_files import BRIEF, NodeFiles, NotToBeHad
 from simulator.merkle import SignMode
 from unit.backup.copies import chunk, copy, order, store_in, written_on
@@ -209,7 +210,7 @@ def read_manifest(data: bytes, _scratch: Path) -> bool:
         checkpoints.load(sha256(data).hexdigest().encode() + b"\n" + data)
     try:
         found = manifest.load(data)
-    except manifest.BadManifest:
+    except (manifest.BadManifest, NewerFormat):
         return False
     assert manifest.load(manifest.dump(found)) == found
     return True

@@ -215,11 +215,11 @@ class TestJoining:
             assert not await forgotten()
         assert await is_pending(service, waiting)
 
-    @pytest.mark.parametrize(("timeout", "is_rewritten"), [("1h", True), ("0s", False)])
-    async def test_each_join_retry_rewrites_the_row_unless_expiry_is_off(self, sandbox, caplog, timeout, is_rewritten):
+    @pytest.mark.parametrize(("expiry", "is_rewritten"), [("1h", True), ("0s", False)])
+    async def test_each_join_retry_rewrites_the_row_unless_expiry_is_off(self, sandbox, caplog, expiry, is_rewritten):
         caplog.set_level(logging.INFO)
         sandbox.build = Build.of(LATEST)
-        service = await open_service(sandbox, pending_node_timeout=timeout)
+        service = await open_service(sandbox, pending_node_timeout=expiry)
         joiner = await sandbox.join("n1", service)
         await until(lambda: is_pending(service, joiner))
         row = f"/node/network/nodes/{joiner.node.node_id}"

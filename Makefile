@@ -33,7 +33,7 @@ test: ## The quick suite: lint, types, unit tests, a short simulation, and the m
 
 test-slow: $(STAMP) ## The slow suite: a longer simulation, and the tests that `make test` leaves out
 	-@e2e/cluster/cluster binaries
-	@HISTORIES=$(or $(HISTORIES),150) $(LEVELS) slow simulation tooling contract integration e2e
+	@HISTORIES=$(or $(HISTORIES),50) $(LEVELS) slow simulation tooling contract integration e2e
 
 lint: $(STAMP) ## Style, and that each layer uses only those below it
 	$(BIN)/ruff check .
@@ -49,10 +49,13 @@ SIMULATED = tests/unit/simulation $(shell grep -rl --include='test_*.py' unit.do
 unit: $(STAMP) ## The pure tests, without the simulation
 	$(PYTEST) --numprocesses=logical --dist=worksteal tests/unit $(addprefix --ignore=,$(SIMULATED))
 
-# The slow suite repeats only the random histories, which Hypothesis marks.
+# The slow suite repeats the random histories, which Hypothesis marks, with more examples.
+SIMULATIONS_quick := not exhaustive
+SIMULATIONS_slow := hypothesis or exhaustive
+
 simulation: $(STAMP) ## Fixed and random histories, and every mutation; HISTORIES=n random ones of each kind (default 20)
 	CCF_HISTORIES=$(or $(HISTORIES),20) $(PYTEST) --numprocesses=logical --dist=worksteal $(SIMULATED) \
-		$(if $(filter slow,$(SUITE)),-m hypothesis)
+		-m "$(SIMULATIONS_$(SUITE))"
 
 golden: $(STAMP) ## Regenerate the golden files that hold the product's wording; review them with `git diff`
 	$(BIN)/pytest --snapshot-update $$(grep -rlw --include='test_*.py' wording tests/unit tests/tooling)

@@ -112,6 +112,7 @@ CASES = [
 ]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("case", CASES, ids=str)
 def test_it_dies_after_every_effect(case: Case) -> None:
     """What it had under way comes to nothing, or every other time to effect while its successor looks."""

@@ -53,6 +53,7 @@ def test_a_new_image_replaces_all_nodes_and_clients_do_not_notice(nodes: int) ->
     assert history.status.recoveries == 0
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("effects", [0, 1, 2])
 def test_operators_die_after_some_effects_and_all_nodes_are_replaced(effects: int) -> None:
     history = opened()
@@ -64,6 +65,7 @@ def test_operators_die_after_some_effects_and_all_nodes_are_replaced(effects: in
     ends_whole(history)
 
 
+@pytest.mark.exhaustive
 def test_the_operator_dies_after_every_effect_of_a_rollout() -> None:
     for number in count():
         history = opened()

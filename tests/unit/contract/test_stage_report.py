@@ -152,5 +152,6 @@ def test_each_outcome_has_its_exit_code() -> None:
         "Outdated": 6,
         "Written": 7,
         "NoRoom": 8,
+        "NewerFormat": 11,
         "NoSnapshot": 10,
     }

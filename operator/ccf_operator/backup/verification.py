@@ -195,6 +195,8 @@ def service_chain(chunks: Sequence[LedgerFile]) -> tuple[ServiceIdentity, ...]:
 
 def contradiction(manifest: Manifest, survey: Survey, services: Sequence[ServiceIdentity]) -> str | None:
     """What the manifest says otherwise than the ledger. Nothing signs a manifest: what counts is in the ledger."""
+    if survey.last_signed is None:
+        return f"the ledger has no signature, but the manifest says that it ends at {manifest.tx_id}"
     if survey.last_signed != manifest.tx_id:
         return f"the ledger ends at {survey.last_signed}, the manifest says {manifest.tx_id}"
     if (survey.recovery_count, distinct_services(services)) != (manifest.recovery_count, manifest.services) or (

@@ -280,6 +280,8 @@ def describe_shortfall(found: TxID, survey: SurveyReport) -> str | None:
     if not survey.sound:
         problems = "; ".join(_shorten(survey.problems)) or "unsound"
         return f"it recovered {found} from a ledger that is not whole: {problems}"
+    if survey.last_signed is None:
+        return f"it says that it recovered {found}, but its ledger has no signature"
     if found != survey.last_signed:
         return f"it says that it recovered {found}; its ledger is signed up to {survey.last_signed}"
     if found.seqno < survey.committed_end:

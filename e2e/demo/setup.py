@@ -6,7 +6,7 @@ import argparse
 import os
 import subprocess
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from subprocess import SubprocessError
 
@@ -24,6 +24,7 @@ from e2e.harness.faults import CLUSTER
 from e2e.harness.kubectl import Kubectl, KubectlFailed
 from e2e.harness.network import Network
 from e2e.harness.waiting import NeverHappened
+from simulator.versions import DEFAULT
 
 NAMESPACE = "ccf-demo"
 WIDTH = 100
@@ -53,6 +54,13 @@ def main(arguments: Sequence[str]) -> int:
         demo.stop(f"the demo stops here: {problem}")
         return 1
     return 0
+
+
+def describe_ccf(variables: Mapping[str, str]) -> str:
+    """Say what the nodes run, given the environment variables that select it."""
+    if image := variables.get("CCF_IMAGE"):
+        return f"the nodes run the image {image}"
+    return f"CCF is simulated: the nodes run tests/simulator as CCF {variables.get('CCF_VERSION') or DEFAULT}"
 
 
 def _console() -> Console:
@@ -112,6 +120,7 @@ class Demo:
 
             environment = prepare(say)
         self._screen.say("demo", "the operator runs", Tone.GOOD)
+        self._screen.say("demo", describe_ccf(os.environ))
         return environment
 
     def _hint(self, hints: Sequence[Hint]) -> None:

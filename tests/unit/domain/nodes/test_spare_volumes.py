@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from nodes.spare_scrubber import GONE, reader
 
 from ccf_operator.api.service_status import QuorumStatus
 from ccf_operator.api.status import Condition, NetworkStatus, Phase
@@ -21,6 +20,7 @@ from ccf_operator.domain.steps.service import update_ledger_checks
 from ccf_operator.model.txid import TxID
 from unit.domain.given import at, attempt, configuration, pod, record, volume
 from unit.domain.nodes.scrubbed_network import HOUR, NODES, changes, check, context_with, network, report
+from unit.domain.nodes.spare_scrubber import GONE, reader
 
 
 def with_spare(spare: dict[str, Any] | None = None, **fields: Any) -> NetworkStatus:

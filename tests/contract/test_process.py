@@ -20,6 +20,7 @@ from ccf_operator.api.status import RefusedAttestation
 from ccf_operator.ccf.failure_log import failure_in, refused_attestation
 from ccf_operator.ccf.governance import gov_api
 from contract.sandbox import CONSTITUTION, Sandbox, until
+from contract.versions import DEV5
 from simulator.versions import Build
 
 TESTS = Path(__file__).parents[1]
@@ -321,6 +322,7 @@ class ProcessNetwork:
 
 
 async def test_three_processes_commit_without_a_minority_and_not_without_a_majority(processes: Processes) -> None:
+    processes.play(DEV5)  # with pre-votes, the view of an isolated node does not grow
     processes.sandbox.election_timeout = 3.0  # no process is held up for as long as that
     network = ProcessNetwork(processes)
     await network.up()

@@ -37,6 +37,7 @@ pytestmark = pytest.mark.filterwarnings("error::RuntimeWarning")
 
 @SEARCH
 @example(sequence=event_sequence("torn pass", "write", "pass", "freeze", *["pass"] * 4, ("reject", 0, 6)), nodes=1)
+@example(sequence=event_sequence(*["pass"] * 8, ("fill", 0, 1), "pass", "pass", "torn pass"), nodes=3)
 @given(sequence=events(*HARMLESS), nodes=st.sampled_from([1, 2, 3, 3, 3, 4]))
 def test_what_can_recover_does_and_nothing_committed_is_lost(sequence: list[Event], nodes: int) -> None:
     history = opened(nodes, trusted=True)

@@ -102,7 +102,8 @@ def test_faulty_endpoints_break_no_rule_and_cause_no_silent_stall(situation, nod
         running = names(history)
         history.inject(Fault(running[pick % len(running)] if running and pick >= 0 else EVERY_NODE, endpoint, answer))
         history.reconcile()
-        happen(history, sequence)
+        if situation is not creation:  # Events kill nodes, and a service that was never open cannot be recovered.
+            happen(history, sequence)
     finish(history)
 
 

@@ -126,7 +126,7 @@ def replace_a_node_and_recover(bank: Network, pods: set[str]) -> None:
     primary = bank.primary()
     lost, *others = sorted(bank.trusted(), key=lambda node: node == primary)
     bank.kill(lost)
-    bank.wait_for("the operator sees that the node has exited", lambda _: lost not in bank.serving())
+    bank.wait_for("the operator sees that the node has exited", lambda _: lost not in bank.trusted())
     assert "rollout" not in bank.let_members_recover(recoveries=0)
     assert set(others) < set(bank.trusted())
     assert len(pods & bank.living()) == len(others)

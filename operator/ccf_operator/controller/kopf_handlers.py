@@ -8,7 +8,7 @@ begin, and pods would be left that nobody releases.
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Mapping, Set
+from collections.abc import Mapping, Set
 from pathlib import Path
 from typing import Any, Protocol
 
@@ -22,6 +22,7 @@ from ccf_operator.kube.ownership import network_name
 from ccf_operator.kube.parsing import machine_view
 from ccf_operator.kube.watch_cache import WatchCache, network_of
 from ccf_operator.model import labels
+from ccf_operator.model.backoff import Backoff
 
 _SERVICE_ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")
 _OURS = labels.to_selector({labels.MANAGED_BY: labels.FIELD_MANAGER})
@@ -81,16 +82,6 @@ class Application(Protocol):
 
     def wake(self, namespace: str, network: str) -> None:
         """Something of this network has changed."""
-
-
-class Backoffs:
-    """Seconds between attempts to reach the API server: there is no last one."""
-
-    def __iter__(self) -> Iterator[float]:
-        """1, 2, 4, 8 and then 10 for ever."""
-        yield from (1.0, 2.0, 4.0, 8.0)
-        while True:
-            yield 10.0
 
 
 def registry(
@@ -211,7 +202,7 @@ def configure(settings: kopf.OperatorSettings) -> None:
     settings.persistence.finalizer = _NOT_OURS
     settings.persistence.diffbase_storage = _NoDiffBase()
     settings.process.ultimate_exiting_timeout = None  # kopf's end is not that of the process: `lives`
-    settings.networking.error_backoffs = Backoffs()
+    settings.networking.error_backoffs = Backoff(1.0, 10.0)  # endless, so kopf never stops retrying
     settings.networking.connect_timeout = 10.0
     # kopf holds a page of a list, and each object until its worker has been idle for so long: by default whole lists.
     settings.watching.chunk_size = 100

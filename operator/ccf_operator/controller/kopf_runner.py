@@ -15,11 +15,12 @@ from dataclasses import dataclass
 
 from ccf_operator.kube.definitions import Definitions
 from ccf_operator.model import logs
+from ccf_operator.model.backoff import Backoff
 from ccf_operator.model.cancellation import cancel_and_wait
 from ccf_operator.model.interruptible_sleep import interruptible_sleep
 
-SHORTEST_PAUSE, LONGEST_PAUSE = 1.0, 30.0
-"""Seconds before what has failed is started anew; doubled each time."""
+RESTART_BACKOFF = Backoff(1.0, 30.0)
+"""Seconds before kopf is restarted after a failure."""
 STANDS_AFTER = 5.0
 """Seconds after which a life passes for one that goes well."""
 
@@ -36,7 +37,7 @@ class KopfRunner:
     definitions: Definitions
     stop: asyncio.Event
     _failure: str | None = None
-    _pause: float = SHORTEST_PAUSE
+    _failures: int = 0
     _begun: bool = False
 
     @property
@@ -81,7 +82,9 @@ class KopfRunner:
             await live(ended)
         except Exception as error:
             self._failure = f"it could not go on watching: {type(error).__name__}: {error}"
-            _log.error("started anew", why=self._failure, pause=self._pause)
+            self._failures += 1
+            pause = RESTART_BACKOFF.delay(self._failures)
+            _log.error("started anew", why=self._failure, pause=pause)
         else:
             return ended.is_set()
         finally:
@@ -89,8 +92,7 @@ class KopfRunner:
             standing.cancel()
             await cancel_and_wait(stopping)
         self.definitions.refresh()
-        await interruptible_sleep(self.stop, self._pause)
-        self._pause = min(2 * self._pause, LONGEST_PAUSE)
+        await interruptible_sleep(self.stop, pause)
         return True
 
     async def _forward_stop(self, ended: asyncio.Event) -> None:
@@ -98,7 +100,7 @@ class KopfRunner:
         ended.set()
 
     def _stands(self) -> None:
-        self._failure, self._pause = None, SHORTEST_PAUSE
+        self._failure, self._failures = None, 0
 
     def handle_signals(self) -> None:
         """End of SIGTERM and SIGINT, which the first process of a container would not do by itself.

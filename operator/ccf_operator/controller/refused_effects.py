@@ -47,6 +47,7 @@ from ccf_operator.domain.effects import (
 from ccf_operator.domain.observation import NodeRequest, Observation, RefusedEffect, RequestFailure
 from ccf_operator.kube.errors import KubeError, MadeOtherwise
 from ccf_operator.kube.refusal_reasons import reason_of
+from ccf_operator.model.backoff import Backoff
 
 FIRST, LONGEST, URGENT = 1.0, 30.0, 5.0
 """Seconds until the next try: after the first, at most, and at most while an attempt to recover is under way."""
@@ -98,7 +99,7 @@ class RefusedEffects:
         if known is not None:
             refusal = replace(refusal, since=known.refusal.since)
         longest = URGENT if urgent else LONGEST
-        pause = min(_pause(tries, passing=refusal.passing), longest)
+        pause = _pause(tries, longest, passing=refusal.passing)
         self._standing[key] = _Refused(refusal, dependencies, tries, self.clock() + max(pause, least_pause))
 
     def record_answer(self, effect: Effect, error: Exception) -> None:
@@ -138,10 +139,10 @@ def _request(effect: Effect) -> tuple[NodeRequest, str] | None:
     return None
 
 
-def _pause(tries: int, *, passing: bool) -> float:
+def _pause(tries: int, longest: float, *, passing: bool) -> float:
     if not passing:
-        return FIRST * 2.0 ** min(tries - 1, 10)
-    return FIRST_OF_PASSING * 2.0 ** min(tries - 2, 10) if tries > 1 else 0.0
+        return Backoff(FIRST, longest).delay(tries)
+    return Backoff(FIRST_OF_PASSING, longest).delay(tries - 1) if tries > 1 else 0.0
 
 
 def _has_its_own_backoff(effect: Effect) -> bool:

@@ -17,12 +17,13 @@ from ccf_operator.api.served_fields import lacking
 from ccf_operator.kube.errors import KubeError, Unavailable
 from ccf_operator.kube.gateway import Gateway
 from ccf_operator.model import labels, logs
+from ccf_operator.model.backoff import Backoff
 from ccf_operator.model.interruptible_sleep import interruptible_sleep
 
 WELL_SECONDS = 60.0
 """How often the API server is asked while nothing is amiss."""
-SOON_SECONDS, LATER_SECONDS = 0.5, 5.0
-"""How often it is asked while something is: soon, then with growing pauses."""
+PROBLEM_BACKOFF = Backoff(1.0, 5.0)
+"""Seconds between two checks while a CRD is missing or outdated."""
 _NAMED = 5
 """How many fields that are missing are named."""
 
@@ -85,7 +86,7 @@ class Definitions:
 
     async def run(self) -> None:
         """Ask for ever."""
-        pause = SOON_SECONDS
+        failures = 0
         while True:
             self._refresh.clear()
             try:
@@ -94,9 +95,9 @@ class Definitions:
                 _log.warning("it could not be found out which kinds are served", error=str(error))
             except Exception:
                 _log.exception("it could not be found out which kinds are served")
-            pause = min(2 * pause, LATER_SECONDS) if self.problems else SOON_SECONDS
+            failures = failures + 1 if self.problems else 0
             if self.problems:
-                await asyncio.sleep(pause)
+                await asyncio.sleep(PROBLEM_BACKOFF.delay(failures))
                 continue
             await interruptible_sleep(self._refresh, WELL_SECONDS)
 

@@ -16,14 +16,15 @@ from ccf_operator.ccf.ledger.checkpoints import VerifiedLedger
 from ccf_operator.ccf.ledger.files import LedgerFile, Lineage, chain, read_lineage
 from ccf_operator.ccf.ledger.survey import survey_lineage
 from ccf_operator.contract.layout import VERIFIED
+from ccf_operator.model.backoff import Backoff
 from ccf_operator.stage.checkpoint_file import write_verified
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.surveying import Say, survey_on_volume
 
 AT_A_TIME = 8
 """Files of one step. The end of a step is waited for, and that is not told as progress."""
-_FIRST_PAUSE, _LONGEST_PAUSE = 0.1, 1.0
-"""Seconds until it looks again whether files have come: doubled for as long as none do."""
+_POLL_BACKOFF = Backoff(0.1, 1.0)
+"""Seconds between two checks for new files while none arrive."""
 
 
 @contextmanager
@@ -45,13 +46,12 @@ def _follow(volume: Path, directory: Path, read: int, over: threading.Event, say
     """What was found whole, once there are more files than `read`; it stops at the first that is not."""
     verified: VerifiedLedger | None = None
     files: Sequence[LedgerFile] = ()
-    pause = _FIRST_PAUSE
+    delays = iter(_POLL_BACKOFF)
     while not over.is_set():
         if len(files) <= read and len(files := _committed(directory)) <= read:
-            over.wait(pause)
-            pause = min(2 * pause, _LONGEST_PAUSE)
+            over.wait(next(delays))
             continue
-        pause = _FIRST_PAUSE
+        delays = iter(_POLL_BACKOFF)
         read = min(read + AT_A_TIME, len(files))
         lineage = Lineage(tuple(files[:read]), ())
         if verified is None:

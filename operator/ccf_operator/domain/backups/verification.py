@@ -2,19 +2,15 @@
 
 from __future__ import annotations
 
-from datetime import datetime, timedelta
+from datetime import datetime
 
 from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus, Verification
 from ccf_operator.contract.backup_report import BackupReport
-from ccf_operator.domain.backoff import wait_after
-from ccf_operator.domain.backups.conditions import FIRST_PAUSE, record_content, set_verified
+from ccf_operator.domain.backups.conditions import RETRY_BACKOFF, record_content, set_verified
 from ccf_operator.domain.backups.plan import BackupPlan, BackupView, StartVerifier
 from ccf_operator.domain.backups.pod_reports import report_of
 from ccf_operator.domain.backups.sources import SERVING
 from ccf_operator.model import names
-
-LONGEST_PAUSE = timedelta(hours=6)
-"""Between two tries to read a backup that cannot be reached."""
 
 
 def is_verification_pending(spec: CCFBackupSpec, status: CCFBackupStatus, request: str | None) -> bool:
@@ -34,7 +30,7 @@ def verification_due_at(
     if status.completed_at is None or spec.verify is Verification.NONE:
         return None
     if last.failures and last.ended_at is not None:
-        return last.ended_at + wait_after(last.failures, FIRST_PAUSE, LONGEST_PAUSE)
+        return last.ended_at + RETRY_BACKOFF.delay(last.failures)
     return (status.verified_at or status.completed_at) + spec.verify_interval if spec.verify_interval else None
 
 

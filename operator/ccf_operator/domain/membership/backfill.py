@@ -11,7 +11,6 @@ from datetime import timedelta
 
 from ccf_operator.api.node_status import Backfill, NodeRecord
 from ccf_operator.contract.stage_report import ExitCode, parse_report
-from ccf_operator.domain.backoff import wait_after
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import BackfillVolume, DeletePod, Effect
 from ccf_operator.domain.nodes.pod_progress import has_missed_start_deadline, has_stalled, update_reader_progress
@@ -19,12 +18,13 @@ from ccf_operator.domain.nodes.scrubbing import damaged_volumes
 from ccf_operator.domain.observation import PodView, is_backfill
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.model import names
+from ccf_operator.model.backoff import Backoff
 
 WHOLE_BESIDE = 2
 """How many other nodes must have the whole ledger: one may be retired for the joiner, and the other is its source."""
 
-FIRST_WAIT, LONGEST_WAIT = timedelta(seconds=5), timedelta(minutes=5)
-"""Time between a failure and the next pod: doubled with each, up to the longest."""
+BACKFILL_BACKOFF = Backoff(timedelta(seconds=5), timedelta(minutes=5))
+"""The delay between a failure and the next pod."""
 
 
 def may_backfill(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
@@ -89,7 +89,7 @@ def backfill_changes(context: ReadOnlyContext) -> Iterator[Effect]:
         if record.backfill is not None and _can_be_filled(context, record)
     }
     for name, (record, known) in wanted.items():
-        pause = wait_after(known.failures, FIRST_WAIT, LONGEST_WAIT)
+        pause = BACKFILL_BACKOFF.delay(known.failures)
         if name not in context.observation.pods and (known.failed_at is None or context.now - known.failed_at >= pause):
             yield BackfillVolume(node=record.name, pod=name)
     for pod in context.observation.pods.values():

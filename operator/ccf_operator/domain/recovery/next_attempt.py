@@ -19,16 +19,16 @@ from ccf_operator.api.attempt_status import (
     Timeline,
 )
 from ccf_operator.api.spec import RecoveryMode
-from ccf_operator.domain.backoff import wait_after
 from ccf_operator.domain.cluster.deletions import deletion_blocking_recovery
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.observation import annotation_on
 from ccf_operator.domain.quorum.loss import QuorumLoss
 from ccf_operator.domain.recovery.fencing import may_yet_testify
 from ccf_operator.domain.recovery.tokens import attempt_token
+from ccf_operator.model.backoff import Backoff
 
-FIRST_PAUSE, LONGEST_PAUSE = timedelta(seconds=10), timedelta(minutes=5)
-"""Pause before the attempt after the third in a row that led nowhere; doubled each time, up to the longest."""
+ATTEMPT_BACKOFF = Backoff(timedelta(seconds=10), timedelta(minutes=5))
+"""The delay before the next attempt, after three or more consecutive attempts have failed."""
 
 
 def may_begin_attempt(context: ReadOnlyContext, loss: QuorumLoss) -> bool:
@@ -60,7 +60,7 @@ def next_may_begin_at(context: ReadOnlyContext) -> datetime:
     failed = _led_nowhere(context)
     if len(failed) < 3:
         return context.now
-    return failed[0].ended_at + wait_after(len(failed) - 2, FIRST_PAUSE, LONGEST_PAUSE)
+    return failed[0].ended_at + ATTEMPT_BACKOFF.delay(len(failed) - 2)
 
 
 def _led_nowhere(context: ReadOnlyContext) -> list[AttemptSummary]:

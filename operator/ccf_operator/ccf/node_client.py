@@ -237,8 +237,11 @@ def _ready(name: str) -> Callable[[Response], Mapping[str, Any]]:
 
 
 def _previous_identity(answer: Response) -> Mapping[str, Any]:
-    found = _reading("previous_identity", response_parsing.parse_previous_identity, 404)(answer)
-    return {**found, "previous_identity_key": response_parsing.parse_key(found["previous_identity"])} if found else {}
+    found = _reading("identity", response_parsing.parse_previous_identity, 404)(answer)
+    if not found:
+        return {}
+    certificate, public_key = found["identity"]
+    return {"previous_identity": certificate, "previous_identity_key": public_key}
 
 
 def _commit(answer: Response) -> Mapping[str, Any]:

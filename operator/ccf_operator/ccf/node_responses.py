@@ -2,15 +2,31 @@
 
 Shapes and meanings: CCF facts §1.1 and §1.2. Public keys are the lower-case hex SHA-256 of the DER
 SubjectPublicKeyInfo of a certificate, as node ids are.
+
+The annotations also tell `response_parsing.parse` how to fill these classes from the JSON of an answer.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
+from typing import Annotated
+
+from pydantic import Field, StrictInt, ValidateAs
 
 from ccf_operator.api.node_status import Command, SilenceCause
+from ccf_operator.ccf.answer_fields import (
+    Count,
+    Flag,
+    IntOrZero,
+    OrEmpty,
+    OrNone,
+    PublicKey,
+    TransactionID,
+    Word,
+    key,
+    text_or,
+)
 from ccf_operator.ccf.states import StartupState
 from ccf_operator.ccf.unusable_answer import UnusableAnswer
 from ccf_operator.model.txid import TxID
@@ -21,25 +37,33 @@ class NodeState:
     """`/node/state`. `last_signed_seqno` is the newest signature present, committed or not."""
 
     node_id: str
-    state: str
-    last_signed_seqno: int
-    startup_seqno: int
-    stop_notice: bool
-    recovery_target_seqno: int | None = None
-    last_recovered_seqno: int | None = None
+    state: Word
+    last_signed_seqno: Count
+    startup_seqno: StrictInt
+    stop_notice: Flag
+    recovery_target_seqno: StrictInt | None = None
+    last_recovered_seqno: StrictInt | None = None
 
 
 @dataclass(frozen=True)
 class NetworkInfo:
     """`/node/network`. A node in `ReadingPublicLedger` gives the old service's values (CCF facts §0.4)."""
 
-    service_status: str
+    service_status: Word
     service_certificate: str
-    service_key: str
-    current_view: int | None
-    primary_id: str | None
-    recovery_count: int
-    create_tx_id: TxID | None
+    service_key: Annotated[PublicKey, key("service_certificate")]
+    current_view: OrNone[StrictInt]
+    primary_id: OrNone[str]
+    recovery_count: Count
+    create_tx_id: Annotated[OrNone[TransactionID], key("current_service_create_txid")]
+
+
+@dataclass(frozen=True)
+class _Interface:
+    published_address: str
+
+
+_PublishedAddress = Annotated[str, ValidateAs(_Interface, lambda interface: interface.published_address)]
 
 
 @dataclass(frozen=True)
@@ -48,8 +72,8 @@ class NodeRow:
 
     node_id: str
     status: str
-    primary: bool
-    published: Mapping[str, str] = field(default_factory=dict)
+    primary: Flag
+    published: Annotated[OrEmpty[_PublishedAddress], key("rpc_interfaces")] = field(default_factory=dict)
 
     @property
     def node_name(self) -> str:
@@ -61,17 +85,18 @@ class NodeRow:
 class ConsensusConfig:
     """A configuration that is active: committed, or set and not committed yet."""
 
-    seqno: int
-    reconfiguration_id: int
-    nodes: frozenset[str]
+    seqno: Annotated[Count, key("idx")]
+    reconfiguration_id: Annotated[IntOrZero, key("rid")]
+    """No decision uses it. Only `kubectl ccf report` shows it."""
+    nodes: Annotated[frozenset[str], ValidateAs(dict, frozenset)]
 
 
 @dataclass(frozen=True)
 class Ack:
     """What the primary last heard from a peer; 0 on backups."""
 
-    seqno: int
-    last_received_ms: int
+    seqno: StrictInt
+    last_received_ms: StrictInt
 
 
 @dataclass(frozen=True)
@@ -79,11 +104,11 @@ class ConsensusDetails:
     """`/node/consensus`. More than one config: a reconfiguration has not committed yet."""
 
     configs: tuple[ConsensusConfig, ...]
-    acks: Mapping[str, Ack]
-    membership: str
-    leadership: str
-    primary_id: str | None
-    view: int
+    acks: OrEmpty[Ack]
+    membership: Annotated[str, key("membership_state")]
+    leadership: Annotated[str, key("leadership_state"), Field(default="None"), text_or("None")]
+    primary_id: OrNone[str]
+    view: Annotated[StrictInt, key("current_view")]
     retirement_phase: str | None = None
 
 

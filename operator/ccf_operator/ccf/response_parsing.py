@@ -1,173 +1,163 @@
-"""From the bodies CCF sends to what they mean: small pure functions, one per endpoint.
+"""Turns the JSON bodies of CCF's `/node` endpoints into the dataclasses of `node_responses`.
 
-Lenient in what does not matter (unknown keys, absent optional ones), strict in what decisions rest on: anything of
-another shape raises Unreadable. Shapes: CCF facts §1.1.
+pydantic validates each body against the annotations of a dataclass. Unknown keys and unknown enum values are accepted,
+because later CCF releases add them. A missing key or a wrong type raises Unreadable. The size and nesting limits apply
+earlier, when the JSON is decoded. CCF facts §1.1 describes the bodies.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any, TypeVar
+from dataclasses import dataclass
+from functools import cache
+from typing import Annotated, Any, TypeVar
 
-from ccf_operator.ccf.node_responses import Ack, ConsensusConfig, ConsensusDetails, NetworkInfo, NodeRow, NodeState
-from ccf_operator.model.identity import BadCertificate, key_fingerprint
-from ccf_operator.model.text import printable_line
+from pydantic import TypeAdapter, ValidationError
+from pydantic_core import ErrorDetails
+
+from ccf_operator.ccf.answer_fields import PublicKey, TransactionID, Word, key
+from ccf_operator.ccf.node_responses import ConsensusDetails, NetworkInfo, NodeRow, NodeState
 from ccf_operator.model.txid import TxID
 
 T = TypeVar("T")
 
-LONGEST_WORD = 100
+_EXPECTED = {"string_type": "str", "int_type": "int", "bool_type": "bool", "dict_type": "dict", "tuple_type": "list"}
+"""The expected type, by pydantic's error type."""
 
 
 class Unreadable(ValueError):
-    """An answer that is not of the shape CCF gives."""
+    """An answer does not have the shape that CCF sends. The message contains nothing from the answer."""
+
+
+def parse(model: type[T], body: object) -> T:
+    """Validate a decoded JSON body against a dataclass. Raises Unreadable."""
+    try:
+        parsed: T = _adapter(model).validate_python(body)
+    except ValidationError as error:
+        # pydantic's own message quotes the input, so it must not appear in a traceback either.
+        raise Unreadable(_describe(error.errors(include_url=False)[0])) from None
+    return parsed
+
+
+@cache
+def _adapter(model: type) -> TypeAdapter[Any]:
+    """Build a validator on first use, so that importing this module stays cheap."""
+    return TypeAdapter(model)
+
+
+def _describe(error: ErrorDetails) -> str:
+    kind, found = error["type"], type(error["input"]).__name__
+    # The location of these errors is empty, or ends in a key that the node chose, such as a node id.
+    if kind in ("dataclass_type", "model_type"):
+        return f"expected an object, found {found}"
+    if kind == "string_unicode":
+        return "a key is not valid Unicode"
+    name = repr(error["loc"][-1])
+    if kind == "missing" or error["input"] is None:
+        return f"no {name}"
+    if kind in _EXPECTED:
+        return f"{name} should be {_EXPECTED[kind]}, is {found}"
+    if kind in ("greater_than_equal", "less_than"):
+        return f"{name} is out of range"
+    return f"{name} {error['msg']}" if kind == "content" else f"{name} is not valid"
+
+
+@dataclass
+class _Error:
+    code: str
+
+
+@dataclass
+class _ErrorResponse:
+    error: _Error
+
+
+@dataclass
+class _Nodes:
+    nodes: tuple[NodeRow, ...]
+
+
+@dataclass
+class _Consensus:
+    details: ConsensusDetails
+
+
+@dataclass
+class _Commit:
+    transaction_id: TransactionID
+
+
+@dataclass
+class _RemovableNode:
+    node_id: str
+
+
+@dataclass
+class _RemovableNodes:
+    nodes: tuple[_RemovableNode, ...]
+
+
+@dataclass
+class _Version:
+    ccf_version: Word
+
+
+@dataclass
+class _PreviousIdentity:
+    previous_service_identity: str
+    public_key: Annotated[PublicKey, key("previous_service_identity")]
+
+
+@dataclass
+class _Transaction:
+    status: str
 
 
 def parse_state(body: object) -> NodeState:
     """`GET /node/state`."""
-    answer = as_object(body)
-    return NodeState(
-        node_id=required(answer, "node_id", str),
-        state=_word(answer, "state"),
-        last_signed_seqno=_kept(answer, "last_signed_seqno"),
-        startup_seqno=required(answer, "startup_seqno", int),
-        stop_notice=optional(answer, "stop_notice", bool) or False,
-        recovery_target_seqno=optional(answer, "recovery_target_seqno", int),
-        last_recovered_seqno=optional(answer, "last_recovered_seqno", int),
-    )
+    return parse(NodeState, body)
 
 
 def parse_error_code(body: object) -> str:
     """The `code` of an error response from any endpoint."""
-    return required(required(as_object(body), "error", dict), "code", str)
+    return parse(_ErrorResponse, body).error.code
 
 
 def parse_network(body: object) -> NetworkInfo:
     """`GET /node/network`."""
-    answer = as_object(body)
-    certificate = required(answer, "service_certificate", str)
-    create = optional(answer, "current_service_create_txid", str)
-    return NetworkInfo(
-        service_status=_word(answer, "service_status"),
-        service_certificate=certificate,
-        service_key=parse_key(certificate),
-        current_view=optional(answer, "current_view", int),
-        primary_id=optional(answer, "primary_id", str),
-        recovery_count=_kept(answer, "recovery_count"),
-        create_tx_id=None if create is None else parse_tx_id(create),
-    )
+    return parse(NetworkInfo, body)
 
 
 def parse_nodes(body: object) -> tuple[NodeRow, ...]:
     """`GET /node/network/nodes`."""
-    return tuple(_node_row(as_object(row)) for row in required(as_object(body), "nodes", list))
+    return parse(_Nodes, body).nodes
 
 
 def parse_consensus(body: object) -> ConsensusDetails:
     """`GET /node/consensus`."""
-    details = required(as_object(body), "details", dict)
-    return ConsensusDetails(
-        configs=tuple(_config(as_object(config)) for config in required(details, "configs", list)),
-        acks={
-            peer: Ack(required(as_object(ack), "seqno", int), required(as_object(ack), "last_received_ms", int))
-            for peer, ack in (optional(details, "acks", dict) or {}).items()
-        },
-        membership=required(details, "membership_state", str),
-        leadership=optional(details, "leadership_state", str) or "None",
-        primary_id=optional(details, "primary_id", str),
-        view=required(details, "current_view", int),
-        retirement_phase=optional(details, "retirement_phase", str),
-    )
+    return parse(_Consensus, body).details
 
 
 def parse_commit(body: object) -> TxID:
     """`GET /node/commit`."""
-    return parse_tx_id(required(as_object(body), "transaction_id", str))
+    return parse(_Commit, body).transaction_id
 
 
 def parse_removable(body: object) -> frozenset[str]:
     """`GET /node/network/removable_nodes`: ids of nodes that are completely retired."""
-    return frozenset(required(as_object(row), "node_id", str) for row in required(as_object(body), "nodes", list))
+    return frozenset(row.node_id for row in parse(_RemovableNodes, body).nodes)
 
 
 def parse_version(body: object) -> str:
     """`GET /node/version`."""
-    return _word(as_object(body), "ccf_version")
+    return parse(_Version, body).ccf_version
 
 
-def parse_previous_identity(body: object) -> str:
-    """`GET /node/service/previous_identity`: the PEM of the last recovered service."""
-    return required(as_object(body), "previous_service_identity", str)
+def parse_previous_identity(body: object) -> tuple[str, str]:
+    """`GET /node/service/previous_identity`: the PEM of the last recovered service, and its key's fingerprint."""
+    identity = parse(_PreviousIdentity, body)
+    return identity.previous_service_identity, identity.public_key
 
 
-def parse_key(pem: str) -> str:
-    """Fingerprint of the public key of a certificate found in an answer."""
-    try:
-        return key_fingerprint(pem)
-    except BadCertificate as error:
-        raise Unreadable(str(error)) from error
-
-
-def parse_tx_id(text: str) -> TxID:
-    """A transaction id found in an answer."""
-    try:
-        return TxID.parse(text)
-    except ValueError as error:
-        raise Unreadable(str(error)) from error
-
-
-def _node_row(row: Mapping[str, Any]) -> NodeRow:
-    interfaces = optional(row, "rpc_interfaces", dict) or {}
-    return NodeRow(
-        node_id=required(row, "node_id", str),
-        status=required(row, "status", str),
-        primary=optional(row, "primary", bool) or False,
-        published={name: required(as_object(it), "published_address", str) for name, it in interfaces.items()},
-    )
-
-
-def _config(config: Mapping[str, Any]) -> ConsensusConfig:
-    return ConsensusConfig(
-        seqno=_kept(config, "idx"),
-        # No decision uses it. Only `kubectl ccf report` shows it.
-        reconfiguration_id=optional(config, "rid", int) or 0,
-        nodes=frozenset(required(config, "nodes", dict)),
-    )
-
-
-def as_object(value: object) -> Mapping[str, Any]:
-    """A JSON object. Raises Unreadable for any other value."""
-    if not isinstance(value, dict):
-        raise Unreadable(f"expected an object, found {type(value).__name__}")
-    return value
-
-
-def required(answer: Mapping[str, Any], key: str, kind: type[T]) -> T:
-    """The value of a key. Raises Unreadable where it is absent, null, or of another kind."""
-    value = optional(answer, key, kind)
-    if value is None:
-        raise Unreadable(f"no {key!r}")
-    return value
-
-
-def _word(answer: Mapping[str, Any], key: str) -> str:
-    """Return a short string that the status may show. Any real value is returned unchanged."""
-    return printable_line(required(answer, key, str), LONGEST_WORD)
-
-
-def _kept(answer: Mapping[str, Any], key: str) -> int:
-    """A count that the status keeps: the API server refuses a status with one that is greater than an int64."""
-    value = required(answer, key, int)
-    if not 0 <= value < 2**63:
-        raise Unreadable(f"{key!r} is out of range")
-    return value
-
-
-def optional(answer: Mapping[str, Any], key: str, kind: type[T]) -> T | None:
-    """The value of a key; None where it is absent or null. Raises Unreadable where it is of another kind."""
-    value = answer.get(key)
-    if value is None:
-        return None
-    if not isinstance(value, kind) or (kind is int and isinstance(value, bool)):
-        raise Unreadable(f"{key!r} should be {kind.__name__}, is {type(value).__name__}")
-    return value
+def parse_transaction_status(body: object) -> str:
+    """`GET /node/tx`."""
+    return parse(_Transaction, body).status

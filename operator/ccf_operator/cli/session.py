@@ -9,9 +9,15 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
-from ccf_operator.ccf.governance.gov_api import Answer, AnswerRejected, GovernanceClient, GovernanceError, NotCommitted
+from ccf_operator.ccf.governance.gov_api import (
+    Answer,
+    AnswerRejected,
+    GovernanceClient,
+    GovernanceError,
+    NotCommitted,
+    Refusal,
+)
 from ccf_operator.ccf.governance.messages import Message
-from ccf_operator.ccf.governance.refusals import Refusal, refusal_in
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.pinned_tls import EndorsedPeer, NotEndorsed, NotTheNode, ProvenTransport
 from ccf_operator.ccf.response_parsing import Unreadable
@@ -241,7 +247,7 @@ def _failure(error: GovernanceError, network: str) -> Failure:
             f"look at kubectl ccf proposals {network} and kubectl ccf status {network}; if it was not done, give the "
             "same command again",
         )
-    do = _HELP.get(refusal_in(error.code, error.message), "kubectl ccf status NETWORK says where it stands")
+    do = _HELP.get(error.refusal, "kubectl ccf status NETWORK says where it stands")
     return Failure(Exit.REFUSED, f"CCF refused: {error}", do.replace("NETWORK", network))
 
 

@@ -17,8 +17,9 @@ from typing import Any
 from ccf_operator.api.reasons import MemberReason
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.gov_api import GovernanceClient, GovernanceError, Member
+from ccf_operator.ccf.governance.parsing import parse_state_digest
 from ccf_operator.ccf.pinned_tls import NotTheNode, PeerIdentity, ProvenTransport
-from ccf_operator.ccf.response_parsing import Unreadable, as_object, required
+from ccf_operator.ccf.response_parsing import Unreadable
 from ccf_operator.ccf.states import VotingState
 from ccf_operator.ccf.unusable_answer import RequestFailed, UnusableAnswer
 from ccf_operator.domain.effects import AcknowledgeState, Propose, SignAsMember, Withdraw
@@ -120,7 +121,7 @@ class OperatorMember:
         match message:
             case AcknowledgeState():
                 reply = await client.send(gov_api.state_digest_update(member, created_at=now))
-                digest = required(as_object(reply), "stateDigest", str)
+                digest = parse_state_digest(reply)
                 await client.send(gov_api.acknowledgement(member, digest, created_at=now))
                 return "acknowledged"
             case Withdraw(proposal_id=proposal_id):

@@ -1,9 +1,11 @@
 import json
+import traceback
 from pathlib import Path
 
 import pytest
 
 from ccf_operator.ccf import response_parsing
+from ccf_operator.ccf.governance.parsing import parse_actions
 from ccf_operator.model.txid import TxID, recovered_tx_id
 
 RECORDINGS = json.loads((Path(__file__).parents[2] / "fixtures" / "ccf" / "recordings.json").read_text())
@@ -110,3 +112,49 @@ def test_what_ccf_may_leave_out() -> None:
 def test_a_commit_that_is_no_transaction_id(text: str) -> None:
     with pytest.raises(response_parsing.Unreadable):
         response_parsing.parse_commit({"transaction_id": text})
+
+
+STATE = {"node_id": "ab", "state": "Pending", "last_signed_seqno": 0, "startup_seqno": 0}
+DETAILS = {"configs": [], "membership_state": "Active", "current_view": 3}
+
+
+@pytest.mark.parametrize(
+    "change",
+    [{"startup_seqno": True}, {"startup_seqno": "1"}, {"startup_seqno": 1.0}, {"stop_notice": 0}, {"node_id": 1}],
+)
+def test_values_are_not_converted_between_json_types(change):
+    with pytest.raises(response_parsing.Unreadable, match=next(iter(change))):
+        response_parsing.parse_state(STATE | change)
+
+
+def test_null_is_the_same_as_an_absent_key_and_unknown_keys_are_ignored():
+    nulls = dict.fromkeys(["stop_notice", "acks", "leadership_state", "primary_id", "added_later"])
+    assert response_parsing.parse_state(STATE | nulls) == response_parsing.parse_state(STATE)
+    for details in (DETAILS, DETAILS | nulls):
+        consensus = response_parsing.parse_consensus({"details": details})
+        assert (consensus.acks, consensus.leadership, consensus.primary_id) == ({}, "None", None)
+
+
+@pytest.mark.parametrize(
+    ("path", "body"),
+    [
+        ("/node/state", STATE | {"startup_seqno": "CONTENT"}),
+        ("/node/state", STATE | {"CONTENT\ud800": 1}),
+        ("/node/commit", {"transaction_id": "CONTENT"}),
+        ("/node/consensus", {"details": DETAILS | {"acks": {"CONTENT": None}}}),
+        ("/node/consensus", {"details": DETAILS | {"acks": {"CONTENT": {"seqno": "CONTENT"}}}}),
+        ("/node/network/nodes", {"nodes": [{"node_id": "a", "status": "b", "rpc_interfaces": {"CONTENT": 1}}]}),
+        ("/node/service/previous_identity", {"previous_service_identity": "CONTENT"}),
+    ],
+)
+def test_an_error_does_not_quote_the_answer(path, body, wording):
+    with pytest.raises(response_parsing.Unreadable) as raised:
+        PARSERS[path](body)
+    assert "CONTENT" not in "".join(traceback.format_exception(raised.value))
+    assert str(raised.value) == wording
+
+
+def test_actions_are_returned_exactly_as_proposed():
+    action = {"args": {"a": [None]}, "name": "custom", "\ud800": 1}
+    [parsed] = parse_actions({"actions": [action], "\ud800": 1})
+    assert list(parsed.items()) == list(action.items())

@@ -8,9 +8,10 @@ from datetime import timedelta
 
 import pytest
 
+from ccf_operator.ccf.answer_fields import LONGEST_WORD
 from ccf_operator.ccf.governance.reader import ask_governance
 from ccf_operator.ccf.node_client import RemoveRefused, SnapshotRefused, ask, create_snapshot, remove_row
-from ccf_operator.ccf.response_parsing import LONGEST_WORD, parse_state, parse_version
+from ccf_operator.ccf.response_parsing import parse_state, parse_version
 from ccf_operator.ccf.unknown_values import unknown_values
 from ccf_operator.ccf.unusable_answer import LONGEST_CODE, LONGEST_MESSAGE, UnusableAnswer
 from ccf_operator.domain.pipeline import decide

@@ -10,6 +10,7 @@ import ssl
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
+from enum import StrEnum
 from functools import cached_property
 from http import HTTPStatus
 from types import TracebackType
@@ -42,9 +43,10 @@ from ccf_operator.ccf.governance.actions import (
     trigger_snapshot,
 )
 from ccf_operator.ccf.governance.messages import NO, YES, Action, Message, Request
+from ccf_operator.ccf.governance.parsing import parse_proposal_reply, parse_state_digest
 from ccf_operator.ccf.governance.signing import sign1
 from ccf_operator.ccf.http import answer_limit
-from ccf_operator.ccf.response_parsing import Unreadable, as_object, required
+from ccf_operator.ccf.response_parsing import Unreadable, parse_transaction_status
 from ccf_operator.ccf.states import TransactionStatus, VotingState
 from ccf_operator.ccf.unusable_answer import UnusableAnswer
 from ccf_operator.ccf.versions import GOVERNANCE_API
@@ -141,6 +143,24 @@ LONGEST_ERROR = 4000
 """Characters of an error's text. It can include a constitution's stack trace, and it is written to the status."""
 
 
+class Refusal(StrEnum):
+    """The errors of CCF that callers handle specially (CCF facts §6).
+
+    A value is an error code. If one code has several causes, the value is a phrase of the message and is listed first.
+    """
+
+    MEMBER_NOT_ACTIVE = "Signer is not an ACTIVE member"
+    MEMBER_NOT_KNOWN = "Signer is not a known member"
+    NOT_WAITING_FOR_SHARES = "ServiceNotWaitingForRecoveryShares"
+    FRONTEND_NOT_OPEN = "FrontendNotOpen"
+    PROPOSAL_TOO_OLD = "ProposalCreatedTooLongAgo"
+    PROPOSAL_NOT_OPEN = "ProposalNotOpen"
+    PROPOSAL_NOT_FOUND = "ProposalNotFound"
+    VOTE_EXISTS = "VoteAlreadyExists"
+    INVALID_AUTHENTICATION = "InvalidAuthenticationInfo"
+    ALREADY_RECOVERING = "NodeAlreadyRecovering"
+
+
 class GovernanceError(Exception):
     """CCF refused, or could not be asked. `status` 0: there was no answer."""
 
@@ -149,6 +169,11 @@ class GovernanceError(Exception):
         super().__init__(printable_line(said, LONGEST_ERROR))
         self.status, self.code, self.message = status, code, message
         self.answer = UnusableAnswer.of(request, status or None, message, code)
+
+    @property
+    def refusal(self) -> Refusal | None:
+        """The known cause of this error, or None."""
+        return next((one for one in Refusal if one in f"{self.code} {self.message}"), None)
 
     @property
     def may_have_been_done(self) -> bool:
@@ -272,7 +297,7 @@ class GovernanceClient:
     async def activate(self, member: Member, *, commit_timeout: float = 30.0) -> None:
         """Acknowledge the present state as `member`, which makes it active, and wait for the commit."""
         reply = await self.send(state_digest_update(member, created_at=self._created_at()))
-        message = acknowledgement(member, reply["stateDigest"], created_at=self._created_at())
+        message = acknowledgement(member, parse_state_digest(reply), created_at=self._created_at())
         acknowledged = await self.post(message)
         if acknowledged.transaction_id is not None:
             await self.wait_for_commit(acknowledged.transaction_id, timeout=commit_timeout)
@@ -339,7 +364,7 @@ class GovernanceClient:
     async def transaction_status(self, transaction_id: str) -> str:
         """Return the status that `/node/tx` reports. Raises GovernanceError and Unreadable."""
         answer = await self._ask("GET", "/node/tx", params={"transaction_id": transaction_id})
-        return required(as_object(answer.body), "status", str)
+        return parse_transaction_status(answer.body)
 
     async def _transaction_status(self, transaction_id: str) -> str:
         try:
@@ -368,9 +393,7 @@ class GovernanceClient:
 
 
 def _proposal(answer: Answer) -> Proposal:
-    body = as_object(answer.body)
-    identity, state = required(body, "proposalId", str), required(body, "proposalState", str)
-    return Proposal(identity, state, required(body, "ballotCount", int), answer.transaction_id)
+    return Proposal(*parse_proposal_reply(answer.body), answer.transaction_id)
 
 
 def _limit(path: str) -> limits.Limit:

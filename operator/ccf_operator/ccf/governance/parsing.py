@@ -1,55 +1,93 @@
-"""From the bodies that `/gov` sends to what they mean, as `ccf.response_parsing` does for `/node` (CCF facts §6)."""
+"""Turns the JSON bodies of CCF's `/gov` endpoints into dataclasses, as `ccf.response_parsing` does for `/node`.
+
+Every function raises Unreadable. CCF facts §6 describes the bodies.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any
+from dataclasses import dataclass
+from typing import Annotated, Any
 
+from pydantic import BaseModel, SkipValidation, StrictInt
+
+from ccf_operator.ccf.answer_fields import OrNone, key
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.ccf.governance.state import MemberState, ProposalRow
-from ccf_operator.ccf.response_parsing import as_object, optional, required
+from ccf_operator.ccf.response_parsing import parse
+
+
+@dataclass
+class _Members:
+    value: tuple[MemberState, ...]
+
+
+@dataclass
+class _Configuration:
+    recovery_threshold: Annotated[OrNone[StrictInt], key("recoveryThreshold")]
+
+
+@dataclass
+class _ServiceInfo:
+    configuration: _Configuration
+    status: str
+
+
+@dataclass
+class _Proposals:
+    value: tuple[ProposalRow, ...]
+
+
+# A proposer chooses the keys of these two objects, and must not be able to make the proposal unreadable. They are not
+# dataclasses, because pydantic 2.14 rejects a dataclass's input if an unknown key contains a lone surrogate.
+class _ActionName(BaseModel):
+    name: str
+
+
+class _Actions(BaseModel):
+    names: Annotated[tuple[_ActionName, ...], key("actions")]
+    actions: SkipValidation[list[Any]]
+    """The same list, exactly as the proposer signed it."""
+
+
+@dataclass
+class _ProposalReply:
+    proposal_id: Annotated[str, key("proposalId")]
+    state: Annotated[str, key("proposalState")]
+    ballots: Annotated[StrictInt, key("ballotCount")]
+
+
+@dataclass
+class _StateDigest:
+    digest: Annotated[str, key("stateDigest")]
 
 
 def parse_members(body: object) -> tuple[MemberState, ...]:
     """`GET /gov/service/members`."""
-    return tuple(_member(as_object(row)) for row in required(as_object(body), "value", list))
+    return parse(_Members, body).value
 
 
 def parse_service_info(body: object) -> tuple[str, int | None]:
-    """`GET /gov/service/info`: status of the service, and how many recovery shares it needs, where that is set."""
-    answer = as_object(body)
-    threshold = optional(required(answer, "configuration", dict), "recoveryThreshold", int)
-    return required(answer, "status", str), threshold
+    """`GET /gov/service/info`: the service status, and the recovery threshold if there is one."""
+    info = parse(_ServiceInfo, body)
+    return info.status, info.configuration.recovery_threshold
 
 
 def parse_proposals(body: object) -> tuple[ProposalRow, ...]:
     """`GET /gov/members/proposals`."""
-    return tuple(_proposal(as_object(row)) for row in required(as_object(body), "value", list))
+    return parse(_Proposals, body).value
 
 
 def parse_actions(body: object) -> tuple[Action, ...]:
-    """`GET /gov/members/proposals/{id}/actions`: what the proposer signed, so that its arguments may be anything."""
-    actions = [dict(as_object(action)) for action in required(as_object(body), "actions", list)]
-    for action in actions:
-        required(action, "name", str)
-    return tuple(actions)
+    """`GET /gov/members/proposals/{id}/actions`. Each action has a name. Its arguments can be anything."""
+    return tuple(parse(_Actions, body).actions)
 
 
-def _member(row: Mapping[str, Any]) -> MemberState:
-    return MemberState(
-        member_id=required(row, "memberId", str),
-        status=required(row, "status", str),
-        certificate=optional(row, "certificate", str) or "",
-        recovers=optional(row, "publicEncryptionKey", str) is not None,
-        recovery_role=optional(row, "recoveryRole", str),
-        data=row.get("memberData"),
-    )
+def parse_proposal_reply(body: object) -> tuple[str, str, int]:
+    """The reply to a proposal or a ballot: the proposal's id, its state and the number of ballots."""
+    reply = parse(_ProposalReply, body)
+    return reply.proposal_id, reply.state, reply.ballots
 
 
-def _proposal(row: Mapping[str, Any]) -> ProposalRow:
-    return ProposalRow(
-        proposal_id=required(row, "proposalId", str),
-        proposer_id=required(row, "proposerId", str),
-        state=required(row, "proposalState", str),
-        ballots=optional(row, "ballotCount", int) or 0,
-    )
+def parse_state_digest(body: object) -> str:
+    """The reply to a state digest update."""
+    return parse(_StateDigest, body).digest

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import fcntl
 import json
+import os
 import shutil
 import subprocess
 from functools import cache
@@ -12,9 +13,13 @@ from typing import Any
 
 import pytest
 
+from e2e.cluster.binaries import GO_BUILD, GO_ENVIRONMENT
+
 SOURCES = Path(__file__).resolve().parent / "go"
 PROGRAMS = SOURCES.parents[1] / "build" / "go"
 """Go links no program again that is up to date here."""
+_WITHOUT_INLINING = ("-gcflags=all=-dwarf=false -l", "-gcflags=std=-dwarf=false")
+"""These programs take far longer to compile than to run. The standard library keeps the flags of `GO_BUILD`."""
 
 
 @cache
@@ -26,11 +31,12 @@ def built(name: str, package: str = ".") -> Path:
     if shutil.which("go") is None:
         pytest.fail("Go is not installed: some judges are libraries written in it")
     program = PROGRAMS / name
-    command = ["go", "build", "-mod=readonly", "-buildvcs=false", "-o", str(program), package]
+    command = [*GO_BUILD, *_WITHOUT_INLINING, "-ldflags=-s -w", "-o", str(program), package]
+    environment = {**os.environ, **GO_ENVIRONMENT}
     PROGRAMS.mkdir(parents=True, exist_ok=True)
     with program.with_suffix(".lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        made = subprocess.run(command, cwd=SOURCES / name, capture_output=True, text=True)
+        made = subprocess.run(command, cwd=SOURCES / name, env=environment, capture_output=True, text=True)
     assert made.returncode == 0, made.stderr
     return program
 

@@ -29,6 +29,11 @@ KUBERNETES_VERSION = "v1.34.4"
 _VERSION_PACKAGE = "k8s.io/component-base/version"
 _SAY_EVERY = 15.0
 
+# Every Go program of the tests is built with these settings, so that the standard library is compiled only once.
+# Debug information and frequent garbage collection take about a third of the compiler's time.
+GO_ENVIRONMENT = {"CGO_ENABLED": "0", "GOFLAGS": "-mod=readonly -buildvcs=false", "GOGC": "400", "GOMEMLIMIT": "2GiB"}
+GO_BUILD = ("go", "build", "-trimpath", "-gcflags=all=-dwarf=false")
+
 
 @dataclass(frozen=True)
 class Module:
@@ -137,17 +142,16 @@ def _install(module: Module, into: Path) -> set[str]:
 
 
 def _build(module: Module, into: Path) -> None:
-    env = {"CGO_ENABLED": "0", "GOFLAGS": "-mod=readonly -buildvcs=false"}
     packages = list(module.programs.values())
     say(f"{module.name}: fetching modules")
-    total = len(run(["go", "list", "-deps", *packages], cwd=module.directory, env=env).split())
+    total = len(run(["go", "list", "-deps", *packages], cwd=module.directory, env=GO_ENVIRONMENT).split())
     say(f"{module.name}: compiling {', '.join(module.programs)} ({total} packages)")
     began = time.monotonic()
-    command = ["go", "build", "-v", "-trimpath", "-ldflags", module.linker_flags, "-o", f"{into}/", *packages]
+    command = [*GO_BUILD, "-v", "-ldflags", module.linker_flags, "-o", f"{into}/", *packages]
     with subprocess.Popen(
         command,
         cwd=module.directory,
-        env={**os.environ, **env},
+        env={**os.environ, **GO_ENVIRONMENT},
         stdout=subprocess.DEVNULL,
         stderr=subprocess.PIPE,
         text=True,

@@ -22,7 +22,8 @@ class EncryptionKey:
     """A node's RSA key pair; it lives as long as the process."""
 
     def __init__(self) -> None:
-        self._private = rsa.generate_private_key(65537, 2048)
+        # CCF uses 2048 bits. Nothing depends on the size, and such a key takes five times as long to generate.
+        self._private = rsa.generate_private_key(65537, 1024)
         public = self._private.public_key().public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo)
         self.public_pem = public.decode()
 

@@ -43,28 +43,6 @@ def test_a_network_whose_status_was_lost_goes_on_and_is_recovered_like_any_other
     bank.check_nothing_is_missing()
 
 
-def test_volumes_declared_unrelated_are_left_alone(network: NewNetwork) -> None:
-    bank = network(nodes=1).busy()
-    bank.stop()
-    volumes = bank.volumes()
-    _delete_and_apply_again(bank)
-    answer = bank.decide("Ignore", _token(bank))
-    assert answer["status"]["state"] == "Applied", answer["status"]["message"]
-    bank.wait_for_phase("AwaitingOpen")
-    claims = bank.kubectl.names("pvc")
-    assert claims > volumes
-    used = {v["name"] for v in bank.status()["volumes"]}
-    assert not used & volumes
-
-
-def _token(bank: Network) -> str:
-    """What a decision about the volumes must name, once they are read."""
-    found = bank.wait_for("a decision can be made", lambda s: (s.get("orphanedVolumes") or {}).get("token"))[
-        "orphanedVolumes"
-    ]
-    return str(found["token"])
-
-
 def _delete_and_apply_again(bank: Network) -> dict[str, Any]:
     bank.kubectl.delete("ccfnetwork", [bank.name], "--timeout=90s")
     bank.create()

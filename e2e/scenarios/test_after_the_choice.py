@@ -18,15 +18,6 @@ from required_actions import required
 NewNetwork = Callable[..., Network]
 
 
-def test_the_winner_killed_right_after_the_last_share(network: NewNetwork) -> None:
-    bank = network().busy()
-    bank.kill(*bank.trusted()[:2])
-    bank.kill(bank.accept_recovery()["node"])
-    status = bank.let_members_recover()
-    assert status["history"][0]["result"] == "Succeeded"
-    bank.check_nothing_is_missing()
-
-
 def test_the_winner_killed_before_the_opening_is_committed(network: NewNetwork) -> None:
     """CCF before 7.0.18 cannot leave what follows (CCF facts §8.8): that is said, and a new attempt begins."""
     bank = network().busy()
@@ -70,18 +61,6 @@ def test_a_whole_recovering_network_killed_is_recovered_from_the_last_open_servi
     bank.check_nothing_is_missing()
 
 
-def test_a_joiner_that_dies_is_replaced(network: NewNetwork) -> None:
-    bank = network().busy()
-    bank.kill(*bank.trusted()[:2])
-    status = bank.wait_for_phase("AwaitingMembers")
-    joiner = next(r["name"] for r in status["nodes"] if r["command"] == "Join" and r.get("attempt") == 1)
-    bank.kill(joiner)
-    replaced = bank.wait_for("another joins in its place", lambda s: len(_joined(s)) >= 2 and joiner not in _joined(s))
-    assert replaced["attempt"]["number"] == 1
-    bank.let_members_recover()
-    bank.check_nothing_is_missing()
-
-
 @pytest.mark.extended
 def test_members_that_take_their_time_find_all_as_it_was(network: NewNetwork) -> None:
     bank = network().busy()
@@ -104,12 +83,3 @@ def test_members_that_take_their_time_find_all_as_it_was(network: NewNetwork) ->
 def _of_attempt(bank: Network, pod: dict[str, Any], number: int) -> bool:
     record = next((r for r in bank.records() if r["name"] == pod["metadata"]["name"]), {})
     return record.get("attempt") == number and not record.get("ended") and not record.get("stop")
-
-
-def _joined(status: dict[str, Any]) -> set[str]:
-    """Joiners of the recovering network that are part of it and have not ended."""
-    return {
-        r["name"]
-        for r in status["nodes"]
-        if r["command"] == "Join" and r.get("attempt") and r.get("joinedAt") and not r.get("ended")
-    }

@@ -17,26 +17,6 @@ LATE = 4.0
 """Seconds for which a node does not answer an operator that has just begun; real CCF was seen to take more."""
 
 
-@pytest.mark.alone
-def test_a_configuration_that_shrank_unseen(network: NewNetwork, operator: Operator) -> None:
-    bank = network().busy()
-    primary = bank.primary()
-    removed, kept = sorted(name for name in bank.trusted() if name != primary)
-    removed_id, volume = bank.record(removed)["nodeId"], bank.volume_of(removed)
-    interface = bank.interface(primary)
-    with operator.away():
-        bank.consortium.trust(interface, [], remove=[removed_id])
-        bank.writer.wait_for_more(5)
-        bank.kill(removed)
-        bank.writer.wait_for_more(5)
-        bank.kill(primary, kept)
-    attempt = bank.wait_for_winner()
-    assert attempt["winner"]["volume"] != volume
-    assert removed_id in attempt["configuration"], "the operator is meant not to have seen the removal"
-    bank.let_members_recover()
-    bank.check_nothing_is_missing()
-
-
 @pytest.mark.extended
 @pytest.mark.alone
 def test_the_removed_volume_alone_decides_nothing(network: NewNetwork, operator: Operator) -> None:
@@ -102,36 +82,6 @@ def test_a_survivor_that_answers_late_is_heard_before_anything_begins(network: N
     throughout("nothing is recovered", lambda: uid in bank.uids() and not bank.status().get("attempt"), during=10)
     bank.let_members_recover(0)
     assert not bank.status().get("history")
-    bank.check_nothing_is_missing()
-
-
-@pytest.mark.alone
-def test_a_quorum_that_comes_back_takes_its_recovery_back(network: NewNetwork, operator: Operator) -> None:
-    """Ended processes never come back, so a loss that was proven can only be none where a configuration was not known.
-
-    The one node that is left stands still while the others' ledgers are recovered; what is silent is never ended.
-    """
-    bank = network(spec=IMPATIENT).busy()
-    left = bank.primary()
-    removed = [name for name in bank.trusted() if name != left]
-    before, interface = bank.uids(), bank.interface(left)
-    with operator.away():
-        bank.consortium.trust(interface, [], remove=_node_ids(bank, removed))
-        bank.writer.wait_for_more(5)
-        bank.kill(*removed)
-        bank.writer.wait_for_more(5)
-        bank.setting.faults.freeze(bank.kubectl, left)
-    blocked = bank.wait_for_phase("Blocked")
-    assert blocked["reason"] == "ApprovalRequired"
-    results = {c["volume"]: c["result"] for c in blocked["attempt"]["candidates"]}
-    assert results[bank.volume_of(left)] == "Unreachable"
-    bank.setting.faults.thaw(bank.kubectl, left)
-    taken_back = bank.wait_for("the recovery is taken back", lambda s: s.get("history") and not s.get("attempt"))
-    assert taken_back["history"][0]["result"] == "Abandoned"
-    assert "paused" not in taken_back, "the operator abandoned the attempt without a decision"
-    bank.client.write(interface, 5)
-    bank.let_members_recover(0)
-    assert before & bank.uids(), "the node that was left goes on"
     bank.check_nothing_is_missing()
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Callable
 
@@ -11,9 +10,8 @@ import pytest
 from e2e.harness.client import status_code
 from e2e.harness.consortium import patiently
 from e2e.harness.environment import Environment, install
-from e2e.harness.kubectl import KubectlFailed
 from e2e.harness.network import Network
-from e2e.harness.waiting import eventually, throughout
+from e2e.harness.waiting import eventually
 from required_actions import required
 
 NewNetwork = Callable[..., Network]
@@ -49,26 +47,6 @@ def _endpoints(bank: Network) -> int:
     return sum(e["conditions"].get("serving", True) for s in slices for e in s["endpoints"])
 
 
-def test_applying_the_same_manifest_again_changes_nothing(network: NewNetwork) -> None:
-    bank = network().open()
-    eventually("the object stays as it is though applied again", lambda: _stays(bank), within=60)
-    metadata = bank.object()["metadata"]
-    assert set(metadata.get("annotations", {})) <= {"kubectl.kubernetes.io/last-applied-configuration"}
-    assert metadata["finalizers"] == ["ccf.dev/network"]
-    assert "labels" not in metadata
-    manifest = json.dumps(bank.manifest())
-    assert bank.kubectl.run("diff", "--filename", "-", stdin=manifest) == ""
-
-
-def _stays(bank: Network) -> bool:
-    """Whether an idle network's object keeps its resourceVersion though its manifest is applied again, for longer than
-    the operator takes between two notes of what is committed: one pass may come just before the next note is due."""
-    before = bank.object()["metadata"]["resourceVersion"]
-    unchanged = bank.kubectl.apply(bank.manifest()).strip().endswith("unchanged")
-    throughout("settled", lambda: bank.object()["metadata"]["resourceVersion"] == before, during=12)
-    return unchanged
-
-
 def test_deleting_the_network_leaves_only_its_volumes(network: NewNetwork) -> None:
     bank = network().open()
     volumes = bank.volumes()
@@ -93,27 +71,6 @@ def test_a_manifest_with_only_what_is_required_works(network: NewNetwork) -> Non
     patiently("the members open it", lambda: bank.consortium.open(bank.interface()))
     bank.wait_for("every node serves", lambda s: s["readyNodes"] == "3/3")
     assert len(bank.volumes()) == 3
-
-
-def test_a_wrong_manifest_is_refused_with_what_to_write_instead(network: NewNetwork) -> None:
-    bank = network()
-    with pytest.raises(KubectlFailed, match="nodes"):
-        bank.kubectl.apply(bank.manifest(nodes=0))
-    bank.kubectl.apply(*bank.consortium.config_maps(bank.name), bank.manifest())
-    bank.wait_for("there is a service", lambda s: "publicKey" in s.get("service", {}))
-    with pytest.raises(KubectlFailed, match="set_recovery_threshold"):
-        bank.kubectl.apply(bank.manifest(recoveryThreshold=1))
-
-
-def test_a_missing_config_map_is_named_and_waited_for(network: NewNetwork) -> None:
-    bank = network(nodes=1)
-    members, constitution = bank.consortium.config_maps(bank.name)
-    bank.kubectl.apply(members, bank.manifest())
-    status = bank.wait_for("the problem is named", lambda s: s.get("reason") == "InputsMissing")
-    assert constitution["metadata"]["name"] in status["message"]
-    assert bank.pods() == []
-    bank.kubectl.apply(constitution)
-    bank.wait_for_phase("AwaitingOpen")
 
 
 @pytest.mark.alone

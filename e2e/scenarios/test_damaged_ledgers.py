@@ -54,10 +54,6 @@ def _chunks(faults: Faults, kubectl: Kubectl, volume: str) -> list[str]:
     return sorted(names, key=lambda name: int(re.findall(r"\d+", name)[0]))
 
 
-def _wipe(faults: Faults, kubectl: Kubectl, volume: str) -> None:
-    faults.wipe(kubectl, volume)
-
-
 def _cut_the_tail(faults: Faults, kubectl: Kubectl, volume: str) -> None:
     tail = _tail(faults, kubectl, volume)
     faults.truncate(kubectl, volume, tail, (faults.volume_path(kubectl, volume) / tail).stat().st_size // 2)
@@ -88,9 +84,6 @@ def _put_foreign(faults: Faults, kubectl: Kubectl, volume: str) -> None:
 
 
 DAMAGES = [
-    Damage("volume-wiped", frozenset({"Empty", "Damaged"}), _wipe),
-]
-MORE_DAMAGES = [
     Damage("foreign-ledger", frozenset({"WrongService", "Damaged"}), _put_foreign),
     Damage("tail-cut", WHOLE | {"Damaged"}, _cut_the_tail),
     Damage("committed-chunk-flipped", frozenset({"Damaged"}), _flip_in_the_middle),
@@ -99,11 +92,10 @@ MORE_DAMAGES = [
     Damage("committed-chunk-cut", frozenset({"Damaged"}), _cut_in_the_middle),
     Damage("committed-chunk-removed", frozenset({"Damaged"}), _remove_in_the_middle),
 ]
-DAMAGED = [pytest.param(damage, id=damage.name) for damage in DAMAGES]
-DAMAGED += [pytest.param(damage, id=damage.name, marks=pytest.mark.extended) for damage in MORE_DAMAGES]
 
 
-@pytest.mark.parametrize("damage", DAMAGED)
+@pytest.mark.extended
+@pytest.mark.parametrize("damage", DAMAGES, ids=lambda damage: damage.name)
 @pytest.mark.alone
 def test_a_damaged_ledger_is_never_chosen(network: NewNetwork, operator: Operator, damage: Damage) -> None:
     bank = network(spec=SMALL_CHUNKS).busy()

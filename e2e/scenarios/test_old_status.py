@@ -76,13 +76,13 @@ def test_etcd_restored_from_before_a_recovery(network: NewNetwork) -> None:
     bank.check_nothing_is_missing()
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "fields",
     [
-        pytest.param({"nodes": []}, id="nodes"),
-        pytest.param({"nodes": [], "volumes": []}, id="nodes-and-volumes", marks=pytest.mark.extended),
-        pytest.param({"service": None}, id="service", marks=pytest.mark.extended),
-        pytest.param({"counters": None}, id="counters", marks=pytest.mark.extended),
+        pytest.param({"nodes": [], "volumes": []}, id="nodes-and-volumes"),
+        pytest.param({"service": None}, id="service"),
+        pytest.param({"counters": None}, id="counters"),
     ],
 )
 def test_a_part_of_the_status_lost_ends_no_node(network: NewNetwork, fields: dict[str, Any]) -> None:

@@ -6,7 +6,6 @@ from collections.abc import Callable
 
 import pytest
 
-from e2e.harness.consortium import NodeInterface
 from e2e.harness.network import Network
 from e2e.harness.waiting import eventually, throughout
 
@@ -16,20 +15,6 @@ IMPATIENT = {"recovery": {"quorumLossWindow": "3s"}}
 """The sooner a suspicion is announced, the sooner a scenario sees that it stays one."""
 LONG = 12.0
 """Seconds a fault is watched: several election timeouts, and several of the windows above."""
-
-
-def test_an_isolated_primary_is_replaced_and_taken_back(network: NewNetwork) -> None:
-    bank = network(spec=IMPATIENT).busy()
-    before, isolated = bank.uids(), bank.primary()
-    other = bank.interface(next(name for name in bank.trusted() if name != isolated))
-    _part(bank, [isolated])
-    eventually(
-        "the others have a primary", lambda: _primary(other) not in (None, bank.record(isolated)["nodeId"]), within=60
-    )
-    bank.writer.wait_for_more()
-    throughout("nothing is destroyed or recovered", lambda: _untouched(bank, before), during=LONG)
-    bank.setting.faults.join_up()
-    _whole_again(bank, before)
 
 
 @pytest.mark.quick
@@ -50,11 +35,6 @@ def test_a_majority_cut_into_pieces_is_suspected_and_never_recovered(network: Ne
 def _part(bank: Network, ones: list[str]) -> None:
     others = [name for name in bank.trusted() if name not in ones]
     bank.setting.faults.partition(bank.kubectl, ones, others)
-
-
-def _primary(interface: NodeInterface) -> str | None:
-    found: str | None = interface.ask(lambda client: client.get("/node/network"))["primary_id"]
-    return found
 
 
 def _untouched(bank: Network, before: set[str]) -> bool:

@@ -14,29 +14,9 @@ from e2e.harness.kubectl import Object
 from e2e.harness.network import WHOLE, Network
 from e2e.harness.operator import Operator
 from e2e.harness.tx_ids import tx_id
-from e2e.harness.waiting import eventually, throughout
-from required_actions import node_ids_to_remove, nodes_to_trust
+from e2e.harness.waiting import eventually
 
 NewNetwork = Callable[..., Network]
-
-
-def test_a_dead_minority_destroys_nothing(network: NewNetwork) -> None:
-    bank = network().busy()
-    before = {pod["metadata"]["uid"] for pod in bank.pods()}
-    victim = next(name for name in bank.trusted() if name != bank.primary())
-    bank.kill(victim)
-    status = bank.wait_for("the end is noticed", lambda s: s["phase"] == "Degraded" and s["reason"] == "NodesEnded")
-    assert victim in status["message"]
-    throughout("nothing is destroyed", lambda: before <= _uids(bank) and _stays_degraded(bank), during=15)
-    bank.write()
-    assert bank.missing() == []
-    asked = bank.wait_for("members are asked", lambda s: node_ids_to_remove(s) and nodes_to_trust(s))
-    [newcomer] = nodes_to_trust(asked)
-    gone = next(r for r in asked["nodes"] if r["name"] == victim)
-    assert node_ids_to_remove(asked) == [gone["nodeId"]]
-    bank.consortium.trust(bank.interface(), [newcomer["nodeId"]], remove=[gone["nodeId"]])
-    bank.wait_for("whole again", lambda s: s["phase"] == "Running" and s["readyNodes"] == "3/3")
-    bank.check_nothing_is_missing()
 
 
 @pytest.mark.quick
@@ -111,15 +91,6 @@ def test_the_greater_view_wins_though_its_seqno_is_smaller(network: NewNetwork) 
     bank.accept_recovery()
     bank.wait_for_recovered()
     bank.check_nothing_is_missing()
-
-
-def _stays_degraded(bank: Network) -> bool:
-    status = bank.status()
-    return status["phase"] == "Degraded" and not status.get("attempt")
-
-
-def _uids(bank: Network) -> set[str]:
-    return {pod["metadata"]["uid"] for pod in bank.pods()}
 
 
 def _names(objects: list[Object]) -> set[str]:

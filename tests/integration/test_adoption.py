@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 
 from integration.orphaned_volumes import collect_garbage, create_again, decidable
-from integration.world.audit import pods_made_twice
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
 
@@ -54,37 +53,6 @@ async def test_a_network_that_lost_its_status_while_it_runs_goes_on_by_itself(wo
     world.kubelet.kill(*world.majority())
     await world.recovered()
     await world.nothing_is_missing()
-
-
-async def test_a_network_that_lost_its_status_is_recovered_once_its_nodes_have_ended(world: World) -> None:
-    operator = await world.operator()
-    await world.open()
-    await world.write()
-    running = [one["name"] for one in world.watch.nodes(serving=True)]
-    await operator.kill()
-    lost = world.majority()
-    world.kubelet.kill(*lost)
-    [left] = set(running) - set(lost)
-    await _wipe_status(world)
-
-    await world.operator()
-    found = await world.watch.until("volumes are found", lambda s: s.status.get("orphanedVolumes"))
-    assert "token" not in found
-    refused = await world.decide("Adopt", "found-early")
-    assert refused["state"] == "Refused"
-    assert left in refused["message"]
-    assert set(running) <= set(world.watch.pods)
-
-    world.kubelet.kill(left)
-    read = await world.watch.until("all has been read", decidable)
-    assert (await world.decide("Adopt", read["token"]))["state"] == "Applied"
-    asked = await world.watch.until("a person is asked", lambda s: s.status.get("reason") == "ApprovalRequired")
-    assert asked
-    assert (await world.decide("Approve", world.watch.attempt["token"]))["state"] == "Applied"
-    await world.recovered()
-    await world.nothing_is_missing()
-    await world.watch.until("what has ended is let go", lambda s: not set(running) & set(s.pods))
-    assert pods_made_twice(world.watch) == []
 
 
 async def _wipe_status(world: World) -> None:

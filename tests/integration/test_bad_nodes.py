@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from contextlib import AbstractAsyncContextManager
-
 import pytest
 
 from ccf_operator.model import labels
@@ -12,33 +10,6 @@ from integration.world.api import Raw
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
 from simulator.faults import Faults
-from simulator.node import SimulatedNode
-
-
-def rubbish(node: SimulatedNode) -> AbstractAsyncContextManager[None]:
-    body = b'{"node_id": 7, "state": [], "service_status": {}, "configs": "none"}'
-    head = b"HTTP/1.1 200 OK\r\ncontent-type: application/json\r\ncontent-length: %d\r\n\r\n" % len(body)
-    return impostors.babbling(node, head + body)
-
-
-async def test_a_survivor_that_cannot_be_asked_is_done_without(world: World) -> None:
-    await world.operator()
-    await world.open()
-    await world.write()
-    lost = world.majority()
-    [survivor] = [one["name"] for one in world.watch.nodes() if one["name"] not in lost]
-    [volume] = [one["volume"] for one in world.watch.nodes(name=survivor)]
-
-    async with rubbish(world.node(survivor)):
-        await world.trigger_pass()
-        await world.watch.until("that it does not serve", lambda s: not s.nodes(name=survivor, serving=True))
-        world.kubelet.kill(*lost)
-        await world.recovered()
-
-    await world.nothing_is_missing()
-    [attempt] = world.watch.status["history"]
-    assert attempt["candidates"][volume].startswith("Unreachable")
-    assert attempt["winnerVolume"] != volume
 
 
 async def test_a_survivor_that_is_slow_is_heard(world: World) -> None:

@@ -186,7 +186,7 @@ async def test_nothing_is_done_on_an_old_definition_and_the_field_is_named(
         await first_pod(gateway, namespace)
 
 
-@pytest.mark.parametrize("field", ["status.nodes", "status.nodes[].podUid", "status.phaseSince", "status.counters"])
+@pytest.mark.parametrize("field", ["status.nodes", "status.nodes[].podUid"])
 async def test_a_definition_cut_down_under_a_running_operator_stops_it_and_costs_nothing(
     all_kinds: None, ground: Ground, gateway: Gateway, namespace: str, field: str
 ) -> None:

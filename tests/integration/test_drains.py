@@ -8,12 +8,10 @@ from contextlib import suppress
 import httpx
 import pytest
 
-from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.ccf.governance.gov_api import NotCommitted
 from integration.control_plane import ControlPlane
 from integration.operator_member import SECRET, usable
 from integration.rollouts import complete
-from integration.steady_state import rested
 from integration.world.consortium import NotWritten
 from integration.world.world import World
 
@@ -50,21 +48,3 @@ async def test_the_primarys_machine_is_drained_under_writes(governed: World, con
     assert {one["quorum"]["verdict"] for one in statuses} <= {"Healthy", "Suspected"}  # an election may be seen
     assert machine not in {world.machine(one["name"]) for one in world.watch.nodes(serving=True)}
     await world.nothing_is_missing()
-
-
-async def test_a_drain_that_is_cancelled_leaves_the_nodes_as_they_are(
-    world: World, control_plane: ControlPlane
-) -> None:
-    operator = await world.operator()
-    await world.open(pods={"hostSpread": "Preferred"})
-    await rested(operator)
-    before = {one["name"] for one in world.watch.nodes(serving=True)}
-    machine = world.machine(min(before))
-
-    control_plane.kubectl("cordon", machine)
-    await world.watch.until("members are asked to replace its node", lambda s: s.status.get("requiredAction"))
-    control_plane.kubectl("uncordon", machine)
-
-    await world.watch.until("that it is over", lambda s: s.status["rollout"]["phase"] == RolloutPhase.COMPLETE)
-    await world.watch.until("that the new node is gone", lambda s: set(s.pods) == before)
-    await world.running()

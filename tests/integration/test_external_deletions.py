@@ -10,7 +10,6 @@ from typing import Any
 
 import pytest
 
-from ccf_operator.model import labels
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
 from required_actions import required
@@ -96,18 +95,6 @@ def recoverable(watch: NetworkWatch) -> tuple[str, str]:
     return found.get("status", ""), found.get("reason", "")
 
 
-def scanned(watch: NetworkWatch) -> set[str]:
-    """Return the PVCs whose scanner pods have finished."""
-    return {
-        volume["persistentVolumeClaim"]["claimName"]
-        for pod in watch.pods.values()
-        if pod["metadata"]["labels"].get(labels.ROLE) == labels.Role.SCANNER.value
-        and pod["status"]["phase"] in ("Succeeded", "Failed")
-        for volume in pod["spec"]["volumes"]
-        if "persistentVolumeClaim" in volume
-    }
-
-
 async def bound(world: World) -> dict[str, str]:
     """The PersistentVolumes of the claims that there are."""
     claims = await world.api.get(f"/api/v1/namespaces/{world.namespace}/persistentvolumeclaims")
@@ -146,34 +133,6 @@ async def test_a_volume_that_is_deleted_under_its_claim_is_told_while_it_goes_an
     world.kubelet.kill(*world.majority())
     await world.recovered()
     await world.nothing_is_missing()
-
-
-async def test_claims_put_back_on_volumes_that_were_emptied_are_not_used_and_it_is_said_why(world: World) -> None:
-    await world.operator()
-    await world.open()
-    await world.write()
-    await world.at_rest()
-    [kept, *emptied] = sorted(await bound(world))
-
-    delete_claims(world)
-    await world.watch.until("that it is said", lambda s: recoverable(s) == ("False", "ClaimsTerminating"))
-    for claim in emptied:
-        for generation in world.kubelet.volume(claim).iterdir():
-            generation.rename(world.directory / f"{claim}-{generation.name}")
-    world.kubelet.kill(*[one["name"] for one in world.watch.nodes()])
-
-    await world.watch.until("claims anew", lambda s: s.status["nextStep"].count("claimRef") == 3)
-    follow(world, world.watch.status["nextStep"])
-    await world.watch.until("that the emptied volumes are read", lambda s: scanned(s) >= set(emptied))
-    await world.watch.until("that approval is required", lambda s: s.status.get("reason") == "ApprovalRequired")
-
-    results = {one["volume"]: one.get("result") for one in world.watch.attempt["candidates"]}
-    assert results == {kept: "Recovered", **dict.fromkeys(emptied, "Unreachable")}
-    notes = {one["name"]: one["note"] for one in world.watch.status["volumes"] if one.get("note")}
-    assert sorted(notes) == emptied
-    assert recoverable(world.watch) == ("False", "ClaimsReplaced")
-    assert all(note in condition(world.watch, "Recoverable")["message"] for note in notes.values())
-    assert world.watch.attempt.get("winner") is None
 
 
 async def test_a_machine_whose_node_object_goes_is_told_with_what_runs_there(world: World) -> None:

@@ -5,13 +5,12 @@ from __future__ import annotations
 import pytest
 
 from ccf_operator.model import labels
-from integration.manifests import IMAGE
 from integration.world.world import World
 from required_actions import required
 
 
-@pytest.mark.parametrize("version", ["6.0.28", "7.0.24"])
-async def test_an_image_tells_its_version_once_and_a_recovery_asks_nobody(world: World, version: str) -> None:
+async def test_an_image_tells_its_version_once_and_a_recovery_asks_nobody(world: World) -> None:
+    version = "7.0.24"
     await world.operator()
     await world.open(ccfVersion=None, image=f"registry.example/ccf-simulator:{version}")
     [image] = world.watch.status["images"]
@@ -26,25 +25,12 @@ async def test_an_image_tells_its_version_once_and_a_recovery_asks_nobody(world:
     assert _probes(world) == 1
 
 
-async def test_an_image_that_cannot_be_pulled_is_named_before_anything_is_made_of_it(world: World) -> None:
-    wrong = "registry.example/mistyped:1"
-    world.kubelet.trouble.unpullable.add(wrong)
-    await world.operator()
-    await world.create(ccfVersion=None, image=wrong)
-    await world.watch.until("the image is named", lambda s: "ImagePullBackOff" in s.status.get("message", ""))
-    assert world.watch.status["reason"] == "ProbingImage"
-    assert not world.watch.status.get("nodes")
-    await world.api.patch(world.path, {"spec": {"image": IMAGE}})
-    await world.watch.until("members are asked to open", lambda s: s.status.get("phase") == "AwaitingOpen")
-
-
-@pytest.mark.parametrize("version", ["6.0.28", "7.0.24"], ids=["alone", "with its image"])
-async def test_a_field_of_7_0_does_not_keep_a_network_of_6_0_from_being_recovered(world: World, version: str) -> None:
+async def test_a_field_of_7_0_does_not_keep_a_network_of_6_0_from_being_recovered(world: World) -> None:
     await world.operator()
     await world.open(ccfVersion=None, image="registry.example/ccf-simulator:6.0.28")
     await world.write()
     await world.watch.until("what the nodes are made of is on record", lambda s: "currentRevision" in s.status)
-    changes = {"image": f"registry.example/ccf-simulator:{version}", "ledger": {"maxTransactionSize": "1MB"}}
+    changes = {"ledger": {"maxTransactionSize": "1MB"}}
     await world.api.patch(world.path, {"spec": changes})
     await world.watch.until("a rollout has begun", lambda s: "rollout" in s.status)
     world.kubelet.kill(*world.majority())

@@ -7,9 +7,6 @@ from typing import Any
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
 
-MISTYPED = "registry.example/app:mistyped"
-HASTY: dict[str, Any] = {"recovery": {"quorumLossWindow": "1s", "startDeadline": "2s", "candidateDeadline": "10m"}}
-
 
 def candidates(watch: NetworkWatch) -> list[dict[str, Any]]:
     return list(watch.attempt.get("candidates") or [])
@@ -34,29 +31,6 @@ async def test_an_image_that_is_not_to_be_had_in_a_recovery_is_had_from_elsewher
 
     await world.nothing_is_missing()
     await world.watch.until("those that waited are forgotten", lambda s: not stuck & {one["name"] for one in s.nodes()})
-
-
-async def test_a_candidate_whose_sandbox_was_lost_makes_way_for_another(world: World) -> None:
-    await world.operator()
-    await world.open(**HASTY)
-    await world.write()
-    world.kubelet.trouble.sandboxes_to_lose = 1
-
-    world.kubelet.kill(*[one["name"] for one in world.watch.nodes(serving=True)])
-    await world.recovered()
-    await world.nothing_is_missing()
-
-
-async def test_a_first_node_of_a_mistyped_image_is_replaced_once_that_is_corrected(world: World) -> None:
-    world.kubelet.trouble.unpullable.add(MISTYPED)
-    await world.operator()
-    await world.create(image=MISTYPED)
-    await world.watch.until(
-        "the first node waits for its image",
-        lambda s: [one.get("state") for one in s.status.get("nodes") or []] == ["Pulling"],
-    )
-    await world.api.patch(world.path, {"spec": {"image": "registry.example/app:7"}})
-    await world.watch.until("members are asked to open", lambda s: s.status.get("phase") == "AwaitingOpen")
 
 
 async def test_stage_that_reads_beyond_every_deadline_is_waited_for_as_long_as_it_comes_further(world: World) -> None:

@@ -15,7 +15,10 @@ async def test_a_network_that_lost_its_majority_comes_back_with_all_that_was_com
     written = await world.write()
     before = world.certificate()
 
-    world.kubelet.kill(*world.majority())
+    lost = world.majority()
+    world.kubelet.kill(*lost)
+    volumes = {world.kubelet.runs[name].claim for name in lost}
+    ledgers = {name: digest for name, digest in world.files().items() if name.partition("/")[0] in volumes}
     await world.recovered()
 
     await world.nothing_is_missing()
@@ -24,17 +27,5 @@ async def test_a_network_that_lost_its_majority_comes_back_with_all_that_was_com
     assert attempt["result"] == "Succeeded"
     assert int(attempt["txID"].partition(".")[2]) >= int(written.tx_id.partition(".")[2])
     assert pods_made_twice(world.watch) == []
-
-
-@pytest.mark.quick
-async def test_the_ledgers_of_the_lost_service_are_not_touched(world: World) -> None:
-    await world.operator()
-    await world.open()
-    await world.write()
-
-    world.kubelet.kill(*[one["name"] for one in world.watch.nodes(serving=True)])
-    before = world.files()
-    await world.recovered()
-
-    after = world.files()
-    assert {name: after.get(name) for name in before} == before
+    assert ledgers
+    assert ledgers.items() <= world.files().items(), "the recovery changed a file of the lost service"

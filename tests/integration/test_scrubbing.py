@@ -6,7 +6,6 @@ from typing import Any
 
 import pytest
 
-from ccf_operator.model import names
 from integration.backups import CHUNKS_OF_10
 from integration.ledger_checks import verified
 from integration.operator_member import SECRET, usable
@@ -41,21 +40,6 @@ async def test_every_volume_is_verified_and_what_rots_is_found(world: World) -> 
     message = ledgers_intact(world.watch)["message"]
     assert volume in message
     assert f"delete pod {node}" in message
-    await world.nothing_is_missing()
-
-
-async def test_a_recovery_is_not_waited_for_by_a_scrubber(world: World) -> None:
-    """Whatever it was doing, it goes, and the recovered network is scrubbed again."""
-    await world.operator()
-    await world.open(snapshots=CHUNKS_OF_10, storage=OFTEN)
-    for _ in range(12):
-        await world.write()
-    await world.at_rest()
-    await world.watch.until("one scrubs", lambda s: any(name.endswith("-scrub") for name in s.pods))
-    world.kubelet.kill(*[one["name"] for one in world.watch.nodes(serving=True)])
-    await world.recovered()
-    serving = {names.scrubber(one["name"]) for one in world.watch.nodes(serving=True)}
-    await world.watch.until("its nodes are scrubbed", lambda s: serving & set(s.pods))
     await world.nothing_is_missing()
 
 

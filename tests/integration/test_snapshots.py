@@ -10,7 +10,7 @@ from ccf_operator.ccf.ledger.snapshots import complete_snapshots
 from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.domain.governance.snapshots import LEAST
-from ccf_operator.model import labels
+from ccf_operator.model import labels, names
 from ccf_operator.model.txid import TxID
 from integration.ledger_checks import verified
 from integration.manifests import VERSION
@@ -92,6 +92,8 @@ async def test_the_choice_waits_for_the_comparison_beside_the_replay(world: Worl
     ] * 3
     world.kubelet.trouble.held_roles.remove(labels.Role.COMPARER.value)
     await world.recovered()
+    scrubbers = {names.scrubber(one["name"]) for one in world.watch.nodes(serving=True)}
+    await world.watch.until("the recovered nodes are scrubbed", lambda s: scrubbers & set(s.pods))
     await has_all(world)
 
 

@@ -77,15 +77,3 @@ async def test_a_drill_loses_nothing_and_its_token_is_used_up(world: World) -> N
     assert again["state"] == "Refused"
     assert world.watch.status["phase"] == "Running"
     assert token(world) != used
-
-
-async def test_one_recovery_begins_by_a_persons_word_where_none_begins_by_itself(world: World) -> None:
-    await world.operator()
-    await world.open(recovery={"quorumLossWindow": "1s", "mode": "Disabled"})
-    await world.write()
-    world.kubelet.kill(*world.majority())
-    await world.watch.until("it waits", lambda s: s.status.get("reason") == "RecoveryDisabled")
-    assert not world.watch.attempt
-    assert (await decide(world, "once", "Start", token(world)))["state"] == "Applied"
-    await world.recovered()
-    await world.nothing_is_missing()

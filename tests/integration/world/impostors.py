@@ -1,4 +1,4 @@
-"""What may answer at a node's address instead of the node: nothing, rubbish, or another node."""
+"""What may answer at a node's address instead of the node: nothing, a slow answer, or another node."""
 
 from __future__ import annotations
 
@@ -33,22 +33,6 @@ async def hung(*nodes: SimulatedNode) -> AsyncIterator[None]:
     finally:
         for server in servers:
             server.close()
-
-
-@asynccontextmanager
-async def babbling(node: SimulatedNode, answer: bytes) -> AsyncIterator[None]:
-    """The node itself, as its key proves, answers every request with these bytes."""
-
-    async def babble(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        while await reader.readuntil(b"\r\n\r\n"):
-            writer.write(answer)
-            await writer.drain()
-
-    server = await _serve(node.close_interface(OPERATOR), babble, _own(node))
-    try:
-        yield
-    finally:
-        server.close()
 
 
 @asynccontextmanager

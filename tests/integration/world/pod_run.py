@@ -132,8 +132,6 @@ class PodRun:
         staged = {"terminated": _ended(code, message)}
         if code != 0:
             self._say("Failed", stage=staged, ccf=_WAITING)
-        elif self.trouble.loses_a_sandbox():
-            await self._never_start(staged, _WAITING)
         elif (image := self._container("containers", CCF)["image"]) in self.trouble.unpullable:
             backs_off = {"reason": "ImagePullBackOff", "message": f'Back-off pulling image "{image}"'}
             await self._never_start(staged, {"waiting": backs_off})

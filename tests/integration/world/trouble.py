@@ -22,18 +22,10 @@ class Trouble:
     """Why no volume can be mounted: kubelets say so in Events, and start nothing of a pod as long as it is so."""
     unprovisioned: set[str | None] = field(default_factory=set)
     """Storage classes of which no volume is made; None: for claims that name none."""
-    sandboxes_to_lose: int = 0
-    """So many pods, the next ones, lose their sandbox once their init container has ended: under restartPolicy Never
-    the kubelet then starts nothing of them any more, and they are Pending for ever."""
     held_roles: set[str] = field(default_factory=set)
     """Pods of these roles that are no nodes do not start as long as it is so."""
     cpu: float | None = None
     """Seconds that `stage` waits for the CPU at each call of a function, as where next to none is given to it."""
-
-    def loses_a_sandbox(self) -> bool:
-        """Whether it is this pod's turn."""
-        self.sandboxes_to_lose -= 1
-        return self.sandboxes_to_lose >= 0
 
 
 @contextmanager

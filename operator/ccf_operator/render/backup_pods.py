@@ -1,9 +1,9 @@
-"""The pods that copy a ledger to where backups are kept, read it back, and put it on a new volume."""
+"""The manifests of the helper pods that copy a ledger to backup storage, verify the copy, and restore it."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus, Verification
@@ -21,18 +21,23 @@ from ccf_operator.contract.backup_order import (
     VerifyOrder,
     dump_order,
 )
-from ccf_operator.contract.layout import SCANNER
 from ccf_operator.model import labels, names
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.claim import claim
-from ccf_operator.render.short_lived_pod import RESOURCES, schedule_like_nodes, short_lived_pod
-from ccf_operator.render.volume_reader import pod_beside_node, reader_container, volume_reader_pod
+from ccf_operator.render.helper_pod_builder import (
+    Volume,
+    helper_pod,
+    ledger_volume,
+    operator_container,
+    read_only,
+    read_only_ledger_volume,
+)
 from ccf_operator.render.volume_snapshot import data_source, volume_snapshot
 
 STORE, SCRATCH = "/store", "/scratch"
-"""Where the credentials of a bucket are mounted, or the volume that backups are kept on; and where chunks are read that
-come back."""
-_PROGRAM = ("python", "-m", "ccf_operator.backup")
+"""The mount paths for the bucket credentials or the backup PVC, and for downloaded ledger chunks."""
+
+_VOLUME, _STORE, _SCRATCH = ("--volume", layout.STAGE_VOLUME), ("--store", STORE), ("--scratch", SCRATCH)
 
 
 @dataclass(frozen=True)
@@ -77,23 +82,23 @@ def copier_pod(
         awaited_seqno=awaited_seqno,
         versions=versions.model_dump() if versions is not None else None,
     )
-    manifest = pod_beside_node(
+    awaited = {labels.AWAITED_SEQNO: str(awaited_seqno)} if awaited_seqno is not None else {}
+    manifest = helper_pod(
         spec,
         network,
-        image,
         name=names.copier(uid, backup.status.attempts),
         role=labels.Role.COPIER,
-        container=SCANNER,
-        arguments=["copy", "--order", dump_order(order), "--volume", layout.STAGE_VOLUME],
-        # Read-only as a whole: else a machine with SELinux would relabel the files under the node that writes them.
-        claim={"claimName": node.volume, "readOnly": True},
-        node=node,
+        container=_container(image, "copy", order, *_VOLUME, *_SCRATCH, *_STORE),
+        volumes=[
+            read_only_ledger_volume(node.volume),
+            _scratch_volume(spec),
+            _store_volume(wanted.destination, writable=True),
+        ],
+        alongside=node,
+        service_account=_service_account(wanted.destination),
+        extra_labels=awaited,
     )
     _mark(manifest, backup)
-    if awaited_seqno is not None:
-        manifest["metadata"]["labels"][labels.AWAITED_SEQNO] = str(awaited_seqno)
-    _mount_scratch(manifest, spec)
-    _mount_store(manifest, wanted.destination)["readOnly"] = wanted.destination.s3 is not None
     return manifest
 
 
@@ -117,18 +122,21 @@ def verifier_pod(
         generation=source.generation if source is not None else 0,
         progress_deadline=backup.spec.progress_deadline.total_seconds(),
     )
-    container = reader_container(SCANNER, image, ["verify", "--order", dump_order(order)])
-    container |= {"command": list(_PROGRAM), "resources": RESOURCES, "volumeMounts": []}
-    manifest = short_lived_pod(spec, network, name=name, role=labels.Role.VERIFIER, container=container)
-    manifest["spec"]["volumes"] = []
-    _mark(manifest, backup)
-    schedule_like_nodes(manifest, spec)
     if destination.volume_snapshot is None:
-        _mount_scratch(manifest, spec)
-        _mount_store(manifest, destination)
+        arguments, volumes = [*_SCRATCH, *_STORE], [_scratch_volume(spec), _store_volume(destination)]
     else:
-        storage_class = destination.volume_snapshot.storage_class_name
-        _mount_snapshot(manifest, backup.name, restore_size or spec.storage.size, storage_class)
+        size, storage_class = restore_size or spec.storage.size, destination.volume_snapshot.storage_class_name
+        arguments, volumes = [*_VOLUME], [_snapshot_volume(backup.name, size, storage_class)]
+    manifest = helper_pod(
+        spec,
+        network,
+        name=name,
+        role=labels.Role.VERIFIER,
+        container=_container(image, "verify", order, *arguments),
+        volumes=volumes,
+        service_account=_service_account(destination),
+    )
+    _mark(manifest, backup)
     return manifest
 
 
@@ -137,26 +145,26 @@ def _mark(manifest: Mapping[str, Any], backup: BackupOrder) -> None:
     manifest["metadata"].setdefault("annotations", {})[labels.BACKUP] = backup.name
 
 
-def _mount_scratch(manifest: Mapping[str, Any], spec: CCFNetworkSpec) -> None:
-    [container] = manifest["spec"]["containers"]
-    container["args"] += ["--scratch", SCRATCH]
-    container["volumeMounts"].append({"name": "scratch", "mountPath": SCRATCH})
-    # Large enough for any file that there is: a pod that needs more is evicted, and the next one as well.
-    manifest["spec"]["volumes"].append({"name": "scratch", "emptyDir": {"sizeLimit": spec.storage.size}})
+def _container(
+    image: str, command: str, order: CopyOrder | VerifyOrder | RestoreOrder, *arguments: str
+) -> dict[str, Any]:
+    return operator_container(image, [command, "--order", dump_order(order), *arguments], module="backup")
 
 
-def _mount_snapshot(manifest: Mapping[str, Any], name: str, size: str, storage_class: str | None) -> None:
-    """As an ephemeral volume, which goes with the pod: the operator has no right to delete a claim."""
-    [container] = manifest["spec"]["containers"]
-    container["args"] += ["--volume", layout.STAGE_VOLUME]
-    container["volumeMounts"].append({"name": "ledger", "mountPath": layout.STAGE_VOLUME, "readOnly": True})
+def _scratch_volume(spec: CCFNetworkSpec) -> Volume:
+    # The limit must fit any ledger file. Otherwise the kubelet evicts this pod and every pod that replaces it.
+    return Volume("scratch", {"emptyDir": {"sizeLimit": spec.storage.size}}, [{"mountPath": SCRATCH}])
+
+
+def _snapshot_volume(name: str, size: str, storage_class: str | None) -> Volume:
+    """Return an ephemeral volume with a VolumeSnapshot's content. The operator has no permission to delete a PVC."""
     wanted = {
         "accessModes": ["ReadWriteOnce"],
         "resources": {"requests": {"storage": size}},
         "dataSource": data_source(name),
         **({"storageClassName": storage_class} if storage_class is not None else {}),
     }
-    manifest["spec"]["volumes"].append({"name": "ledger", "ephemeral": {"volumeClaimTemplate": {"spec": wanted}}})
+    return Volume("ledger", {"ephemeral": {"volumeClaimTemplate": {"spec": wanted}}}, [read_only(layout.STAGE_VOLUME)])
 
 
 def restored_claim(spec: CCFNetworkSpec, network: NetworkRef, volume: str) -> dict[str, Any]:
@@ -180,25 +188,21 @@ def restorer_pod(spec: CCFNetworkSpec, network: NetworkRef, image: str, volume: 
         volume=volume,
         progress_deadline=spec.recovery.candidate_deadline.total_seconds(),
     )
-    manifest = volume_reader_pod(
+    source, ledger = spec.restore.source, ledger_volume(volume)
+    if source.volume_snapshot is not None:
+        arguments, volumes = [*_VOLUME], [ledger]
+    else:
+        writable_ledger = replace(ledger, mounts=[{"mountPath": layout.STAGE_VOLUME}])
+        arguments, volumes = [*_VOLUME, *_STORE], [writable_ledger, _store_volume(source)]
+    return helper_pod(
         spec,
         network,
-        image,
         name=names.restorer(network.name, network.uid),
         role=labels.Role.RESTORER,
-        container=SCANNER,
-        arguments=["restore", "--order", dump_order(order), "--volume", layout.STAGE_VOLUME],
-        claim={"claimName": volume},
+        container=_container(image, "restore", order, *arguments) | {"resources": dict(spec.pods.resources)},
+        volumes=volumes,
+        service_account=_service_account(source),
     )
-    [container] = manifest["spec"]["containers"]
-    container["resources"] = dict(spec.pods.resources)
-    schedule_like_nodes(manifest, spec)
-    if spec.restore.source.volume_snapshot is not None:
-        container["command"] = list(_PROGRAM)
-    else:
-        container["volumeMounts"] = [{"name": "ledger", "mountPath": layout.STAGE_VOLUME}]
-        _mount_store(manifest, spec.restore.source)
-    return manifest
 
 
 def location(of: BackupLocation, network: NetworkRef) -> Location:
@@ -232,22 +236,14 @@ def _sources(bucket: Bucket) -> list[dict[str, Any]]:
     return sources
 
 
-def _mount_store(manifest: Mapping[str, Any], of: BackupLocation) -> dict[str, Any]:
-    """Have a pod reach the place: with what is needed for a bucket as files, or with the volume. It runs `backup`.
-
-    Returns the mount, which is read-only.
-    """
-    body = manifest["spec"]
-    [container] = body["containers"]
-    container["command"] = list(_PROGRAM)
-    container["args"] += ["--store", STORE]
-    mount = {"name": "store", "mountPath": STORE, "readOnly": True}
-    container["volumeMounts"].append(mount)
+def _store_volume(of: BackupLocation, *, writable: bool = False) -> Volume:
+    """Return the credentials of a bucket, or the PVC that holds the backups. Only the PVC can be `writable`."""
     if of.s3 is not None:
-        body["volumes"].append({"name": "store", "projected": {"defaultMode": 0o440, "sources": _sources(of.s3)}})
-        if of.s3.service_account_name is not None:
-            body["serviceAccountName"] = of.s3.service_account_name
-    elif of.persistent_volume_claim is not None:
-        claim = {"claimName": of.persistent_volume_claim.claim_name}
-        body["volumes"].append({"name": "store", "persistentVolumeClaim": claim})
-    return mount
+        return Volume("store", {"projected": {"defaultMode": 0o440, "sources": _sources(of.s3)}}, [read_only(STORE)])
+    assert of.persistent_volume_claim is not None, "a VolumeSnapshot has no store"
+    source = {"persistentVolumeClaim": {"claimName": of.persistent_volume_claim.claim_name}}
+    return Volume("store", source, [{"mountPath": STORE, "readOnly": not writable}])
+
+
+def _service_account(of: BackupLocation) -> str | None:
+    return of.s3.service_account_name if of.s3 is not None else None

@@ -9,8 +9,7 @@ from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus
 from ccf_operator.api.node_status import Command, Machine, NodeRecord
 from ccf_operator.contract.backup_order import AUTHORITIES, copy_order
 from ccf_operator.render.backup_pods import BackupOrder, copier_pod, restorer_pod, verifier_pod
-from ccf_operator.render.scrubber import spare_scrubber_pod
-from ccf_operator.render.volume_scanner import scanner_pod
+from ccf_operator.render.helper_pods import scanner_pod, spare_scrubber_pod
 from unit.render import orders
 
 NODE = NodeRecord(

@@ -4,7 +4,7 @@ import json
 
 from ccf_operator.api.node_status import Machine
 from ccf_operator.model import labels
-from ccf_operator.render.comparer import comparer_pod
+from ccf_operator.render.helper_pods import comparer_pod
 from unit.domain.given import record
 from unit.render import orders
 

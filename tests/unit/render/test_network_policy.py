@@ -19,15 +19,17 @@ from ccf_operator.domain.effects import ProbeImage
 from ccf_operator.model import labels, names
 from ccf_operator.model.labels import Role
 from ccf_operator.model.names import NetworkRef
-from ccf_operator.render.backfill import backfill_pod
 from ccf_operator.render.backup_pods import BackupOrder, copier_pod, restorer_pod, verifier_pod
-from ccf_operator.render.comparer import comparer_pod
-from ccf_operator.render.history_sender import history_sender_pod
-from ccf_operator.render.image_probe import image_probe_pod
+from ccf_operator.render.helper_pods import (
+    backfill_pod,
+    comparer_pod,
+    history_sender_pod,
+    image_probe_pod,
+    scanner_pod,
+    scrubber_pod,
+)
 from ccf_operator.render.network_policy import OperatorPods, network_policy
 from ccf_operator.render.pod import pod
-from ccf_operator.render.scrubber import scrubber_pod
-from ccf_operator.render.volume_scanner import scanner_pod
 from unit.render import orders
 from unit.render.orders import NETWORK
 

@@ -6,7 +6,7 @@ import pytest
 
 from ccf_operator.api.node_status import Command, Machine, NodeRecord
 from ccf_operator.model.txid import TxID
-from ccf_operator.render.scrubber import scrubber_pod, spare_scrubber_pod
+from ccf_operator.render.helper_pods import scrubber_pod, spare_scrubber_pod
 from unit.render import orders
 
 

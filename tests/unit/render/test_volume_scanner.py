@@ -3,7 +3,7 @@ from __future__ import annotations
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.model import labels
 from ccf_operator.model.names import NetworkRef
-from ccf_operator.render.volume_scanner import scanner_pod
+from ccf_operator.render.helper_pods import scanner_pod
 from unit.render import orders
 
 NETWORK = NetworkRef("b" * 40, "default", "0f1e2d3c-0000-0000-0000-000000000000")

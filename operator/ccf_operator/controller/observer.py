@@ -30,7 +30,7 @@ from ccf_operator.controller.reachability import Reachability
 from ccf_operator.controller.spec_references import config_map_data, needed_config_maps, resolve
 from ccf_operator.controller.stage_poller import StagePoller
 from ccf_operator.domain.cluster.namespace_termination import may_be_going
-from ccf_operator.domain.effects import PublishEvent
+from ccf_operator.domain.effects import NodeRequest, PublishEvent
 from ccf_operator.domain.governance.members import governance_target
 from ccf_operator.domain.membership.known_to_primary import names_to_resolve
 from ccf_operator.domain.nodes.unreported import unreported_state
@@ -38,7 +38,6 @@ from ccf_operator.domain.observation import (
     ClaimView,
     DecisionView,
     MachineView,
-    NodeRequest,
     Observation,
     OperatorMemberView,
     OperatorView,

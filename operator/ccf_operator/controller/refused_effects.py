@@ -13,38 +13,8 @@ from dataclasses import dataclass, field, replace
 from ccf_operator.api.obstacle_status import ObstacleSource
 from ccf_operator.ccf.node_client import RemoveRefused, SnapshotRefused
 from ccf_operator.ccf.unusable_answer import RequestFailed
-from ccf_operator.domain.effects import (
-    AcknowledgeState,
-    AnnotateClaim,
-    AnswerDecision,
-    ApplyTrustedBudget,
-    BackfillVolume,
-    CompareLedger,
-    CreateClaim,
-    CreateNode,
-    CreateSnapshot,
-    DeleteConfigMap,
-    DeletePod,
-    DeleteRetiredNode,
-    Effect,
-    ExpandClaim,
-    FillVolume,
-    HoldPod,
-    LabelPod,
-    ProbeImage,
-    Propose,
-    PublishEvent,
-    RecreateClaim,
-    ReleasePod,
-    ScanVolume,
-    ScrubSpareVolume,
-    ScrubVolume,
-    SendHistory,
-    SetOwnerReference,
-    ShowVolume,
-    Withdraw,
-)
-from ccf_operator.domain.observation import NodeRequest, Observation, RefusedEffect, RequestFailure
+from ccf_operator.domain.effects import Effect, NodeRequest, NodeRequestEffect
+from ccf_operator.domain.observation import Observation, RefusedEffect, RequestFailure
 from ccf_operator.kube.errors import KubeError, MadeOtherwise
 from ccf_operator.kube.refusal_reasons import reason_of
 from ccf_operator.model.backoff import Backoff
@@ -81,19 +51,18 @@ class RefusedEffects:
 
     def keep(self, effects: Iterable[Effect]) -> None:
         """Forget what is not asked for any more."""
-        wanted = {_key(effect) for effect in effects if not _has_its_own_backoff(effect)}
+        wanted = {effect.retry_key for effect in effects}
         self._standing = {key: one for key, one in self._standing.items() if key in wanted}
 
     def is_due(self, effect: Effect, dependencies: object) -> bool:
         """Whether an effect is to be tried now; `dependencies` is what it depends on."""
-        known = None if _has_its_own_backoff(effect) else self._standing.get(_key(effect))
+        known = self._standing.get(effect.retry_key)
         return known is None or known.dependencies != dependencies or self.clock() >= known.due
 
     def refuse(self, refusal: RefusedEffect, dependencies: object, *, urgent: bool, least_pause: float = 0.0) -> None:
         """Note that an effect was refused just now; `least_pause` is in seconds."""
-        if _has_its_own_backoff(refusal.effect):
+        if (key := refusal.effect.retry_key) is None:
             return
-        key = _key(refusal.effect)
         known = self._standing.get(key)
         tries = known.tries + 1 if known is not None and known.dependencies == dependencies else 1
         if known is not None:
@@ -104,19 +73,18 @@ class RefusedEffects:
 
     def record_answer(self, effect: Effect, error: Exception) -> None:
         """Record how a node answered a request that failed. Other errors change nothing."""
-        if isinstance(error, RequestFailed) and error.answer is not None and (sent := _request(effect)) is not None:
-            self.request_failures[sent[0]] = RequestFailure(sent[1], error.answer)
+        if isinstance(error, RequestFailed) and error.answer is not None and isinstance(effect, NodeRequestEffect):
+            self.request_failures[effect.request] = RequestFailure(effect.through, error.answer)
 
     def forget(self, effect: Effect) -> None:
         """Note that an effect is not refused (any more)."""
-        if not _has_its_own_backoff(effect):
-            self._standing.pop(_key(effect), None)
+        self._standing.pop(effect.retry_key, None)
 
     def done(self, effect: Effect) -> None:
         """Note that an effect has changed something: others of its kind may, too, and are tried at once."""
         self.forget(effect)
-        if (sent := _request(effect)) is not None:
-            self.request_failures[sent[0]] = None
+        if isinstance(effect, NodeRequestEffect):
+            self.request_failures[effect.request] = None
         for other in self._standing.values():
             if type(other.refusal.effect) is type(effect):
                 other.due = self.clock()
@@ -127,71 +95,33 @@ class RefusedEffects:
         return min((max(0.0, one.due - now) for one in self._standing.values()), default=None)
 
 
-def _request(effect: Effect) -> tuple[NodeRequest, str] | None:
-    """Return the request that an effect sends to a node, and the name of that node."""
-    match effect:
-        case DeleteRetiredNode():
-            return NodeRequest.REMOVE_ROW, effect.through
-        case CreateSnapshot():
-            return NodeRequest.CREATE_SNAPSHOT, effect.through
-        case AcknowledgeState() | Propose() | Withdraw():
-            return NodeRequest.SIGN, effect.through
-    return None
-
-
 def _pause(tries: int, longest: float, *, passing: bool) -> float:
     if not passing:
         return Backoff(FIRST, longest).delay(tries)
     return Backoff(FIRST_OF_PASSING, longest).delay(tries - 1) if tries > 1 else 0.0
 
 
-def _has_its_own_backoff(effect: Effect) -> bool:
-    """Events, and what a member signs, are asked for again by rules of their own."""
-    return isinstance(effect, PublishEvent | AcknowledgeState | Propose | Withdraw)
-
-
-def _key(effect: Effect) -> Hashable:
-    """What stays the same of an effect where what it writes changes."""
-    match effect:
-        case LabelPod(pod, uid):
-            return LabelPod, pod, uid
-        case AnnotateClaim(volume, uid):
-            return AnnotateClaim, volume, uid
-        case AnswerDecision(_, uid):
-            return AnswerDecision, uid
-        case ApplyTrustedBudget():
-            return ApplyTrustedBudget
-    return effect
-
-
 def dependencies(effect: Effect, observation: Observation) -> object:
-    """What an effect depends on, as far as it may change: with something else in it a refused one is tried at once."""
+    """Return the inputs of an effect. If they change, a refused effect is retried immediately."""
     attempt = observation.status.attempt.number if observation.status.attempt is not None else None
-    return effect, observation.generation, observation.inputs, attempt, _about(effect, observation)
-
-
-def _about(effect: Effect, observation: Observation) -> object:
-    match effect:
-        case CreateNode(node=pod) | DeletePod(pod=pod) | ReleasePod(pod=pod) | LabelPod(pod=pod) | HoldPod(pod=pod):
-            return observation.pods.get(pod)
-        case (
-            CreateClaim(volume=volume)
-            | RecreateClaim(volume=volume)
-            | AnnotateClaim(volume=volume)
-            | ScanVolume(volume=volume)
-        ):
-            return observation.claims.get(volume)
-    return None
+    subject: object = None
+    match effect.subject:
+        case ("Pod", name):
+            subject = observation.pods.get(name)
+        case ("PersistentVolumeClaim", name):
+            subject = observation.claims.get(name)
+    return effect, observation.generation, observation.inputs, attempt, subject
 
 
 def refusal(effect: Effect, error: Exception, observation: Observation, *, passing: bool) -> RefusedEffect:
     """What is to be known of an effect that failed with this error."""
     about = error.about if isinstance(error, KubeError) else None
+    kind, name = effect.subject or ("CCFNetwork", observation.name)
     source, reason = _whose(error)
     return RefusedEffect(
         effect,
         source,
-        about or _object(effect, observation.name),
+        about or f"{kind} {name}",
         reason,
         str(error),
         observation.now,
@@ -206,41 +136,3 @@ def _whose(error: Exception) -> tuple[ObstacleSource, str]:
     if isinstance(error, (RemoveRefused, SnapshotRefused)):
         return ObstacleSource.CCF, "Refused"
     return ObstacleSource.API_SERVER, "NotRenderable"
-
-
-def _object(effect: Effect, network: str) -> str:
-    """What an effect is about, as `Kind name`."""
-    match effect:
-        case (
-            CreateClaim(name)
-            | RecreateClaim(name)
-            | AnnotateClaim(name)
-            | ExpandClaim(name)
-            | ScanVolume(name)
-            | ScrubSpareVolume(name)
-            | FillVolume(name)
-            | ShowVolume(name)
-        ):
-            return f"PersistentVolumeClaim {name}"
-        case (
-            CreateNode(name)
-            | SendHistory(name)
-            | BackfillVolume(pod=name)
-            | CompareLedger(name)
-            | ScrubVolume(name)
-            | DeletePod(name)
-            | ReleasePod(name)
-            | LabelPod(name)
-            | HoldPod(name)
-            | ProbeImage(name)
-            | DeleteRetiredNode(name)
-            | CreateSnapshot(name)
-        ):
-            return f"Pod {name}"
-        case DeleteConfigMap(name):
-            return f"ConfigMap {name}"
-        case SetOwnerReference(kind, name):
-            return f"{kind} {name}"
-        case AnswerDecision(name):
-            return f"CCFRecoveryDecision {name}"
-    return f"CCFNetwork {network}"

@@ -1,13 +1,16 @@
-"""What the operator may do to the world: each effect is plain data and can be done twice with the same outcome.
+"""The actions that a reconcile can request. Each effect is plain data, and running it twice has the same result.
 
-None is done before the whole status that licenses it has been written (`plan.Plan`; `controller/loop.py`).
+The operator runs no effect before it has written the status that justifies it. An effect describes itself: the object
+that it concerns, when it runs, and how a failed attempt is recognized. `controller/executor.py` carries it out.
 """
 
 from __future__ import annotations
 
+from collections.abc import Hashable
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Literal
+from enum import IntEnum, StrEnum, auto
+from typing import ClassVar, Literal, NamedTuple
 
 from ccf_operator.api.decision import DecisionState
 from ccf_operator.ccf.governance.messages import Action
@@ -15,119 +18,236 @@ from ccf_operator.domain.service_identity import IdentityView
 from ccf_operator.model.txid import TxID
 
 
-@dataclass(frozen=True)
-class CreateClaim:
-    """Create the claim of a volume, unless it exists."""
+class Order(IntEnum):
+    """When an effect runs within a reconcile."""
 
+    VOLUMES = auto()
+    """First and concurrently, because new pods need these PVCs."""
+    PODS = auto()
+    """Next and concurrently, because a recovery waits for these pods to start or stop."""
+    NORMAL = auto()
+    """One at a time, which leaves the API server free for the scheduler and the kubelets."""
+    LAST = auto()
+    """One at a time, after everything else. These wait for a CCF node, or let the CCFNetwork disappear."""
+
+
+class Subject(NamedTuple):
+    """The Kubernetes object that an effect concerns."""
+
+    kind: Literal["Pod", "PersistentVolumeClaim", "ConfigMap", "CCFRecoveryDecision"]
+    name: str
+
+
+class NodeRequest(StrEnum):
+    """A request with which the operator asks a node to change something."""
+
+    REMOVE_ROW = "RemoveRow"
+    CREATE_SNAPSHOT = "CreateSnapshot"
+    SIGN = "Sign"
+
+
+class _Effect:
+    """The defaults for all effects."""
+
+    order: ClassVar[Order] = Order.NORMAL
+
+    @property
+    def subject(self) -> Subject | None:
+        """The object that this effect concerns, or None for the network as a whole.
+
+        The status reports a refusal against this object. If it is a pod or a PVC, a change to it triggers a retry.
+        """
+        return None
+
+    @property
+    def retry_key(self) -> Hashable | None:
+        """What identifies this effect across retries. None means that the rule that requests it paces the retries."""
+        return self
+
+    @property
+    def detail(self) -> str | None:
+        """Additional text for the log."""
+        return None
+
+
+@dataclass(frozen=True)
+class _VolumeEffect(_Effect):
     volume: str
 
+    @property
+    def subject(self) -> Subject:
+        return Subject("PersistentVolumeClaim", self.volume)
+
+    @property
+    def detail(self) -> str:
+        return self.volume
+
 
 @dataclass(frozen=True)
-class RecreateClaim:
-    """Create the claim of a volume anew, for the PersistentVolume it had, unless a claim of its name exists."""
+class _NodeEffect(_Effect):
+    node: str
 
-    volume: str
+    @property
+    def subject(self) -> Subject:
+        return Subject("Pod", self.node)
+
+
+@dataclass(frozen=True)
+class _PodEffect(_Effect):
+    pod: str
+
+    @property
+    def subject(self) -> Subject:
+        return Subject("Pod", self.pod)
+
+
+@dataclass(frozen=True)
+class NodeRequestEffect(_Effect):
+    """An effect that sends a request to the CCF node `through`."""
+
+    through: str
+    request: ClassVar[NodeRequest]
+    order = Order.LAST
+
+    @property
+    def subject(self) -> Subject:
+        """The pod that receives the request."""
+        return Subject("Pod", self.through)
+
+
+@dataclass(frozen=True)
+class _SignedMessage(NodeRequestEffect):
+    """A message that the operator member signs. `token` identifies it if CCF refuses it."""
+
+    member_id: str
+    token: str
+    request = NodeRequest.SIGN
+
+    @property
+    def retry_key(self) -> None:
+        return None
+
+
+@dataclass(frozen=True)
+class CreateClaim(_VolumeEffect):
+    """Create the PVC of a volume, unless it exists."""
+
+    order = Order.VOLUMES
+
+
+@dataclass(frozen=True)
+class RecreateClaim(_VolumeEffect):
+    """Recreate the PVC of a volume for its former PersistentVolume, unless a PVC with that name exists."""
+
     persistent_volume: str
     storage_class: str
     size: str
     access_modes: tuple[str, ...]
+    order = Order.VOLUMES
 
 
 @dataclass(frozen=True)
-class AnnotateClaim:
-    """Write onto a volume's claim, by UID, what a recovery needs when nothing else is left."""
+class AnnotateClaim(_VolumeEffect):
+    """Annotate the PVC with this UID with what a recovery needs if everything else is lost."""
 
-    volume: str
     uid: str
     annotation: str
 
+    @property
+    def retry_key(self) -> Hashable:
+        """The PVC, whatever the annotation is."""
+        return AnnotateClaim, self.volume, self.uid
+
 
 @dataclass(frozen=True)
-class ExpandClaim:
-    """Have a volume's claim ask for this size, by UID; never for less than it does."""
+class ExpandClaim(_VolumeEffect):
+    """Raise the requested size of the PVC with this UID. The size is never lowered."""
 
-    volume: str
     uid: str
     size: str
 
+    @property
+    def detail(self) -> str:
+        """The volume and its new size."""
+        return f"{self.volume}: {self.size}"
+
 
 @dataclass(frozen=True)
-class CreateVolumeSnapshot:
-    """Create a VolumeSnapshot of a volume, unless it exists; `class_name` None: of the driver's default class."""
+class CreateVolumeSnapshot(_Effect):
+    """Create a VolumeSnapshot, unless it exists. Without `class_name`, the driver's default class applies."""
 
     name: str
     volume: str
     class_name: str | None
 
+    @property
+    def subject(self) -> Subject:
+        """The source PVC."""
+        return Subject("PersistentVolumeClaim", self.volume)
+
+    @property
+    def detail(self) -> str:
+        """The name of the VolumeSnapshot."""
+        return self.name
+
 
 @dataclass(frozen=True)
-class ScanVolume:
-    """Create the pod that reads what a claim's volume shows by itself, unless it exists."""
+class ScanVolume(_VolumeEffect):
+    """Create the pod that reports what a volume contains."""
 
-    volume: str
     claim_uid: str
 
 
 @dataclass(frozen=True)
-class ProbeImage:
-    """Create the pod that asks the spec's image which version of CCF it holds, unless it exists."""
+class ProbeImage(_PodEffect):
+    """Create the pod that prints the CCF version of the spec's image, or runs `command` in that image instead."""
 
-    pod: str
     command: tuple[str, ...] = ()
-    """What it runs in the image, if it asks something else."""
 
 
 @dataclass(frozen=True)
-class FillVolume:
-    """Create a volume's claim and the pod that puts a backup on it, unless they exist."""
-
-    volume: str
+class FillVolume(_VolumeEffect):
+    """Create a PVC and the pod that restores a backup to it, unless they exist."""
 
 
 @dataclass(frozen=True)
-class ShowVolume:
-    """Let a volume that a backup was put on be found by its network, unless the service in it still runs somewhere."""
+class ShowVolume(_VolumeEffect):
+    """Label a restored PVC so that its network finds it, unless another network still runs the service on it."""
 
-    volume: str
     annotation: str
 
 
 @dataclass(frozen=True)
-class SendHistory:
-    """Create the pod that sends a joiner what its volume lacks of the ledger, from the volume of a node that runs.
+class SendHistory(_NodeEffect):
+    """Create the pod that sends the joiner `node` its missing ledger files from the volume of the node `source`.
 
-    `receiver` is the pod that it is sent to: the joiner's own, or that of its backfill.
+    `receiver` is the pod that receives them: the joiner's own pod or its backfill pod.
     """
 
-    node: str
     source: str
     receiver: str
 
 
 @dataclass(frozen=True)
-class BackfillVolume:
-    """Create the pod that receives the ledger before the snapshot that a node has started from."""
+class BackfillVolume(_NodeEffect):
+    """Create the pod that receives the ledger before the snapshot that a node started from."""
 
-    node: str
     pod: str
 
 
 @dataclass(frozen=True)
-class CompareLedger:
-    """Create the pod that compares, beside a candidate's node, the files that its `stage` has had no time for."""
-
-    node: str
+class CompareLedger(_NodeEffect):
+    """Create the pod that compares the files of a candidate that its init container had no time for."""
 
 
 @dataclass(frozen=True)
-class ScrubVolume:
-    """Create the pod that verifies the ledger on the volume of a node that runs.
+class ScrubVolume(_NodeEffect):
+    """Create the pod that verifies the ledger on the volume of a running node.
 
-    `whole`: from its first entry on, and not from where it was last verified; `remove`: generations whose files go if
-    nothing is wrong and the ledger reaches the TxID `at_least`; `prune`: those whose old snapshots go then.
+    With `whole`, it starts at the first entry instead of the last verified one. If the ledger is intact and reaches
+    `at_least`, it deletes the files of the generations `remove` and the old snapshots of the generations `prune`.
     """
 
-    node: str
     whole: bool = False
     remove: tuple[int, ...] = ()
     prune: tuple[int, ...] = ()
@@ -135,157 +255,180 @@ class ScrubVolume:
 
 
 @dataclass(frozen=True)
-class ScrubSpareVolume:
-    """Create the pod that reads whole the ledger which ends in this generation, on a volume without a node."""
+class ScrubSpareVolume(_VolumeEffect):
+    """Create the pod that verifies the entire ledger that ends in this generation, on a volume without a node."""
 
-    volume: str
     generation: int
 
 
 @dataclass(frozen=True)
-class CreateNode:
+class CreateNode(_NodeEffect):
     """Create the ConfigMap and the pod of a node, unless they exist."""
 
-    node: str
+    order = Order.PODS
 
 
 @dataclass(frozen=True)
-class DeletePod:
-    """Ask for a pod's end, by UID; `grace_seconds` None leaves the pod's own."""
+class DeletePod(_PodEffect):
+    """Delete the pod with this UID. Without `grace_seconds`, the pod's own grace period applies."""
 
-    pod: str
     uid: str
     grace_seconds: int | None = None
+    order = Order.PODS
 
 
 @dataclass(frozen=True)
-class ReleasePod:
-    """Remove our finalizer from a pod whose end is recorded, and delete it, by UID."""
+class ReleasePod(_PodEffect):
+    """Delete the pod with this UID and remove the operator's finalizer, after its termination is recorded."""
 
-    pod: str
     uid: str
 
 
 @dataclass(frozen=True)
-class HoldPod:
-    """Put our finalizer on a pod that has lost it, by UID: without it the pod may be gone before its end is seen."""
+class HoldPod(_PodEffect):
+    """Restore the finalizer of the pod with this UID, so that it cannot disappear before its termination is seen."""
 
-    pod: str
     uid: str
 
 
 @dataclass(frozen=True)
-class DeleteConfigMap:
+class DeleteConfigMap(_Effect):
     """Delete the configuration of a node whose pod is gone."""
 
     name: str
 
+    @property
+    def subject(self) -> Subject:
+        """The ConfigMap."""
+        return Subject("ConfigMap", self.name)
+
 
 @dataclass(frozen=True)
-class LabelPod:
-    """Set labels of a pod, by UID; None removes one."""
+class LabelPod(_PodEffect):
+    """Set labels on the pod with this UID. A value of None removes the label."""
 
-    pod: str
     uid: str
     labels: tuple[tuple[str, str | None], ...]
 
+    @property
+    def retry_key(self) -> Hashable:
+        """The pod, whatever the labels are."""
+        return LabelPod, self.pod, self.uid
+
+    @property
+    def detail(self) -> str:
+        """The labels."""
+        return ", ".join(f"{key}={value}" for key, value in self.labels)
+
 
 @dataclass(frozen=True)
-class SetOwnerReference:
-    """Put the owner reference on an object that was made for this network and has lost it, by UID."""
+class SetOwnerReference(_Effect):
+    """Restore the owner reference of the object with this UID, which was created for this network."""
 
     kind: Literal["Pod", "ConfigMap"]
     name: str
     uid: str
 
+    @property
+    def subject(self) -> Subject:
+        """The object that lost its owner reference."""
+        return Subject(self.kind, self.name)
+
 
 @dataclass(frozen=True)
-class ApplyServices:
+class ApplyServices(_Effect):
     """Apply the two Services of the network."""
 
 
 @dataclass(frozen=True)
-class ApplyNetworkPolicy:
-    """Apply the NetworkPolicy of the network's pods, or delete ours where the operator is to make none."""
+class ApplyNetworkPolicy(_Effect):
+    """Apply the network's NetworkPolicy, or delete it if the operator is configured to create none."""
 
     peers_use_operator_interface: bool
-    """Whether pods of the network fetch snapshots from the operator's interface, and ask there who lives."""
+    """Whether pods of the network use the operator interface to fetch snapshots and to check which nodes are alive."""
 
 
 @dataclass(frozen=True)
-class ApplyTrustedBudget:
-    """Apply the PodDisruptionBudget of the trusted nodes, of which `min_available` must stay."""
+class ApplyTrustedBudget(_Effect):
+    """Apply the PodDisruptionBudget that keeps `min_available` trusted nodes running."""
 
     min_available: int
 
-
-@dataclass(frozen=True)
-class ApplyRecoveryBudget:
-    """Apply the PodDisruptionBudget that keeps candidates and winner of an attempt in progress."""
-
-
-@dataclass(frozen=True)
-class RemoveRecoveryBudget:
-    """Delete the PodDisruptionBudget of a recovery that is over, if it is there and ours."""
+    @property
+    def retry_key(self) -> Hashable:
+        """The PodDisruptionBudget, whatever the number is."""
+        return ApplyTrustedBudget
 
 
 @dataclass(frozen=True)
-class ApplyIdentity:
-    """Apply the ConfigMap with the current and the previous service certificate, where it still says `instead_of`."""
+class ApplyRecoveryBudget(_Effect):
+    """Apply the PodDisruptionBudget that protects the candidates and the winner of the current attempt."""
+
+
+@dataclass(frozen=True)
+class RemoveRecoveryBudget(_Effect):
+    """Delete the PodDisruptionBudget of a finished recovery, if it exists and belongs to this network."""
+
+
+@dataclass(frozen=True)
+class ApplyIdentity(_Effect):
+    """Apply the ConfigMap with the current and previous service certificates, if it still contains `instead_of`."""
 
     instead_of: IdentityView | None = None
 
 
 @dataclass(frozen=True)
-class DeleteRetiredNode:
-    """Delete the row of a completely retired node, through a node of the service (CCF facts §7.2)."""
+class DeleteRetiredNode(NodeRequestEffect):
+    """Delete a completely retired node from the service's node table (CCF facts §7.2)."""
 
-    through: str
     node_id: str
+    request = NodeRequest.REMOVE_ROW
+
+    @property
+    def detail(self) -> str:
+        """The ID of the retired node."""
+        return self.node_id
 
 
 @dataclass(frozen=True)
-class CreateSnapshot:
-    """Have the primary make a snapshot of the service's state, without a proposal."""
+class CreateSnapshot(NodeRequestEffect):
+    """Request a snapshot from the primary, without a proposal."""
 
-    through: str
-
-
-@dataclass(frozen=True)
-class AcknowledgeState:
-    """Acknowledge the service's state as the operator's member, at a node of it, which makes the member active.
-
-    `token` stands for this message here and in the two that follow: what is refused is known by it.
-    """
-
-    through: str
-    member_id: str
-    token: str
+    request = NodeRequest.CREATE_SNAPSHOT
 
 
 @dataclass(frozen=True)
-class Propose:
-    """Propose actions as the operator's member, at a node of the service."""
+class AcknowledgeState(_SignedMessage):
+    """Acknowledge the service's state, which activates the operator member."""
 
-    through: str
-    member_id: str
-    token: str
+
+@dataclass(frozen=True)
+class Propose(_SignedMessage):
+    """Submit a proposal as the operator member."""
+
     actions: tuple[Action, ...]
 
+    @property
+    def detail(self) -> str:
+        """The names of the actions."""
+        return ", ".join(str(action.get("name")) for action in self.actions)
+
 
 @dataclass(frozen=True)
-class Withdraw:
-    """Withdraw a proposal of the operator's member, at a node of the service."""
+class Withdraw(_SignedMessage):
+    """Withdraw a proposal of the operator member."""
 
-    through: str
-    member_id: str
-    token: str
     proposal_id: str
 
+    @property
+    def detail(self) -> str:
+        """The ID of the proposal."""
+        return self.proposal_id
+
 
 @dataclass(frozen=True)
-class AnswerDecision:
-    """Write into a CCFRecoveryDecision, by UID, what became of it."""
+class AnswerDecision(_Effect):
+    """Write the outcome to the status of the CCFRecoveryDecision with this UID."""
 
     decision: str
     uid: str
@@ -293,24 +436,54 @@ class AnswerDecision:
     message: str
     at: datetime
 
+    @property
+    def subject(self) -> Subject:
+        """The CCFRecoveryDecision."""
+        return Subject("CCFRecoveryDecision", self.decision)
+
+    @property
+    def retry_key(self) -> Hashable:
+        """The CCFRecoveryDecision, whatever the outcome is."""
+        return AnswerDecision, self.uid
+
+    @property
+    def detail(self) -> str:
+        """The decision and its outcome."""
+        return f"{self.decision}: {self.state.value}"
+
 
 @dataclass(frozen=True)
-class RemoveFinalizer:
-    """Let the deleted CCFNetwork go."""
+class RemoveFinalizer(_Effect):
+    """Remove the operator's finalizer from the deleted CCFNetwork."""
+
+    order = Order.LAST
 
 
 @dataclass(frozen=True)
-class PublishEvent:
-    """Publish an event on the CCFNetwork, unless it has been; `at` tells it from others with the same text."""
+class PublishEvent(_Effect):
+    """Publish an event on the CCFNetwork once. `at` distinguishes it from other events with the same text."""
 
     reason: str
     message: str
     at: datetime
     warning: bool = False
 
+    @property
+    def retry_key(self) -> None:
+        """None, because an event stays in the status until it is published."""
+        return None
+
+    @property
+    def detail(self) -> str:
+        """The reason and the message."""
+        return f"{self.reason}: {self.message}"
+
 
 SignAsMember = AcknowledgeState | Propose | Withdraw
-"""What takes the key of the operator's member."""
+"""The effects that need the key of the operator member."""
+
+RoutineEffect = ApplyServices | ApplyNetworkPolicy | ApplyTrustedBudget | RemoveRecoveryBudget | ApplyIdentity
+"""The effects that every reconcile of a healthy network requests. No decision waits for their outcome."""
 
 Effect = (
     CreateClaim
@@ -334,12 +507,8 @@ Effect = (
     | LabelPod
     | SetOwnerReference
     | HoldPod
-    | ApplyServices
-    | ApplyNetworkPolicy
-    | ApplyTrustedBudget
+    | RoutineEffect
     | ApplyRecoveryBudget
-    | RemoveRecoveryBudget
-    | ApplyIdentity
     | DeleteRetiredNode
     | CreateSnapshot
     | SignAsMember
@@ -350,56 +519,5 @@ Effect = (
 
 
 def object_names(effect: Effect) -> tuple[str, ...]:
-    """Names of the node, pod or volume that an effect is about."""
-    match effect:
-        case CreateClaim(name) | AnnotateClaim(name) | ScanVolume(name) | CreateNode(name) | SendHistory(name):
-            return (name,)
-        case ScrubVolume(name) | ProbeImage(name) | FillVolume(name) | ShowVolume(name) | ExpandClaim(name):
-            return (name,)
-        case DeletePod(name) | ReleasePod(name) | DeleteConfigMap(name) | LabelPod(name) | HoldPod(name):
-            return (name,)
-        case CreateVolumeSnapshot(volume=name) | BackfillVolume(name) | ScrubSpareVolume(name) | CompareLedger(name):
-            return (name,)
-    return ()
-
-
-__all__ = [
-    "AcknowledgeState",
-    "AnnotateClaim",
-    "AnswerDecision",
-    "ApplyIdentity",
-    "ApplyNetworkPolicy",
-    "ApplyRecoveryBudget",
-    "ApplyServices",
-    "ApplyTrustedBudget",
-    "BackfillVolume",
-    "CompareLedger",
-    "CreateClaim",
-    "CreateNode",
-    "CreateSnapshot",
-    "CreateVolumeSnapshot",
-    "DeleteConfigMap",
-    "DeletePod",
-    "DeleteRetiredNode",
-    "Effect",
-    "ExpandClaim",
-    "FillVolume",
-    "HoldPod",
-    "LabelPod",
-    "ProbeImage",
-    "Propose",
-    "PublishEvent",
-    "RecreateClaim",
-    "ReleasePod",
-    "RemoveFinalizer",
-    "RemoveRecoveryBudget",
-    "ScanVolume",
-    "ScrubSpareVolume",
-    "ScrubVolume",
-    "SendHistory",
-    "SetOwnerReference",
-    "ShowVolume",
-    "SignAsMember",
-    "Withdraw",
-    "object_names",
-]
+    """Return the name of the effect's subject, if it has one."""
+    return (effect.subject.name,) if effect.subject is not None else ()

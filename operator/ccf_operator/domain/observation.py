@@ -20,7 +20,7 @@ from ccf_operator.ccf.governance.state import GovernanceState
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.unusable_answer import UnusableAnswer
 from ccf_operator.contract.volume_annotation import VolumeAnnotation, read_annotation
-from ccf_operator.domain.effects import Effect, PublishEvent
+from ccf_operator.domain.effects import Effect, NodeRequest, PublishEvent
 from ccf_operator.domain.service_identity import IdentityView
 from ccf_operator.model.labels import READERS, ROLE, SCANNERS, VOLUME, VOLUME_ANNOTATION, Role
 from ccf_operator.model.names import earlier_volume_scanner, volume_scanner
@@ -358,14 +358,6 @@ class RefusedEffect:
     since: datetime
     passing: bool = False
     made_otherwise: bool = False
-
-
-class NodeRequest(StrEnum):
-    """A request with which the operator asks a node to change something."""
-
-    REMOVE_ROW = "RemoveRow"
-    CREATE_SNAPSHOT = "CreateSnapshot"
-    SIGN = "Sign"
 
 
 @dataclass(frozen=True)

@@ -19,7 +19,9 @@ from ccf_operator.domain.effects import (
     ApplyServices,
     CreateClaim,
     CreateNode,
+    CreateSnapshot,
     DeletePod,
+    DeleteRetiredNode,
     Effect,
     FillVolume,
     LabelPod,
@@ -49,8 +51,10 @@ def test_pods_come_before_what_only_tells_and_after_their_volumes() -> None:
     assert in_order(effects) == ([CreateClaim("v")], [CreateNode("a"), DeletePod("b", "2")], [TELL, LABEL, APPLY])
 
 
-def test_what_waits_for_a_nodes_answer_keeps_nothing_else_waiting() -> None:
-    asks = AcknowledgeState("a", "0e", "token")
+@pytest.mark.parametrize(
+    "asks", [AcknowledgeState("a", "0e", "token"), DeleteRetiredNode("a", "0e"), CreateSnapshot("a")]
+)
+def test_what_waits_for_a_nodes_answer_keeps_nothing_else_waiting(asks) -> None:
     assert in_order((asks, TELL, LABEL))[2] == [TELL, LABEL, asks]
 
 

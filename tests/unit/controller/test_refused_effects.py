@@ -12,8 +12,10 @@ from ccf_operator.domain.effects import (
     ApplyTrustedBudget,
     CreateClaim,
     CreateNode,
+    CreateVolumeSnapshot,
     DeleteRetiredNode,
     Effect,
+    ExpandClaim,
     LabelPod,
     PublishEvent,
 )
@@ -100,8 +102,18 @@ def test_before_its_time_it_is_not_tried() -> None:
         (MAKE, {"pods": {"a": given.pod("a", labels={"x": "y"})}}),
         (MAKE, {"status": given.status(attempt=given.attempt())}),
         (CreateClaim("v-a"), {"claims": {"v-a": given.claim("v-a", version="7")}}),
+        (ExpandClaim("v-a", "uid-v-a", "2Gi"), {"claims": {"v-a": given.claim("v-a", version="7")}}),
+        (DeleteRetiredNode("a", "0e"), {"pods": {"a": given.pod("a", ip="10.0.0.9")}}),
     ],
-    ids=["the spec", "what the spec refers to", "its pod", "an attempt begins", "its claim"],
+    ids=[
+        "the spec",
+        "what the spec refers to",
+        "its pod",
+        "an attempt begins",
+        "its claim",
+        "the PVC to expand",
+        "the pod to query",
+    ],
 )
 def test_it_is_tried_at_once_where_the_cause_may_be_gone(effect: Effect, changed: dict[str, object]) -> None:
     clock = Clock()
@@ -189,6 +201,7 @@ def about(kind: str) -> KubeError:
         (CreateClaim("v"), NO, (ObstacleSource.API_SERVER, "PersistentVolumeClaim v", "Forbidden")),
         (MAKE, NotRenderable("nothing to start from"), (ObstacleSource.API_SERVER, "Pod a", "NotRenderable")),
         (DeleteRetiredNode("a", "0e"), RemoveRefused("no"), (ObstacleSource.CCF, "Pod a", "Refused")),
+        (CreateVolumeSnapshot("s", "v", None), NO, (ObstacleSource.API_SERVER, "PersistentVolumeClaim v", "Forbidden")),
         (ApplyTrustedBudget(1), NO, (ObstacleSource.API_SERVER, "CCFNetwork bank", "Forbidden")),
     ],
 )

@@ -15,7 +15,7 @@ from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.states import LeadershipState, MembershipState, NodeStatus, ServiceState, StartupState
 from ccf_operator.ccf.unusable_answer import UnusableAnswer
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.observation import NodeRequest
+from ccf_operator.domain.effects import NodeRequest
 
 REPORTED_AFTER = timedelta(minutes=1)
 """How long a node may answer unexpectedly before it becomes an obstacle."""

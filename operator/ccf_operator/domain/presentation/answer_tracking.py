@@ -14,11 +14,11 @@ from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.unknown_values import unknown_values
 from ccf_operator.ccf.unusable_answer import UnusableAnswer
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.effects import NodeRequest
 from ccf_operator.domain.governance.members import governance_target
 from ccf_operator.domain.governance.proposals import next_signature_at
 from ccf_operator.domain.governance.snapshots import is_snapshot_wanted
 from ccf_operator.domain.nodes.unexpected_answers import as_unusable, is_expected, is_primary, request_of
-from ccf_operator.domain.observation import NodeRequest
 
 KEPT_PER_NODE = 3
 """A broken node fails on every endpoint, and the first few show the cause."""

@@ -1,0 +1,156 @@
+"""Safety checks that the executor runs immediately before it applies an effect.
+
+An effect can run long after the reconcile that requested it, for example if the operator was paused. These checks read
+the current state from the API server, and raise an exception if the effect is no longer safe.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from datetime import UTC, datetime, timedelta
+from typing import Any
+
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.controller.network_object import Unreadable, network_ref, status_of
+from ccf_operator.controller.operator_member import NotSigned
+from ccf_operator.domain.cluster.pod_release import outlives_its_claim
+from ccf_operator.domain.observation import Observation
+from ccf_operator.domain.restore.from_backup import LedgerOrigin, continues_ledger
+from ccf_operator.domain.service_identity import IdentityView
+from ccf_operator.kube.errors import Conflict, MadeOtherwise, Newer
+from ccf_operator.kube.gateway import Confirm, Gateway, Raw
+from ccf_operator.kube.ownership import config_digest
+from ccf_operator.kube.parsing import identity_view, persistent_volume_view
+from ccf_operator.model import names
+from ccf_operator.model.names import NetworkRef
+from ccf_operator.render.node_spec import NotRenderable
+
+SIGNED_WITHIN = timedelta(seconds=10)
+"""How long after a reconcile the operator may sign a message that the reconcile requested."""
+
+
+class VolumeWouldBeDeleted(Exception):
+    """Releasing a pod would let Kubernetes delete the volume that it mounts."""
+
+
+async def check_config_digest(gateway: Gateway, namespace: str, pod: str, config_map: Mapping[str, Any]) -> None:
+    """Raise MadeOtherwise if the pod was rendered with a different ConfigMap. It would mount any with the same name."""
+    found = await gateway.get_pod(namespace, pod)
+    if found is not None and config_digest(found) not in (None, config_digest(config_map)):
+        raise MadeOtherwise(f"Pod {pod} exists, and is made of something else")
+
+
+async def check_volume_survives(gateway: Gateway, observation: Observation, pod: str) -> None:
+    """Raise VolumeWouldBeDeleted if the pod holds a terminating PVC whose PersistentVolume is not retained."""
+    observed = observation.pods.get(pod)
+    volume = observed.volume if observed is not None else None
+    if volume is None or observation.namespace_terminating:
+        return
+    raw = await gateway.get_claim(observation.namespace, volume)
+    name = ((raw or {}).get("spec") or {}).get("volumeName")
+    if raw is None or not raw["metadata"].get("deletionTimestamp") or not name:
+        return
+    found = await gateway.get_pv(name)
+    if found is not None and not outlives_its_claim(persistent_volume_view(found)):
+        raise VolumeWouldBeDeleted(f"{pod} holds {volume}, which is being deleted: {name} would go along")
+
+
+def check_restore_source(network: NetworkRef, existing: Raw | None, wanted: Mapping[str, Any]) -> None:
+    """Raise NotRenderable if an existing PVC has a different `dataSource`, because that field is immutable."""
+    if existing is not None and existing["spec"].get("dataSource") != wanted["spec"].get("dataSource"):
+        pod = names.restorer(network.name, network.uid)
+        raise NotRenderable(
+            f"it was made for another spec.restore.source: kubectl -n {network.namespace} delete pod/{pod} "
+            f"pvc/{wanted['metadata']['name']} --ignore-not-found"
+        )
+
+
+async def check_no_second_service(
+    gateway: Gateway, namespaces: Sequence[str], observation: Observation, origin: LedgerOrigin
+) -> None:
+    """Raise NotRenderable if another network continues the same ledger, and either network restores a backup.
+
+    If `namespaces` is empty, the check covers the whole cluster.
+    """
+    for namespace in namespaces or (None,):
+        for raw in await gateway.list_networks(namespace):
+            metadata = raw["metadata"]
+            uid = str(metadata["uid"])
+            restores = observation.spec.restore is not None or "restore" in raw["spec"]
+            if not restores or uid == observation.uid:
+                continue
+            other = f"{metadata['namespace']}/{metadata['name']}"
+            try:
+                status = status_of(raw)
+            except Unreadable as error:
+                raise NotRenderable(f"whether {other} goes on from this ledger is not known: {error}") from error
+            if continues_ledger(uid, status, origin):
+                raise NotRenderable(
+                    f"the service of this ledger still exists, as {other}: two would go on from one ledger. "
+                    "Delete the CCFNetwork that is not to; its claims stay"
+                )
+
+
+def status_unchanged(
+    gateway: Gateway, network: NetworkRef, status: NetworkStatus, part: Callable[[NetworkStatus], object]
+) -> Confirm:
+    """Return a check that raises Conflict if `part` of the stored status differs from that of `status`.
+
+    Clients and evictions rely on the shared objects. An operator that was paused during a recovery must not overwrite
+    them with old values.
+    """
+
+    async def confirm() -> None:
+        current = await gateway.get_network(network.namespace, network.name)
+        if current is None or network_ref(current) != network:
+            raise Conflict("the network is gone")
+        if part(status_of(current)) != part(status):
+            raise Conflict("the network has changed meanwhile")
+
+    return confirm
+
+
+def safe_to_sign(gateway: Gateway, network: NetworkRef, status: NetworkStatus, observed_at: datetime) -> Confirm:
+    """Return a check that the reconcile is recent, and that no other operator has requested a signature since.
+
+    A joiner may have terminated in the meantime. If the service trusted it, the service would wait for it.
+    """
+    unchanged = status_unchanged(gateway, network, status, _operator_member)
+
+    async def confirm() -> None:
+        await unchanged()
+        if datetime.now(UTC) - observed_at > SIGNED_WITHIN:
+            raise NotSigned("it was decided too long ago")
+
+    return confirm
+
+
+def identity_not_newer(observed: IdentityView | None, manifest: Mapping[str, Any]) -> Callable[[Raw | None], None]:
+    """Return a check that raises Newer unless the published identity is the observed, the wanted or an older one."""
+    wanted = identity_view(manifest)
+
+    def check(existing: Raw | None) -> None:
+        found = identity_view(existing) if existing is not None else None
+        if found is None or found in (observed, wanted) or found.recovery_count < wanted.recovery_count:
+            return
+        raise Newer(f"clients are told of service {found.fingerprint}, recovered {found.recovery_count} times, by now")
+
+    return check
+
+
+def trusted_budget_inputs(status: NetworkStatus) -> object:
+    """Return the part of the status that determines how many trusted nodes must stay available."""
+    attempt = status.attempt
+    recovering = attempt.network if attempt is not None else None
+    winner = attempt.winner.node if attempt is not None and attempt.winner is not None else None
+    return winner, *(found.nodes if found is not None else None for found in (status.configuration, recovering))
+
+
+def recovery_budget_inputs(status: NetworkStatus) -> object:
+    """Return the part of the status that determines whether there are candidates to protect."""
+    return status.attempt is not None
+
+
+def _operator_member(status: NetworkStatus) -> object:
+    # Compare as JSON, because that is the precision with which the API server stores the status.
+    return status.operator_member.model_dump_json() if status.operator_member is not None else None

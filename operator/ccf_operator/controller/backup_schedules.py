@@ -1,101 +1,68 @@
-"""Schedules of backups, each with a task of its own that has the backups made which are due."""
+"""Reconciles CCFBackupSchedules: creates the backups that are due, and deletes those that have expired.
+
+Each schedule has a worker that sleeps until the next backup is due, or until the schedule or one of its backups
+changes.
+"""
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, field
-
-from pydantic import ValidationError
+from functools import partial
 
 from ccf_operator.api.backup import CCFBackupStatus
 from ccf_operator.api.backup_schedule import CCFBackupScheduleSpec, CCFBackupScheduleStatus
 from ccf_operator.controller.network_object import is_deleting, to_wire
+from ccf_operator.controller.object_tasks import ObjectKey, ObjectTasks, PollingWorker
 from ccf_operator.controller.observer import Clock
 from ccf_operator.domain.backups.schedules import BackupRecord, ScheduleView, decide_schedule, record_refusal
-from ccf_operator.kube import request_queue
 from ccf_operator.kube.errors import Forbidden, KubeError, Unavailable
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.parsing import moment, volume_snapshot_view
 from ccf_operator.model import logs
-from ccf_operator.model.cancellation import cancel_and_wait
-from ccf_operator.model.interruptible_sleep import interruptible_sleep
 from ccf_operator.render.scheduled_backup import scheduled_backup
 
 LONGEST_WAIT = 60.0
-"""Seconds after which a schedule is looked at, whatever is due."""
+"""The longest interval between two reconciles of a schedule, in seconds."""
 WITHHELD_WAIT = 2.0
-"""Seconds between two questions whether schedules may be seen to again."""
+"""Seconds between two checks whether schedules may be reconciled again."""
 
 _log = logs.get(__name__)
 
 
 @dataclass
-class _Watched:
-    namespace: str
-    name: str
-    generation: object
-    task: asyncio.Task[None]
-    wake: asyncio.Event
-
-
-@dataclass
 class BackupSchedules:
-    """Has scheduled backups made."""
+    """Runs the backup schedules."""
 
     gateway: Gateway
     clock: Clock
     withheld: Callable[[], str | None] = lambda: None
-    """Why no schedule may be seen to now, if none may: what has been done would not be kept."""
-    _watched: dict[str, _Watched] = field(default_factory=dict)
+    """Returns the reason why no schedule may be reconciled now, if there is one: its status would not be kept."""
+    _tasks: ObjectTasks[PollingWorker] = field(default_factory=lambda: ObjectTasks("schedule"))
 
     def on_schedule(self, raw: Raw) -> None:
-        """A CCFBackupSchedule exists, or has changed."""
-        metadata = raw["metadata"]
-        namespace, name, uid = metadata["namespace"], metadata["name"], str(metadata["uid"])
-        known = self._watched.get(uid)
-        if known is not None:
-            if known.generation != metadata.get("generation"):  # else the status alone has changed, by our own doing
-                known.generation = metadata.get("generation")
-                known.wake.set()
-            return
-        wake = asyncio.Event()
-        task = asyncio.create_task(self._see_to(namespace, name, uid, wake), name=f"backup schedule {uid}")
-        self._watched[uid] = _Watched(namespace, name, metadata.get("generation"), task, wake)
-        task.add_done_callback(lambda _: self._watched.pop(uid, None))
+        """Handle a CCFBackupSchedule that exists or has changed. A change of the status alone is ignored."""
+        key = ObjectKey.of(raw)
+        self._tasks.start_or_wake(key, lambda: self._worker(key), fingerprint=raw["metadata"].get("generation", 0))
 
     def on_backup(self, raw: Raw) -> None:
-        """A CCFBackup has changed: the schedule that it is of may go on."""
-        schedule = ((raw.get("spec") or {}).get("schedule") or {}).get("name")
-        for one in self._watched.values():
-            if (one.namespace, one.name) == (raw["metadata"]["namespace"], schedule):
-                one.wake.set()
+        """Wake the schedule of a CCFBackup that has changed."""
+        if schedule := ((raw.get("spec") or {}).get("schedule") or {}).get("name"):
+            self._tasks.wake(raw["metadata"]["namespace"], schedule)
 
     async def close(self) -> None:
-        """End all; the next start takes them up again."""
-        tasks = [one.task for one in self._watched.values()]
-        await cancel_and_wait(*tasks)
+        """Stop all workers."""
+        await self._tasks.close()
 
-    async def _see_to(self, namespace: str, name: str, uid: str, wake: asyncio.Event) -> None:
-        request_queue.priority.set(request_queue.Priority.BACKGROUND)
-        log = _log.bind(namespace=namespace, schedule=name)
-        while True:
-            wake.clear()
-            pause: float | None = LONGEST_WAIT
-            try:
-                pause = await self.reconcile(namespace, name, uid)
-            except (KubeError, ValidationError) as error:
-                log.warning("a schedule of backups could not be reconciled", error=str(error))
-            except Exception:
-                log.exception("a schedule of backups could not be reconciled")
-            if pause is None:
-                return
-            await interruptible_sleep(wake, pause)
+    def _worker(self, key: ObjectKey) -> PollingWorker:
+        log = _log.bind(namespace=key.namespace, schedule=key.name)
+        message = "a schedule of backups could not be reconciled"
+        return PollingWorker(partial(self.reconcile, *key), LONGEST_WAIT, log, message, interruptible=True)
 
     async def reconcile(self, namespace: str, name: str, uid: str) -> float | None:
-        """Have made what is due; seconds until the next pass, None if the schedule is gone.
+        """Create the backup that is due. Return the seconds until the next reconcile, or None if the schedule is gone.
 
-        The backup is made before the status says so: it has a name by which it is found again.
+        The backup is created before the status records it. That is safe, because a retry uses the same name.
         """
         if self.withheld() is not None:
             return WITHHELD_WAIT

@@ -1,4 +1,8 @@
-"""Backups, each with a task of its own while it is made or verified."""
+"""Reconciles CCFBackups.
+
+A backup has a worker while it is being copied or verified. Between two verifications it has only a timer, so it costs
+no API requests.
+"""
 
 from __future__ import annotations
 
@@ -6,8 +10,7 @@ import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
-
-from pydantic import ValidationError
+from functools import partial
 
 from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus, Verification
 from ccf_operator.api.status import NetworkStatus
@@ -16,8 +19,9 @@ from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.releases import ASSUMED
 from ccf_operator.ccf.versions.version import version_or_none
 from ccf_operator.controller.metrics import Metrics
-from ccf_operator.controller.network_object import Unreadable, is_deleting, network_ref, spec_of, status_of, to_wire
+from ccf_operator.controller.network_object import is_deleting, network_ref, spec_of, status_of, to_wire
 from ccf_operator.controller.node_poller import CHANCE_SECONDS
+from ccf_operator.controller.object_tasks import ObjectKey, ObjectTasks, PollingWorker
 from ccf_operator.controller.observer import Clock
 from ccf_operator.domain.backups.conditions import is_finished
 from ccf_operator.domain.backups.incremental import EarlierBackup, trusted_manifest
@@ -28,12 +32,10 @@ from ccf_operator.domain.backups.sources import primary_of, recovery_seqno
 from ccf_operator.domain.backups.verification import is_verification_pending
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.volume_user import with_volume_user
-from ccf_operator.kube import request_queue
 from ccf_operator.kube.errors import KubeError, Unavailable
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.parsing import pod_view, volume_snapshot_view
 from ccf_operator.model import labels, logs, names
-from ccf_operator.model.cancellation import cancel_and_wait
 from ccf_operator.render.backup_pods import BackupOrder, backup_snapshot, copier_pod, verifier_pod
 
 EVERY_SECONDS = 2.0
@@ -54,13 +56,10 @@ class Backups:
     metrics: Metrics = field(default_factory=Metrics)
     withheld: Callable[[], str | None] = lambda: None
     """Why nothing may be done for any backup now, if it may not: what has been done would not be kept."""
-    _tasks: dict[str, asyncio.Task[None]] = field(default_factory=dict)
-    _changed: set[str] = field(default_factory=set)
-    """UIDs of those that have changed since their tasks last read them."""
+    _tasks: ObjectTasks[PollingWorker] = field(default_factory=lambda: ObjectTasks("backup"))
     _verifying: dict[str, str] = field(default_factory=dict)
     """The backups that pods read now, each with its network, by UIDs."""
     _timers: dict[str, asyncio.TimerHandle] = field(default_factory=dict)
-    _closed: bool = False
 
     def on_backup(self, raw: Raw) -> None:
         """A CCFBackup exists: see to it when something is due. Until then it costs no request."""
@@ -86,46 +85,37 @@ class Backups:
         uid = (metadata.get("labels") or {}).get(labels.BACKUP_UID)
         name = (metadata.get("annotations") or {}).get(labels.BACKUP)
         if uid and name and not is_deleting(raw):
-            self._start(metadata["namespace"], name, uid)
+            self._start(ObjectKey(metadata["namespace"], name, uid))
 
     def _start_at(self, raw: Raw, due: datetime | None) -> None:
-        namespace, name, uid = (raw["metadata"][key] for key in ("namespace", "name", "uid"))
-        if (timer := self._timers.pop(uid, None)) is not None:
+        key = ObjectKey.of(raw)
+        if (timer := self._timers.pop(key.uid, None)) is not None:
             timer.cancel()
         if due is None:
             return
         if (seconds := (due - self.clock()).total_seconds()) > 0:
-            self._timers[uid] = asyncio.get_running_loop().call_later(seconds, self._start, namespace, name, uid)
+            self._timers[key.uid] = asyncio.get_running_loop().call_later(seconds, self._start, key)
         else:
-            self._start(namespace, name, uid)
+            self._start(key)
 
-    def _start(self, namespace: str, name: str, uid: str) -> None:
-        self._changed.add(uid)
-        if uid not in self._tasks and not self._closed:
-            self._tasks[uid] = asyncio.create_task(self._see_to(namespace, name, uid), name=f"backup {uid}")
+    def _start(self, key: ObjectKey) -> None:
+        self._tasks.start_or_wake(key, lambda: self._worker(key))
 
     async def close(self) -> None:
-        """End all; the next start takes them up again."""
-        self._closed = True
+        """Stop all timers and workers."""
         for timer in self._timers.values():
             timer.cancel()
-        await cancel_and_wait(*self._tasks.values())
+        await self._tasks.close()
 
-    async def _see_to(self, namespace: str, name: str, uid: str) -> None:
-        request_queue.priority.set(request_queue.Priority.BACKGROUND)
-        log = _log.bind(namespace=namespace, backup=name)
-        while True:
-            self._changed.discard(uid)
-            try:
-                if await self._reconcile(namespace, name, uid) and uid not in self._changed:
-                    del self._tasks[uid]
-                    self._verifying.pop(uid, None)
-                    return
-            except (KubeError, Unreadable, ValidationError) as error:
-                log.warning("a backup could not be reconciled", error=str(error))
-            except Exception:
-                log.exception("a backup could not be reconciled")
-            await asyncio.sleep(EVERY_SECONDS)
+    def _worker(self, key: ObjectKey) -> PollingWorker:
+        log = _log.bind(namespace=key.namespace, backup=key.name)
+        return PollingWorker(partial(self._poll, key), EVERY_SECONDS, log, "a backup could not be reconciled")
+
+    async def _poll(self, key: ObjectKey) -> float | None:
+        if not await self._reconcile(*key):
+            return EVERY_SECONDS
+        self._verifying.pop(key.uid, None)
+        return None
 
     async def _reconcile(self, namespace: str, name: str, uid: str) -> bool:
         """Decide, write the status, and only then do what was decided; whether nothing is left to do for now."""

@@ -11,17 +11,17 @@ import asyncio
 import time
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
+from functools import partial
 from typing import Any
 
+from ccf_operator.controller.object_tasks import ObjectKey, ObjectTasks, PollingWorker
 from ccf_operator.domain.cluster.pod_release import outlives_its_claim
 from ccf_operator.domain.network_deletion import may_release
-from ccf_operator.kube import request_queue
-from ccf_operator.kube.errors import Forbidden, KubeError, NotServed
+from ccf_operator.kube.errors import Forbidden, NotServed
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.ownership import network_name, owner_uid
 from ccf_operator.kube.parsing import machine_view, persistent_volume_view, pod_view
 from ccf_operator.model import labels, logs
-from ccf_operator.model.cancellation import cancel_and_wait
 
 AGAIN_SECONDS = 2.0
 """How long to wait before a pod that could not be let go is looked at again."""
@@ -37,8 +37,8 @@ class OrphanedPods:
     """Lets orphaned pods go, one task for each."""
 
     gateway: Gateway
-    _tasks: dict[str, asyncio.Task[None]] = field(default_factory=dict)
-    _searches: set[asyncio.Task[None]] = field(default_factory=set)
+    _pods: ObjectTasks[PollingWorker] = field(default_factory=lambda: ObjectTasks("pod"))
+    _searches: ObjectTasks[PollingWorker] = field(default_factory=lambda: ObjectTasks("orphans"))
     _unserved_since: float | None = None
 
     def on_pod(self, raw: Raw) -> None:
@@ -46,59 +46,35 @@ class OrphanedPods:
         metadata = raw["metadata"]
         if metadata.get("deletionTimestamp") is None or labels.POD_FINALIZER not in (metadata.get("finalizers") or ()):
             return
-        uid = str(metadata["uid"])
-        if uid in self._tasks:
-            return
-        task = asyncio.create_task(self._see_to(raw), name=f"pod {metadata['namespace']}/{metadata['name']}")
-        self._tasks[uid] = task
-        task.add_done_callback(lambda _: self._tasks.pop(uid, None))
+        key = ObjectKey.of(raw)
+        log = _log.bind(namespace=key.namespace, network=network_name(raw), node=key.name)
+        release, message = partial(self._release, key, log), "an orphaned pod could not be let go"
+        # The fingerprint never changes, because no later event about the pod needs an extra reconcile.
+        self._pods.start_or_wake(key, lambda: PollingWorker(release, AGAIN_SECONDS, log, message), fingerprint=key.uid)
 
     def network_gone(self, namespace: str, network: str) -> None:
-        """A network object is gone: see to what it has left behind."""
-        task = asyncio.create_task(self._search(namespace, network), name=f"orphans {namespace}/{network}")
-        self._searches.add(task)
-        task.add_done_callback(self._searches.discard)
+        """Search for the pods that a deleted network has left behind."""
+        key = ObjectKey(namespace, network, uid=f"{namespace}/{network}")  # a search covers all networks of this name
+        log = _log.bind(namespace=namespace, network=network)
+        search, message = partial(self._search, namespace, network), "orphans could not be looked for"
+        self._searches.start_or_wake(key, lambda: PollingWorker(search, AGAIN_SECONDS, log, message))
 
     async def close(self) -> None:
-        """End all; the next start takes it up again."""
-        tasks = [*self._tasks.values(), *self._searches]
-        await cancel_and_wait(*tasks)
+        """Stop all workers."""
+        await asyncio.gather(self._searches.close(), self._pods.close())
 
     async def _search(self, namespace: str, network: str) -> None:
-        request_queue.priority.set(request_queue.Priority.BACKGROUND)
-        while True:
-            try:
-                pods = await self.gateway.list_pods(namespace, network)
-            except KubeError as error:
-                _log.warning("orphans could not be looked for", namespace=namespace, network=network, error=str(error))
-                await asyncio.sleep(AGAIN_SECONDS)
-                continue
-            for raw in pods:
-                self.on_pod(raw)
-            return
+        for raw in await self.gateway.list_pods(namespace, network):
+            self.on_pod(raw)
 
-    async def _see_to(self, raw: Raw) -> None:
-        request_queue.priority.set(request_queue.Priority.BACKGROUND)
-        metadata = raw["metadata"]
-        network = network_name(raw)
-        log = _log.bind(namespace=metadata["namespace"], network=network, node=metadata["name"])
-        while True:
-            try:
-                if await self._let_go(raw, log):
-                    return
-            except KubeError as error:
-                log.warning("an orphaned pod could not be let go", error=str(error))
-            await asyncio.sleep(AGAIN_SECONDS)
-
-    async def _let_go(self, observed: Raw, log: Any) -> bool:
-        """Whether there is nothing more to do for a pod."""
-        metadata = observed["metadata"]
-        namespace, name, uid = metadata["namespace"], metadata["name"], metadata["uid"]
+    async def _release(self, key: ObjectKey, log: Any) -> float | None:
+        """Remove the finalizer if that is safe. Return the seconds until the next try, or None if no work is left."""
+        namespace, name, uid = key
         now = await self.gateway.get_pod(namespace, name)
         if now is None or now["metadata"]["uid"] != uid:
-            return True
+            return None
         if await self._owned(now):
-            return True
+            return None
         pod = pod_view(now)
         try:
             found = await self.gateway.get_machines([pod.machine] if pod.machine is not None else [])
@@ -107,10 +83,10 @@ class OrphanedPods:
         else:
             machines = {machine: machine_view(raw) for machine, raw in found.items()}
         if not may_release(pod, machines, datetime.now(UTC)) or await self._would_take_along(now, log):
-            return False
+            return AGAIN_SECONDS
         await self.gateway.remove_pod_finalizer(namespace, name, uid)
         log.info("let an orphaned pod go")
-        return True
+        return None
 
     async def _would_take_along(self, raw: Raw, log: Any) -> bool:
         """Whether a ledger would go with the pod: one whose claim is being deleted, in a namespace that stays."""

@@ -45,8 +45,7 @@ def backup(uid: str, status: dict[str, Any]) -> Raw:
 async def seen_to(backups: Backups) -> None:
     """Until nothing is left to do."""
     async with asyncio.timeout(10):
-        while tasks := list(backups._tasks.values()):
-            await asyncio.gather(*tasks)
+        while backups._tasks:  # noqa: ASYNC110 - a worker does not report that it has finished
             await asyncio.sleep(0)
 
 

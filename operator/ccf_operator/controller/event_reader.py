@@ -1,7 +1,7 @@
-"""Reading the Events about pods and claims that do not come further. No pass waits for it: it shows what was read last.
+"""Reads the Events about stuck pods and PVCs in the background.
 
-Where all goes on nothing is read. What does not is read about after a few seconds, and then ever more seldom: the API
-server goes through all Events of the namespace to find those about one object.
+The API server scans all Events of a namespace to find those about one object. The operator therefore reads them only
+for objects that have been stuck for a few seconds, one object at a time, and less often the longer they stay stuck.
 """
 
 from __future__ import annotations
@@ -9,17 +9,17 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping
-from dataclasses import dataclass, field
 from typing import Any
 
+from ccf_operator.controller.background_reader import BackgroundReader, Reading
 from ccf_operator.domain.observation import ClaimView, EventView, PodView
 from ccf_operator.domain.presentation.kubernetes_events import is_stuck, is_unbound
 from ccf_operator.kube.errors import KubeError
 from ccf_operator.kube.parsing import event_view
+from ccf_operator.model.backoff import Backoff
 
 FIRST, LONGEST = 5.0, 30.0
-"""Seconds that something must have been stuck before it is read about, and the longest between two readings; each pause
-is twice the one before."""
+"""Seconds for which an object must be stuck before the first read, and the longest interval between two reads."""
 
 ListEvents = Callable[[str, str], Awaitable[list[dict[str, Any]]]]
 """The Events of a namespace about the object with a UID. Raises KubeError."""
@@ -31,44 +31,32 @@ def stuck(pods: Iterable[PodView], claims: Iterable[ClaimView], owner: str, volu
     return frozenset(waiting | {claim.uid for claim in claims if claim.name in volumes and is_unbound(claim)})
 
 
-@dataclass
-class _Known:
-    due: float
-    pause: float
-    events: tuple[EventView, ...] = ()
-
-
-@dataclass
 class EventReader:
-    """Reads for one network. `notify` is called when something new was read; `clock` gives seconds."""
+    """Reads the Events for one network."""
 
-    list_events: ListEvents
-    notify: Callable[[], None] = lambda: None
-    clock: Callable[[], float] = time.monotonic
-    _known: dict[str, _Known] = field(default_factory=dict)
-    _reading: asyncio.Task[None] | None = None
+    def __init__(
+        self,
+        list_events: ListEvents,
+        notify: Callable[[], None] = lambda: None,
+        clock: Callable[[], float] = time.monotonic,
+    ) -> None:
+        """`notify` is called when the Events about an object have changed."""
+        self._list_events = list_events
+        self._reader = BackgroundReader(self._read, notify, clock, first_delay=FIRST)
+        self._one_at_a_time = asyncio.Lock()
 
     def said(self, namespace: str, uids: Collection[str]) -> Mapping[str, tuple[EventView, ...]]:
-        """What was read last about objects that are stuck, by their UIDs; they are read about again when it is time."""
-        now = self.clock()
-        self._known = {uid: self._known.get(uid) or _Known(now + FIRST, FIRST) for uid in uids}
-        due = sorted(uid for uid, known in self._known.items() if known.due <= now)
-        if due and (self._reading is None or self._reading.done()):
-            self._reading = asyncio.create_task(self._read(namespace, due))
-        return {uid: known.events for uid, known in self._known.items() if known.events}
+        """Return the last known Events about these objects by UID, and start the reads that are due."""
+        found = self._reader.latest([(namespace, uid) for uid in sorted(uids)])
+        return {uid: events for (_, uid), events in found.items() if events}
 
-    async def _read(self, namespace: str, uids: list[str]) -> None:
-        for uid in uids:
-            known = self._known.get(uid)
-            if known is None:
-                continue
-            known.pause = min(2 * known.pause, LONGEST)
-            known.due = self.clock() + known.pause
+    async def _read(self, key: tuple[str, str], reading: Reading[tuple[EventView, ...]]) -> bool:
+        async with self._one_at_a_time:
+            reading.repeat_after(Backoff(FIRST, LONGEST).delay(reading.count + 1))
             try:
-                listed = await self.list_events(namespace, uid)
+                listed = await self._list_events(*key)
             except KubeError:
-                continue  # people are shown less; nothing else rests on it
-            events = tuple(view for raw in listed if (view := event_view(raw)) is not None)
-            if events != known.events:
-                known.events = events
-                self.notify()
+                return False  # the status shows less detail, but no decision depends on it
+        previous = reading.value or ()
+        reading.update(tuple(view for raw in listed if (view := event_view(raw)) is not None))
+        return reading.value != previous

@@ -1,12 +1,16 @@
-"""Asking a network's primary what the members have done, without a pass waiting for it if it takes its time."""
+"""Reads the governance state from a network's primary.
+
+A reconcile waits briefly for the answer. If the primary is slow, the read continues in the background and the next
+reconcile uses its result.
+"""
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable
 from typing import Protocol
 
 from ccf_operator.ccf.governance.state import GovernanceState
+from ccf_operator.controller.background_reader import BackgroundReader, Reading
 from ccf_operator.controller.node_poller import ASK_SECONDS, FRESH_SECONDS, SILENT_SECONDS, Target
 from ccf_operator.model import names
 
@@ -27,52 +31,33 @@ class AskGovernance(Protocol):
 
 
 class GovernancePoller:
-    """Asks one node at a time."""
+    """Polls one node at a time."""
 
     def __init__(self, ask: AskGovernance, notify: Callable[[], None]) -> None:
-        """`notify` is called when a node has answered that no pass waited for any more."""
-        self._ask, self._notify = ask, notify
-        self._whom: Target | None = None
-        self._asked: asyncio.Task[GovernanceState] | None = None
-        self._answered_at = 0.0
+        """`notify` is called when a node answers after the reconcile has stopped waiting."""
+        self._ask = ask
+        self._reader = BackgroundReader(self._read, notify)
 
-    async def answers(self, whom: Target | None) -> GovernanceState | None:
-        """What the node says; None where nobody is to be asked, or it has not answered yet.
+    async def answers(self, node: Target | None) -> GovernanceState | None:
+        """Return the node's answer, or None if there is no node to query or it has not answered yet.
 
-        An answer that came between two passes is told in the second, unless it has become too old. Then the next is
-        waited for: an operator whose passes are far apart would else never hear a node that takes its time.
+        An answer that arrived between two reconciles is used unless it is too old. In that case the reconcile waits
+        longer for a new one. Otherwise an operator whose reconciles are far apart would never hear a slow node.
         """
-        patience = SILENT_SECONDS
-        if whom != self._whom:
-            self._forget()
-        elif self._asked is not None and self._is_too_old(self._asked):
-            patience = SILENT_SECONDS if self._asked.result().problem else ASK_SECONDS
-            self._forget()
-        if whom is None or whom.node_id is None:
+        if node is None or node.node_id is None:
+            self._reader.start([])
             return None
-        self._whom = whom
-        if self._asked is None:
-            self._asked = asyncio.create_task(self._poll_once(whom.host, whom.node_id))
-        await asyncio.wait([self._asked], timeout=patience)
-        if not self._asked.done():
-            self._asked.add_done_callback(self._came_late)
-            return None
-        said, self._asked = self._asked.result(), None
-        return said
+        timeout, previous = SILENT_SECONDS, self._reader.readings.get(node)
+        if previous is not None and not previous.is_running and previous.age > FRESH_SECONDS:
+            outdated = self._reader.take(node)
+            timeout = SILENT_SECONDS if outdated is None or outdated.problem else ASK_SECONDS
+        self._reader.start([node])
+        await self._reader.wait([node], timeout)
+        return self._reader.take(node)
 
-    async def _poll_once(self, host: str, node_id: str) -> GovernanceState:
-        said = await self._ask(host, names.OPERATOR_PORT, expected_node_id=node_id, timeout=ASK_SECONDS)
-        self._answered_at = asyncio.get_running_loop().time()
-        return said
-
-    def _is_too_old(self, asked: asyncio.Task[GovernanceState]) -> bool:
-        return asked.done() and asyncio.get_running_loop().time() - self._answered_at > FRESH_SECONDS
-
-    def _forget(self) -> None:
-        if self._asked is not None:
-            self._asked.cancel()
-        self._whom = self._asked = None
-
-    def _came_late(self, asked: asyncio.Task[GovernanceState]) -> None:
-        if not asked.cancelled():
-            self._notify()
+    async def _read(self, node: Target, reading: Reading[GovernanceState]) -> bool:
+        assert node.node_id is not None
+        reading.update(
+            await self._ask(node.host, names.OPERATOR_PORT, expected_node_id=node.node_id, timeout=ASK_SECONDS)
+        )
+        return True

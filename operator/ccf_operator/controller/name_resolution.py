@@ -1,6 +1,7 @@
-"""Whether names of nodes resolve, asked of the operator's own resolver, without a pass waiting for it.
+"""Resolves the DNS names of nodes in the background, with the operator's own resolver.
 
-Asked only of joiners that nobody has heard of: what they cannot resolve the operator mostly cannot either.
+This is done only for joiners that the service has not heard from. If a joiner cannot resolve a name, the operator
+usually cannot resolve it either.
 """
 
 from __future__ import annotations
@@ -11,12 +12,13 @@ import socket
 from collections.abc import Callable, Iterable
 from pathlib import Path
 
+from ccf_operator.controller.background_reader import BackgroundReader, Reading
 from ccf_operator.domain.observation import NamesView, Resolution
 
 RESOLVE_SECONDS = 5.0
 """How long the resolver may take; glibc asks each server for five seconds."""
 KNOWN_SECONDS = 30.0
-"""How long what it said is taken for granted."""
+"""How long a result is reused."""
 
 _CONFIGURATION = Path("/etc/resolv.conf")
 _SERVICES = "svc."
@@ -27,32 +29,20 @@ class NameResolver:
     """Resolves the names of one network's nodes."""
 
     def __init__(self, notify: Callable[[], None], configuration: Path = _CONFIGURATION) -> None:
-        """`notify` is called when a name has been resolved, or has not."""
-        self._notify, self._configuration = notify, configuration
-        self._asked: dict[str, asyncio.Task[Resolution]] = {}
-        self._said: dict[str, tuple[float, Resolution]] = {}
+        """`notify` is called after each lookup, whether or not it succeeded."""
+        self._configuration = configuration
+        self._reader = BackgroundReader(self._read, notify)
 
     def what_is_known(self, names: Iterable[str]) -> NamesView:
-        """What the resolver has said of these names; it is asked of those it has said nothing of lately."""
+        """Return the last known results for these names, and start the lookups that are due."""
         wanted = set(names)
-        if not wanted:
-            self._said.clear()
-            return NamesView()
-        now = asyncio.get_running_loop().time()
-        self._said = {name: said for name, said in self._said.items() if name in wanted}
-        for name in wanted - self._asked.keys():
-            if name not in self._said or now - self._said[name][0] > KNOWN_SECONDS:
-                self._asked[name] = asyncio.create_task(self._ask(name))
-        return NamesView({name: said for name, (_, said) in self._said.items()}, self._search_domain())
+        found = self._reader.latest(wanted)
+        return NamesView(found, self._search_domain()) if wanted else NamesView()
 
-    async def _ask(self, name: str) -> Resolution:
-        try:
-            found = await _resolve(name)
-        finally:
-            self._asked.pop(name, None)
-        self._said[name] = (asyncio.get_running_loop().time(), found)
-        self._notify()
-        return found
+    async def _read(self, name: str, reading: Reading[Resolution]) -> bool:
+        reading.update(await _resolve(name))
+        reading.repeat_after(KNOWN_SECONDS)
+        return True
 
     def _search_domain(self) -> str | None:
         with contextlib.suppress(OSError, UnicodeDecodeError):

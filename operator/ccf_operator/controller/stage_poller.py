@@ -1,4 +1,8 @@
-"""Asking each `stage` that runs how far it has come. No pass waits for it: it shows what was said last."""
+"""Polls the progress of each running `stage` container in the background.
+
+A reconcile uses the last reported progress. New progress does not wake the loop, which reconciles often anyway while a
+pod is staging.
+"""
 
 from __future__ import annotations
 
@@ -8,6 +12,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Protocol
 
+from ccf_operator.controller.background_reader import BackgroundReader, Reading
 from ccf_operator.domain.observation import ReadProgress
 from ccf_operator.model import names
 
@@ -15,7 +20,7 @@ ASK_SECONDS = 5.0
 """How long one may take to answer: it may have next to no CPU, and all of that reads."""
 
 AGAIN_SECONDS = 1.0
-"""Least time between two questions to one."""
+"""The shortest interval between two polls of one pod."""
 
 _LIMIT = 4096
 
@@ -55,27 +60,20 @@ def _parse(said: bytes) -> ReadProgress | None:
 
 
 class StagePoller:
-    """Asks the pods of one network whose `stage` runs."""
+    """Polls the staging pods of one network."""
 
     def __init__(self, ask: AskStage = ask) -> None:
-        """`ask`: how one is asked."""
+        """`ask` sends one request."""
         self._ask = ask
-        self._asked: dict[str, asyncio.Task[None]] = {}
-        self._said: dict[str, ReadProgress] = {}
+        self._reader = BackgroundReader(self._read)
 
     def said(self, hosts: Mapping[str, str]) -> dict[str, ReadProgress]:
-        """What was said last of those at these hosts, by the same names; they are asked again meanwhile."""
-        wanted = set(hosts.values())
-        for host in self._asked.keys() - wanted:
-            self._asked.pop(host).cancel()
-        self._said = {host: read for host, read in self._said.items() if host in wanted}
-        for host in wanted:
-            if host not in self._asked or self._asked[host].done():
-                self._asked[host] = asyncio.create_task(self._one(host))
-        return {name: self._said[host] for name, host in hosts.items() if host in self._said}
+        """Return the last known progress by pod name, and start the polls that are due. `hosts` maps names to IPs."""
+        found = self._reader.latest(hosts.values())
+        return {name: found[host] for name, host in hosts.items() if host in found}
 
-    async def _one(self, host: str) -> None:
-        read = await self._ask(host, names.STAGE_PORT)
-        if read is not None:
-            self._said[host] = read
-        await asyncio.sleep(AGAIN_SECONDS)
+    async def _read(self, host: str, reading: Reading[ReadProgress]) -> bool:
+        if (progress := await self._ask(host, names.STAGE_PORT)) is not None:
+            reading.update(progress)
+        reading.repeat_after(AGAIN_SECONDS)
+        return False

@@ -16,10 +16,12 @@ from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.controller.dropped_status_fields import StatusNotPersisted
 from ccf_operator.controller.executor import Executor
-from ccf_operator.controller.loop import FAILURES_BEFORE_EVENT, NetworkLoop, PassResult, Withheld
+from ccf_operator.controller.loop import FAILURES_BEFORE_EVENT, NetworkLoop
+from ccf_operator.controller.loop_state import Outcome
 from ccf_operator.controller.network_object import to_wire
 from ccf_operator.controller.observer import Observer
 from ccf_operator.controller.operator_member import OperatorMember
+from ccf_operator.controller.reconcile import Reconciler, Withheld
 from ccf_operator.domain.effects import ApplyIdentity, CreateClaim, CreateNode, Effect, RemoveFinalizer
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.plan import Plan
@@ -40,10 +42,10 @@ NOW = datetime(2026, 1, 1, tzinfo=UTC)
 VOLUME = "bank-ledger-x-0"
 
 
-def loop_of(gateway: Gateway, network: Raw, decide: Decide) -> NetworkLoop:
+def reconciler_of(gateway: Gateway, network: Raw, decide: Decide) -> Reconciler:
     metadata = network["metadata"]
     member = OperatorMember(gateway.get_secret)
-    return NetworkLoop(
+    return Reconciler(
         gateway=gateway,
         observer=Observer(gateway, member=member),
         executor=Executor(gateway, Platform(stage_image="operator"), member),
@@ -76,9 +78,9 @@ async def test_the_finalizer_comes_before_anything_else(
     gateway: Gateway, namespace: str, create_network: Create
 ) -> None:
     network = create_network(minimal())
-    loop = loop_of(gateway, network, planning(NetworkStatus(), CreateClaim(VOLUME)))
+    reconciler = reconciler_of(gateway, network, planning(NetworkStatus(), CreateClaim(VOLUME)))
 
-    assert await loop.reconcile() is PassResult.AGAIN
+    assert (await reconciler.reconcile()).outcome is Outcome.CHANGED
 
     found = await gateway.get_network(namespace, "bank")
     assert found is not None
@@ -103,15 +105,15 @@ async def test_nothing_is_done_when_someone_else_has_written_meanwhile(
             interference.append(False)
         return Plan(NetworkStatus(phase=Phase.RUNNING), (CreateClaim(VOLUME),), 5.0)
 
-    loop = loop_of(gateway, network, decide)
+    reconciler = reconciler_of(gateway, network, decide)
 
-    assert await loop.reconcile() is PassResult.AGAIN
+    assert (await reconciler.reconcile()).outcome is Outcome.CHANGED
     found = await gateway.get_network(namespace, "bank")
     assert found is not None
     assert found["status"] == {"observedGeneration": -1}
     assert await claims(gateway, namespace) == []
 
-    assert await loop.reconcile() is PassResult.AGAIN
+    assert (await reconciler.reconcile()).outcome is Outcome.CHANGED
     found = await gateway.get_network(namespace, "bank")
     assert found is not None
     assert found["status"]["phase"] == "Running"
@@ -128,7 +130,7 @@ async def test_a_status_is_written_when_nothing_has_changed_that_it_rests_on(
         assert done.returncode == 0, done.stderr
         return Plan(NetworkStatus(phase=Phase.RUNNING), (CreateClaim(VOLUME),), 5.0)
 
-    assert await loop_of(gateway, network, decide).reconcile() is PassResult.AGAIN
+    assert (await reconciler_of(gateway, network, decide).reconcile()).outcome is Outcome.CHANGED
 
     found = await gateway.get_network(namespace, "bank")
     assert found is not None
@@ -139,12 +141,12 @@ async def test_a_status_is_written_when_nothing_has_changed_that_it_rests_on(
 
 async def test_what_has_not_changed_is_not_written(gateway: Gateway, namespace: str, create_network: Create) -> None:
     network = await adopted(gateway, create_network(minimal()))
-    loop = loop_of(gateway, network, planning(NetworkStatus(phase=Phase.RUNNING), CreateClaim(VOLUME)))
-    while await loop.reconcile() is PassResult.AGAIN:
+    reconciler = reconciler_of(gateway, network, planning(NetworkStatus(phase=Phase.RUNNING), CreateClaim(VOLUME)))
+    while (await reconciler.reconcile()).outcome is Outcome.CHANGED:
         pass
     before = await gateway.get_network(namespace, "bank")
 
-    assert await loop.reconcile() is PassResult.SETTLED
+    assert (await reconciler.reconcile()).outcome is Outcome.SETTLED
 
     assert await gateway.get_network(namespace, "bank") == before
 
@@ -155,10 +157,10 @@ async def test_an_effect_that_fails_does_not_stop_the_others_and_is_told_once(
 ) -> None:
     network = await adopted(gateway, create_network(minimal()))
     effects = (CreateNode("not-on-record"), ApplyIdentity(), CreateClaim(VOLUME))
-    loop = loop_of(gateway, network, planning(NetworkStatus(), *effects))
+    reconciler = reconciler_of(gateway, network, planning(NetworkStatus(), *effects))
 
     for _ in range(3):
-        await loop.reconcile()
+        await reconciler.reconcile()
 
     assert await claims(gateway, namespace) == [VOLUME]
     listed = control_plane.kubectl("get", "events.events.k8s.io", "--namespace", namespace, "-o", "json")
@@ -173,7 +175,6 @@ async def test_a_status_that_is_changed_on_its_way_licenses_nothing_and_is_named
     """By a policy, say: here by somebody who is faster, at the version that the answer then has."""
     network = await adopted(gateway, create_network(minimal()))
     status = NetworkStatus(phase=Phase.RUNNING, message="as decided")
-    loop = loop_of(gateway, network, planning(status, CreateClaim(VOLUME)))
 
     class Meddling(Gateway):
         async def replace_status(self, *arguments: Any, **named: Any) -> Raw:
@@ -181,9 +182,9 @@ async def test_a_status_that_is_changed_on_its_way_licenses_nothing_and_is_named
             return {**written, "status": {key: of for key, of in written["status"].items() if key != "message"}}
 
     async with await Meddling.connect(str(control_plane.kubeconfig)) as meddling:
-        loop.gateway = meddling
+        reconciler = reconciler_of(meddling, network, planning(status, CreateClaim(VOLUME)))
         with pytest.raises(StatusNotPersisted, match=r"\.status\.message"):
-            await loop.reconcile()
+            await reconciler.reconcile()
 
     assert await claims(gateway, namespace) == []
 
@@ -200,7 +201,7 @@ async def test_a_pass_that_fails_again_and_again_is_told_once(
             failed.set()
         raise ValueError("not a TxID: 'x.y'")
 
-    running = asyncio.create_task(loop_of(gateway, network, decide).run())
+    running = asyncio.create_task(NetworkLoop(reconciler_of(gateway, network, decide)).run())
     await asyncio.wait_for(failed.wait(), 60)
     await cancel_and_wait(running)
 
@@ -214,14 +215,14 @@ async def test_nothing_is_done_while_it_is_withheld_and_all_once_it_is_not(
     gateway: Gateway, namespace: str, create_network: Create
 ) -> None:
     network = await adopted(gateway, create_network(minimal()))
-    loop = loop_of(gateway, network, planning(NetworkStatus(phase=Phase.RUNNING), CreateClaim(VOLUME)))
-    loop.withheld = lambda: "the definition lacks .status.nodes"
+    reconciler = reconciler_of(gateway, network, planning(NetworkStatus(phase=Phase.RUNNING), CreateClaim(VOLUME)))
+    reconciler.withheld = lambda: "the definition lacks .status.nodes"
     with pytest.raises(Withheld):
-        await loop.reconcile()
+        await reconciler.reconcile()
     assert await claims(gateway, namespace) == []
 
-    loop.withheld = lambda: None
-    await loop.reconcile()
+    reconciler.withheld = lambda: None
+    await reconciler.reconcile()
     assert await claims(gateway, namespace) == [VOLUME]
 
 
@@ -231,9 +232,9 @@ async def test_another_object_of_the_same_name_is_not_ours(
     first = create_network(minimal())
     control_plane.kubectl("delete", "ccf", "bank", "--namespace", namespace)
     create_network(minimal())
-    loop = loop_of(gateway, first, planning(NetworkStatus(), CreateClaim(VOLUME), RemoveFinalizer()))
+    reconciler = reconciler_of(gateway, first, planning(NetworkStatus(), CreateClaim(VOLUME), RemoveFinalizer()))
 
-    assert await loop.reconcile() is PassResult.GONE
+    assert (await reconciler.reconcile()).outcome is Outcome.GONE
     assert await claims(gateway, namespace) == []
 
 
@@ -356,14 +357,14 @@ async def test_an_unchanged_status_gets_its_deprecated_fields_in_one_write(
 ) -> None:
     network = await adopted(gateway, create_network(minimal()))
     await gateway.replace_status(namespace, "bank", network["metadata"]["resourceVersion"], to_wire(_serving()))
-    loop = loop_of(gateway, network, planning(_serving()))
+    reconciler = reconciler_of(gateway, network, planning(_serving()))
 
-    assert [await loop.reconcile() for _ in range(2)] == [PassResult.AGAIN, PassResult.SETTLED]
+    assert [(await reconciler.reconcile()).outcome for _ in range(2)] == [Outcome.CHANGED, Outcome.SETTLED]
 
     found = await gateway.get_network(namespace, "bank")
     assert found is not None
     assert found["status"]["nodes"][0]["fit"] is True
-    assert await loop_of(gateway, network, planning(_serving())).reconcile() is PassResult.SETTLED
+    assert (await reconciler_of(gateway, network, planning(_serving())).reconcile()).outcome is Outcome.SETTLED
 
 
 async def test_an_api_server_that_drops_deprecated_fields_does_not_stop_the_loop(
@@ -377,7 +378,7 @@ async def test_an_api_server_that_drops_deprecated_fields_does_not_stop_the_loop
         return await replace_status(namespace, name, version, status, uid)
 
     monkeypatch.setattr(gateway, "replace_status", without_fit)
-    loop = loop_of(gateway, network, planning(_serving(), CreateClaim(VOLUME)))
+    reconciler = reconciler_of(gateway, network, planning(_serving(), CreateClaim(VOLUME)))
 
-    assert [await loop.reconcile() for _ in range(2)] == [PassResult.AGAIN, PassResult.SETTLED]
+    assert [(await reconciler.reconcile()).outcome for _ in range(2)] == [Outcome.CHANGED, Outcome.SETTLED]
     assert await claims(gateway, namespace) == [VOLUME]

@@ -20,7 +20,7 @@ from ccf_operator.controller.executor import Executor
 from ccf_operator.controller.kopf_handlers import CLUSTER_KINDS, registry
 from ccf_operator.controller.kopf_runner import KopfRunner
 from ccf_operator.controller.leadership import Leadership
-from ccf_operator.controller.loop import Decide, NetworkLoop
+from ccf_operator.controller.loop import NetworkLoop
 from ccf_operator.controller.metrics import Metrics
 from ccf_operator.controller.namespace_rights import NamespaceRights
 from ccf_operator.controller.network_loops import NetworkLoops
@@ -28,8 +28,9 @@ from ccf_operator.controller.node_monitor import NodeMonitor
 from ccf_operator.controller.observer import Clock, Observer, now
 from ccf_operator.controller.operator_member import OperatorMember
 from ccf_operator.controller.orphaned_pods import OrphanedPods
-from ccf_operator.controller.pass_queue import PassQueue
 from ccf_operator.controller.reachability import Reachability
+from ccf_operator.controller.reconcile import Decide, Reconciler
+from ccf_operator.controller.reconcile_queue import ReconcileQueue
 from ccf_operator.controller.settings import Settings
 from ccf_operator.controller.standby import Standby
 from ccf_operator.controller.wake_event import WakeEvent
@@ -61,7 +62,7 @@ class Operator:
     standby: Standby = field(default_factory=Standby)
     _started: asyncio.Event = field(default_factory=asyncio.Event)
     _closing: bool = False
-    _pass_queue: PassQueue = field(init=False)
+    _queue: ReconcileQueue = field(init=False)
     _gateway: Gateway | None = None
     _watchers: NetworkLoops = field(init=False)
     _orphans: OrphanedPods | None = None
@@ -82,7 +83,7 @@ class Operator:
     async def start(self) -> None:
         """Connect to the API server."""
         self._gateway = await Gateway.connect(identity=self.settings.pod_name, answered=self.metrics.api_answered)
-        self._pass_queue = PassQueue(is_api_busy=self._gateway.is_busy)
+        self._queue = ReconcileQueue(is_api_busy=self._gateway.is_busy)
         self._orphans = OrphanedPods(self._gateway)
         self._backups = Backups(
             self._gateway,
@@ -199,7 +200,7 @@ class Operator:
         operator_pods = OperatorPods(settings.pod_namespace, settings.pod_labels) if settings.pod_labels else None
         platform = Platform(settings.image, settings.cluster_domain, operator_pods)
         member = OperatorMember(self._gateway.get_secret)
-        return NetworkLoop(
+        reconciler = Reconciler(
             gateway=self._gateway,
             observer=Observer(
                 self._gateway,
@@ -217,20 +218,23 @@ class Operator:
             namespace=namespace,
             name=name,
             uid=uid,
-            wake=wake,
             monitor=NodeMonitor(
                 wake.set_suspected,
                 clock=self.clock,
                 notify_routine=wake.set_routine,
                 polled=self.metrics.node_polled,
             ),
-            pass_queue=self._pass_queue,
+            withheld=lambda: self.definitions.problem_of(labels.KIND),
             gaps=self.gaps,
+            metrics=self.metrics,
+        )
+        return NetworkLoop(
+            reconciler,
+            wake=wake,
+            queue=self._queue,
             cached=CachedReads(self.cache, self._gateway),
             awaited=self._awaited,
-            withheld=lambda: self.definitions.problem_of(labels.KIND),
             refresh_definitions=self.definitions.refresh,
-            metrics=self.metrics,
         )
 
 

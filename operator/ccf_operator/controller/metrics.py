@@ -200,8 +200,8 @@ class Metrics:
             self._backups.verified.clear()
 
     @contextmanager
-    def reconcile_pass(self) -> Iterator[None]:
-        """Count a reconcile pass, and how long it takes."""
+    def measure_reconcile(self) -> Iterator[None]:
+        """Count a reconcile and measure its duration."""
         with self._pass_seconds.time():
             try:
                 yield

@@ -1,132 +1,99 @@
-"""One loop per network object, started when the object is first seen and woken by events."""
+"""Routes watch events to the loops of the networks.
+
+The first event about a CCFNetwork starts its loop. Later events only wake the loops that they concern.
+"""
 
 from __future__ import annotations
 
 import asyncio
-import contextvars
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from ccf_operator.api.status import Phase
 from ccf_operator.controller.loop import NetworkLoop
+from ccf_operator.controller.object_tasks import ObjectKey, ObjectTasks
 from ccf_operator.kube.gateway import Raw
 from ccf_operator.kube.ownership import network_name
 from ccf_operator.kube.parsing import pod_view
-from ccf_operator.model import labels, logs
-from ccf_operator.model.cancellation import cancel_and_wait
-
-_log = logs.get(__name__)
+from ccf_operator.model import labels
 
 LISTED_WITHIN = 60.0
-"""Seconds after which a network that has not followed its pod is taken to be gone."""
+"""Seconds for which a pod that is not ready is remembered while its network has not been listed."""
 
-Key = tuple[str, str]
-"""Namespace and name of a network."""
 Build = Callable[[str, str, str], NetworkLoop]
-"""The loop of the network with this namespace, name and UID."""
-
-
-@dataclass
-class _RunningLoop:
-    loop: NetworkLoop
-    task: asyncio.Task[None]
-    observed: object
+"""Builds the loop of the network with this namespace, name and UID."""
 
 
 @dataclass
 class NetworkLoops:
-    """The loops that run. An event starts or wakes a loop, and that is all it does: loops look for themselves."""
+    """The running loops."""
 
     build: Build
-    _running: dict[Key, dict[str, _RunningLoop]] = field(default_factory=dict)
-    _unwell: set[Key] = field(default_factory=set)
-    """Networks of which a pod was seen not to be ready before they were seen themselves: lists come in any order."""
-    _closed: bool = False
+    _loops: ObjectTasks[NetworkLoop] = field(default_factory=lambda: ObjectTasks("network"))
+    _unhealthy: set[tuple[str, str]] = field(default_factory=set)
+    """Networks that have a pod that is not ready, and no loop yet. The initial lists arrive in any order."""
 
     def __len__(self) -> int:
-        return sum(len(watched) for watched in self._running.values())
+        return len(self._loops)
 
     def on_network(self, raw: Raw) -> None:
-        """A CCFNetwork exists, or has changed. Changes of status alone are our own and wake nobody."""
+        """Handle a CCFNetwork that exists or has changed. A change of the status alone wakes only an idle loop."""
         metadata = raw["metadata"]
-        key: Key = (metadata["namespace"], metadata["name"])
-        uid = str(metadata["uid"])
-        observed = (
+        fingerprint = (
             metadata.get("generation"),
             metadata.get("deletionTimestamp"),
             tuple(metadata.get("finalizers") or ()),
             tuple(sorted((metadata.get("annotations") or {}).items())),
         )
-        running = self._running.setdefault(key, {})
-        watched = running.get(uid)
-        if watched is not None:
-            watched.loop.network_shown(str(metadata.get("resourceVersion")))
-            if watched.observed != observed:
-                watched.observed = observed
-                watched.loop.wake.set()
-            return
-        if self._closed:
-            return
-        loop = self.build(key[0], key[1], uid)
-        loop.network_shown(str(metadata.get("resourceVersion")))
-        status = raw.get("status") or {}
-        loop.unhurried = not (status.get("service") or {}).get("openedAt")
-        loop.is_well = status.get("phase") == Phase.RUNNING and key not in self._unwell
-        self._unwell.discard(key)
-        # In a context of its own: that of the handler holds the whole event, which would stay for as long as the loop.
-        context = contextvars.Context()
-        task = asyncio.create_task(loop.run(), name=f"network {key[0]}/{key[1]}", context=context)
-        running[uid] = _RunningLoop(loop, task, observed)
-        task.add_done_callback(lambda done: self._ended(key, uid, done), context=context)
+        loop = self._loops.start_or_wake(ObjectKey.of(raw), lambda: self._new_loop(raw), fingerprint)
+        if loop is not None:
+            loop.on_version(str(metadata.get("resourceVersion")))
 
     def on_pod(self, raw: Raw) -> None:
-        """A pod exists. If it is not ready, its network goes first, though its status is of before that."""
+        """Handle a pod. If it is not ready, its network gets priority even though the status still looks healthy."""
         key, pod = (raw["metadata"]["namespace"], network_name(raw) or ""), pod_view(raw)
         if pod.ready:
             return
-        if key in self._running:
-            for watched in self._running[key].values():
-                watched.loop.is_well = False
-            self.wake(*key)
-        elif key not in self._unwell:
-            self._unwell.add(key)
-            asyncio.get_running_loop().call_later(LISTED_WITHIN, self._unwell.discard, key)
+        loops = self._loops.named(*key)
+        for loop in loops:
+            loop.is_healthy = False
+            loop.wake.set()
+        if not loops and key not in self._unhealthy:
+            self._unhealthy.add(key)
+            asyncio.get_running_loop().call_later(LISTED_WITHIN, self._unhealthy.discard, key)
 
     def wake(self, namespace: str, name: str) -> None:
-        """Something of this network has changed."""
-        for watched in self._running.get((namespace, name), {}).values():
-            watched.loop.wake.set()
+        """Wake a network because one of its objects has changed."""
+        self._loops.wake(namespace, name)
 
     def on_owned_object(self, raw: Raw, *, deleted: bool) -> None:
-        """An object that was made for a network is there, has changed or is gone: wake it if others have done that."""
+        """Wake a network if another writer has changed or deleted an object that it owns."""
         metadata = raw["metadata"]
         network = str((metadata.get("labels") or {}).get(labels.NETWORK))
-        for watched in self._running.get((metadata["namespace"], network), {}).values():
-            if watched.loop.executor.objects.has_drifted(raw, deleted=deleted):
-                watched.loop.wake.set()
+        for loop in self._loops.named(metadata["namespace"], network):
+            if loop.reconciler.executor.objects.has_drifted(raw, deleted=deleted):
+                loop.wake.set()
 
     def cluster_object_changed(self, kind: str, name: str) -> None:
-        """A machine or a PersistentVolume has changed in a way that matters: wake the networks that use it."""
-        for running in self._running.values():
-            for watched in running.values():
-                watched.loop.cluster_object_changed(kind, name)
+        """Wake the networks that use a Kubernetes node or a PersistentVolume that has changed."""
+        for loop in self._loops:
+            if loop.reconciler.observer.cluster_object_changed(kind, name):
+                loop.wake.set()
 
     def wake_all(self) -> None:
-        """Something has changed that matters to every network."""
-        for running in self._running.values():
-            for watched in running.values():
-                watched.loop.wake.set_routine()
+        """Request a routine reconcile of every network."""
+        for loop in self._loops:
+            loop.wake.set_routine()
 
     async def close(self) -> None:
-        """End all loops; whatever they were doing is gone on with after the next start."""
-        self._closed = True
-        tasks = [watched.task for running in self._running.values() for watched in running.values()]
-        await cancel_and_wait(*tasks)
+        """Stop all loops."""
+        await self._loops.close()
 
-    def _ended(self, key: Key, uid: str, task: asyncio.Task[None]) -> None:
-        running = self._running.get(key, {})
-        running.pop(uid, None)
-        if not running:
-            self._running.pop(key, None)
-        if not task.cancelled() and task.exception() is not None:
-            _log.error("a loop has ended", namespace=key[0], network=key[1], error=repr(task.exception()))
+    def _new_loop(self, raw: Raw) -> NetworkLoop:
+        """Build a loop, and take its initial priority from the stored status."""
+        namespace, name, uid = ObjectKey.of(raw)
+        loop, status = self.build(namespace, name, uid), raw.get("status") or {}
+        loop.low_priority = not (status.get("service") or {}).get("openedAt")
+        loop.is_healthy = status.get("phase") == Phase.RUNNING and (namespace, name) not in self._unhealthy
+        self._unhealthy.discard((namespace, name))
+        return loop

@@ -35,7 +35,7 @@ class Reachability:
     operator: OperatorView = field(default_factory=OperatorView)
     clock: Callable[[], datetime] = _now
     _counts: dict[str, _Count] = field(default_factory=dict)
-    _at_rest: set[str] = field(default_factory=set)
+    _idle: set[str] = field(default_factory=set)
     _unreached_since: datetime | None = None
     _logged: bool = False
 
@@ -47,7 +47,7 @@ class Reachability:
         now = self.clock()
         self._counts[network] = _Count(pods, reached, now)
         self._counts = {
-            uid: count for uid, count in self._counts.items() if uid in self._at_rest or now - count.at <= REMEMBERED
+            uid: count for uid, count in self._counts.items() if uid in self._idle or now - count.at <= REMEMBERED
         }
         asked = sum(count.pods for count in self._counts.values())
         if not asked or any(count.reached for count in self._counts.values()):
@@ -64,13 +64,13 @@ class Reachability:
         return view
 
     @contextmanager
-    def at_rest(self, network: str) -> Iterator[None]:
-        """What was seen of a network counts on meanwhile: its nodes are watched, and all of them answer."""
-        self._at_rest.add(network)
+    def while_idle(self, network: str) -> Iterator[None]:
+        """Keep the count of an idle network from expiring. Its nodes are monitored, and all of them answer."""
+        self._idle.add(network)
         try:
             yield
         finally:
-            self._at_rest.discard(network)
+            self._idle.discard(network)
             if network in self._counts:
                 self._counts[network] = replace(self._counts[network], at=self.clock())
 

@@ -25,7 +25,7 @@ class WakeEvent(asyncio.Event):
         self.set_routine()
 
     def set_routine(self) -> None:
-        """A pass is due, though nothing is known to have happened."""
+        """Request a reconcile although no change is known."""
         if not self.is_set():
             self._since = time.monotonic()
         super().set()

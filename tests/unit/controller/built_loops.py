@@ -6,6 +6,7 @@ from ccf_operator.controller.executor import Executor
 from ccf_operator.controller.loop import NetworkLoop
 from ccf_operator.controller.observer import Observer
 from ccf_operator.controller.operator_member import OperatorMember
+from ccf_operator.controller.reconcile import Reconciler
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.plan import Plan
 from ccf_operator.kube.gateway import Gateway
@@ -26,5 +27,5 @@ class Built:
         gateway = Gateway(None)
         member = OperatorMember(gateway.get_secret)
         observer, executor = Observer(gateway, member=member), Executor(gateway, Platform("operator"), member)
-        self.loops.append(NetworkLoop(gateway, observer, executor, unreachable, namespace, name, uid))
+        self.loops.append(NetworkLoop(Reconciler(gateway, observer, executor, unreachable, namespace, name, uid)))
         return self.loops[-1]

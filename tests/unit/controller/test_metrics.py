@@ -23,9 +23,9 @@ def test_a_network_that_is_gone_leaves_no_series() -> None:
 
 def test_a_pass_counts_as_what_it_came_to() -> None:
     metrics = Metrics()
-    with metrics.reconcile_pass():
+    with metrics.measure_reconcile():
         pass
-    with pytest.raises(ValueError, match="no"), metrics.reconcile_pass():
+    with pytest.raises(ValueError, match="no"), metrics.measure_reconcile():
         raise ValueError("no")
     counted = {
         result: metrics.registry.get_sample_value("ccf_operator_reconcile_total", {"result": result})

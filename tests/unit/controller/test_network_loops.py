@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.controller.network_loops import NetworkLoops
-from ccf_operator.controller.pass_queue import Urgency
+from ccf_operator.controller.reconcile_queue import Urgency
 from unit.controller.built_loops import Built
 
 
@@ -26,7 +26,7 @@ async def test_one_loop_for_each_object_however_often_it_is_seen() -> None:
         watchers.on_network(network())
     watchers.on_network({"metadata": {**network()["metadata"], "name": "vault", "uid": "2"}})
 
-    assert [loop.name for loop in built.loops] == ["bank", "vault"]
+    assert [loop.reconciler.name for loop in built.loops] == ["bank", "vault"]
     assert len(watchers) == 2
     await watchers.close()
 
@@ -83,7 +83,7 @@ async def test_an_object_made_anew_under_the_same_name_has_a_loop_of_its_own() -
     watchers.on_network(network(uid="1"))
     watchers.on_network(network(uid="2"))
 
-    assert [loop.uid for loop in built.loops] == ["1", "2"]
+    assert [loop.reconciler.uid for loop in built.loops] == ["1", "2"]
     await watchers.close()
 
 
@@ -117,7 +117,7 @@ async def test_which_networks_wait_for_their_turn_when_an_operator_starts(
     for see, raw in lists if pod_first else reversed(lists):
         see(raw)
     [loop] = built.loops
-    assert loop.urgency() is (Urgency.ROUTINE if waits else Urgency.UNWELL)
+    assert loop.urgency() is (Urgency.ROUTINE if waits else Urgency.UNHEALTHY)
     await watchers.close()
 
 
@@ -138,5 +138,5 @@ async def test_a_network_whose_nodes_fail_takes_no_turn_from_one_that_was_edited
     ]
     metadata = {"namespace": "money", "name": "bank-0", "uid": "0", "labels": {"ccf.dev/network": "bank"}}
     watchers.on_pod({"metadata": metadata, "status": {}})
-    assert built.loops[0].urgency() is Urgency.UNWELL
+    assert built.loops[0].urgency() is Urgency.UNHEALTHY
     await watchers.close()

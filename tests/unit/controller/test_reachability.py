@@ -56,10 +56,10 @@ def test_networks_without_pods_do_not_count() -> None:
     assert (result.pods, result.networks, result.unreached_since) == (0, 0, None)
 
 
-def test_a_network_at_rest_counts_until_long_after() -> None:
+def test_an_idle_network_counts_until_long_after() -> None:
     reachability, clock = counting()
     reachability.update("steady", pods=3, reached=3)
-    with reachability.at_rest("steady"):
+    with reachability.while_idle("steady"):
         clock.now += 5 * REMEMBERED
         assert reachability.update("one", pods=2, reached=0).unreached_since is None, "the operator is not cut off"
     clock.now += timedelta(seconds=1)

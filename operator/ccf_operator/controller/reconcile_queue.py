@@ -1,7 +1,7 @@
-"""When the passes of an operator's networks may begin: as fast as it has time for them, the urgent ones first.
+"""Limits how many reconciles run at the same time, and admits the urgent ones first.
 
-When an operator starts, or a machine is lost, hundreds of networks are due at once. Side by side their passes take each
-other's processor time until nodes that answer pass for silent. That brings more passes, and never ends.
+When the operator starts or a Kubernetes node is lost, hundreds of networks are due together. If they all ran, they
+would compete for CPU until healthy nodes appeared unresponsive. That would trigger more reconciles, without end.
 """
 
 from __future__ import annotations
@@ -14,27 +14,27 @@ from enum import IntEnum
 
 
 class Urgency(IntEnum):
-    """Why a pass is due; the greater, the more it is in a hurry."""
+    """Why a reconcile is due. A greater value is more urgent."""
 
     ROUTINE = 0
-    """Nothing is known to have happened."""
+    """No change is known."""
     SUSPECTED = 1
-    """A node of a network that was well is not as it was. A second without the cluster's network does that to all."""
+    """A node of a healthy network answered differently. A brief cluster network outage does this to every network."""
     CHANGED = 2
-    """Something has happened to a network that was well."""
-    UNWELL = 3
-    """The network is being made or mended, or has a pod that is not ready."""
+    """A healthy network has changed."""
+    UNHEALTHY = 3
+    """The network is being created or repaired, or has a pod that is not ready."""
 
 
-TURNS = {Urgency.ROUTINE: 2, Urgency.SUSPECTED: 2, Urgency.CHANGED: 2, Urgency.UNWELL: 4}
-"""Passes that may run however busy the operator is. Each kind has its own, so none shuts another out."""
+TURNS = {Urgency.ROUTINE: 2, Urgency.SUSPECTED: 2, Urgency.CHANGED: 2, Urgency.UNHEALTHY: 4}
+"""How many reconciles may run however busy the operator is. Each urgency has its own turns, so none starves another."""
 PROBE_SECONDS, LATE_SECONDS = 0.02, 0.002
-"""One more may begin whenever a timer of the first length is late by less than the second, unless the API server is
-busy: those that run only wait, for their nodes."""
+"""One more reconcile may start whenever a timer of the first length is late by less than the second, unless the API
+server is busy. The running reconciles are then only waiting for their nodes."""
 
 
-class PassQueue:
-    """First come, first served among passes in the same hurry."""
+class ReconcileQueue:
+    """Admits reconciles of the same urgency in the order in which they arrive."""
 
     def __init__(
         self,
@@ -45,12 +45,12 @@ class PassQueue:
         self._turns, self._late_seconds, self._is_api_busy = Counter(turns), late_seconds, is_api_busy
         self._waiting: dict[asyncio.Event, Callable[[], Urgency]] = {}
         self._running: dict[asyncio.Event, Urgency] = {}
-        """How urgent each was when it began."""
+        """The urgency that each running reconcile had when it started."""
         self._probe: asyncio.TimerHandle | None = None
 
     @asynccontextmanager
     async def turn(self, urgency: Callable[[], Urgency]) -> AsyncIterator[None]:
-        """Wait for a turn and keep it. A pass may become urgent while it waits."""
+        """Wait for a turn and hold it. A reconcile may become more urgent while it waits."""
         admitted = asyncio.Event()
         self._waiting[admitted] = urgency
         try:

@@ -1,0 +1,66 @@
+from __future__ import annotations
+
+import asyncio
+import math
+from collections.abc import Callable
+
+from ccf_operator.controller.reconcile_queue import ReconcileQueue, Urgency
+from ccf_operator.model.cancellation import cancel_and_wait
+
+ALWAYS_BUSY, ALWAYS_IDLE = -math.inf, math.inf
+
+
+class Reconciles:
+    """Of networks with these names; none ends by itself."""
+
+    def __init__(self, late_seconds: float, *names: str, is_api_busy: Callable[[], bool] = lambda: False) -> None:
+        self.urgency = dict.fromkeys(names, Urgency.ROUTINE)
+        self.begun: asyncio.Queue[str] = asyncio.Queue()
+        self._queue = ReconcileQueue(dict.fromkeys(Urgency, 1), late_seconds, is_api_busy)
+        self.tasks = {name: asyncio.create_task(self._reconcile(name)) for name in names}
+
+    async def _reconcile(self, name: str) -> None:
+        async with self._queue.turn(lambda: self.urgency[name]):
+            self.begun.put_nowait(name)
+            await asyncio.Future()
+
+
+async def test_neither_urgent_nor_routine_reconciles_shut_the_others_out_and_no_turn_is_lost() -> None:
+    reconciles = Reconciles(ALWAYS_BUSY, "a", "deleted", "b", "lost", "lost too", "c")
+    async with asyncio.timeout(30):
+        assert await reconciles.begun.get() == "a"
+        reconciles.urgency |= dict.fromkeys(("lost", "lost too"), Urgency.UNHEALTHY)
+        for ends, begins in (("deleted", "lost"), ("a", "b"), ("lost", "lost too"), ("b", "c")):
+            await cancel_and_wait(reconciles.tasks[ends])
+            assert await reconciles.begun.get() == begins
+            assert reconciles.begun.empty()
+    await cancel_and_wait(*reconciles.tasks.values())
+
+
+async def test_a_change_of_a_network_that_is_healthy_waits_for_none_that_are_lost() -> None:
+    reconciles = Reconciles(ALWAYS_BUSY, "lost", "lost too", "changed")
+    reconciles.urgency |= {"lost": Urgency.UNHEALTHY, "lost too": Urgency.UNHEALTHY, "changed": Urgency.CHANGED}
+    async with asyncio.timeout(30):
+        assert [await reconciles.begun.get() for _ in range(2)] == ["lost", "changed"]
+    await cancel_and_wait(*reconciles.tasks.values())
+
+
+async def test_reconciles_that_only_wait_keep_no_other_waiting() -> None:
+    reconciles = Reconciles(ALWAYS_IDLE, "a", "b", "c")
+    async with asyncio.timeout(30):
+        assert [await reconciles.begun.get() for _ in range(3)] == ["a", "b", "c"]
+    await cancel_and_wait(*reconciles.tasks.values())
+
+
+async def test_reconciles_that_wait_for_the_api_server_are_joined_by_no_more() -> None:
+    begun_when_asked: list[int] = []
+
+    def is_api_busy() -> bool:
+        begun_when_asked.append(reconciles.begun.qsize())
+        return len(begun_when_asked) < 3
+
+    reconciles = Reconciles(ALWAYS_IDLE, "a", "b", is_api_busy=is_api_busy)
+    async with asyncio.timeout(30):
+        assert [await reconciles.begun.get() for _ in range(2)] == ["a", "b"]
+    assert begun_when_asked == [0, 0, 0]
+    await cancel_and_wait(*reconciles.tasks.values())

@@ -45,7 +45,7 @@ class EventReader:
         self._reader = BackgroundReader(self._read, notify, clock, first_delay=FIRST)
         self._one_at_a_time = asyncio.Lock()
 
-    def said(self, namespace: str, uids: Collection[str]) -> Mapping[str, tuple[EventView, ...]]:
+    def latest(self, namespace: str, uids: Collection[str]) -> Mapping[str, tuple[EventView, ...]]:
         """Return the last known Events about these objects by UID, and start the reads that are due."""
         found = self._reader.latest([(namespace, uid) for uid in sorted(uids)])
         return {uid: events for (_, uid), events in found.items() if events}

@@ -33,7 +33,7 @@ class NameResolver:
         self._configuration = configuration
         self._reader = BackgroundReader(self._read, notify)
 
-    def what_is_known(self, names: Iterable[str]) -> NamesView:
+    def latest(self, names: Iterable[str]) -> NamesView:
         """Return the last known results for these names, and start the lookups that are due."""
         wanted = set(names)
         found = self._reader.latest(wanted)

@@ -111,9 +111,9 @@ class Observer:
         self._node_poller = NodePoller(ask, notify)
         self._stage_poller = StagePoller()
         self._governance_poller = GovernancePoller(ask_governance, notify)
-        self._resolving = NameResolver(notify)
-        self._reading_events = EventReader(gateway.list_events_about, notify)
-        self._reading_probes = ProbeReader(gateway.read_log, notify)
+        self._name_resolver = NameResolver(notify)
+        self._event_reader = EventReader(gateway.list_events_about, notify)
+        self._probe_reader = ProbeReader(gateway.read_log, notify)
         self.reachability = reachability or Reachability()
         self._clock = clock
         self._volumes: dict[str, tuple[float, PersistentVolumeView | None]] = {}
@@ -197,7 +197,7 @@ class Observer:
             machines=None,
             answers=answers,
             committed=committed,
-            read=self._stage_poller.said(_staging(network, pods)),
+            read=self._stage_poller.latest(_staging(network, pods)),
             persistent_volumes=volumes,
             volume_snapshots=volume_snapshots,
             cluster_domain=self._cluster_domain,
@@ -209,7 +209,7 @@ class Observer:
             request_failures=request_failures or {},
             operator_member=operator_member,
             operator=self._how_far_it_reaches(network, pods, answers),
-            names=self._resolving.what_is_known(names_to_resolve(status.nodes)),
+            names=self._name_resolver.latest(names_to_resolve(status.nodes)),
         )
         (pods, machines, namespace_terminating), governance, share_reports = await asyncio.gather(
             self._pods_and_around_them(network, partial), self._governance(partial), self._share_reports(partial)
@@ -225,8 +225,8 @@ class Observer:
             pods=pods,
             machines=machines,
             namespace_terminating=namespace_terminating,
-            probes=self._reading_probes.said(network.namespace, pods.values(), network.uid),
-            events=self._reading_events.said(network.namespace, _stuck(partial, pods)),
+            probes=self._probe_reader.latest(network.namespace, pods.values(), network.uid),
+            events=self._event_reader.latest(network.namespace, _stuck(partial, pods)),
             governance=governance,
             share_reports=share_reports,
         )

@@ -33,7 +33,7 @@ class ProbeReader:
         self._read_log = read_log
         self._reader = BackgroundReader(self._read, notify, clock)
 
-    def said(self, namespace: str, pods: Iterable[PodView], owner: str) -> Mapping[str, ProbeOutput]:
+    def latest(self, namespace: str, pods: Iterable[PodView], owner: str) -> Mapping[str, ProbeOutput]:
         """Return the known output of the terminated probes and refused joiners by UID. Each log is read once."""
         terminated = [
             ObjectKey(namespace, pod.name, pod.uid)

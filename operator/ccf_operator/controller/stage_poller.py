@@ -67,7 +67,7 @@ class StagePoller:
         self._ask = ask
         self._reader = BackgroundReader(self._read)
 
-    def said(self, hosts: Mapping[str, str]) -> dict[str, ReadProgress]:
+    def latest(self, hosts: Mapping[str, str]) -> dict[str, ReadProgress]:
         """Return the last known progress by pod name, and start the polls that are due. `hosts` maps names to IPs."""
         found = self._reader.latest(hosts.values())
         return {name: found[host] for name, host in hosts.items() if host in found}

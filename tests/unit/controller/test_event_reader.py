@@ -37,10 +37,10 @@ class Given:
     async def said(self, after: float, *uids: str) -> dict[str, list[str]]:
         """What is shown at a time, once all that is being read is there."""
         self.now = after
-        self.reading.said("bank", uids)
+        self.reading.latest("bank", uids)
         for _ in range(5):
             await asyncio.sleep(0)
-        return {uid: [one.message for one in events] for uid, events in self.reading.said("bank", uids).items()}
+        return {uid: [one.message for one in events] for uid, events in self.reading.latest("bank", uids).items()}
 
 
 async def test_what_is_stuck_for_a_moment_is_not_read_about_and_later_ever_more_seldom() -> None:

@@ -30,10 +30,10 @@ class Resolver:
 
 
 async def said(resolving: NameResolver, heard: asyncio.Event, name: str) -> NamesView:
-    assert resolving.what_is_known([name]).of == {}, "a pass does not wait for it"
+    assert resolving.latest([name]).of == {}, "a pass does not wait for it"
     async with asyncio.timeout(30):
         await heard.wait()
-    return resolving.what_is_known([name])
+    return resolving.latest([name])
 
 
 @pytest.mark.parametrize(
@@ -59,10 +59,10 @@ async def test_it_is_asked_once_and_forgets_names_that_nobody_asks_for(monkeypat
     heard = asyncio.Event()
     resolving = NameResolver(heard.set)
     await said(resolving, heard, "a.svc")
-    resolving.what_is_known(["a.svc"])
+    resolving.latest(["a.svc"])
     assert resolver.asked == ["a.svc"]
-    assert resolving.what_is_known([]) == NamesView(), "and nobody is asked where there is nothing to ask"
-    resolving.what_is_known(["a.svc"])
+    assert resolving.latest([]) == NamesView(), "and nobody is asked where there is nothing to ask"
+    resolving.latest(["a.svc"])
     await asyncio.sleep(0)
     assert resolver.asked == ["a.svc", "a.svc"]
 
@@ -85,6 +85,6 @@ async def test_a_resolver_configuration_that_cannot_be_read_is_none(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     Resolver(monkeypatch, FOUND_4)
-    assert NameResolver(lambda: None, tmp_path / "missing").what_is_known(["a"]).search_domain is None
+    assert NameResolver(lambda: None, tmp_path / "missing").latest(["a"]).search_domain is None
     (tmp_path / "resolv.conf").write_text("search svc.corp.example\n")
-    assert NameResolver(lambda: None, tmp_path / "resolv.conf").what_is_known(["a"]).search_domain == "corp.example"
+    assert NameResolver(lambda: None, tmp_path / "resolv.conf").latest(["a"]).search_domain == "corp.example"

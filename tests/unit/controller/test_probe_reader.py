@@ -28,10 +28,10 @@ class Given:
 
     async def said(self, *pods: PodView) -> dict[str, ProbeOutput]:
         """What is shown once all that is being read is there."""
-        self.reader.said("bank", pods, UID)
+        self.reader.latest("bank", pods, UID)
         for _ in range(5):
             await asyncio.sleep(0)
-        return dict(self.reader.said("bank", pods, UID))
+        return dict(self.reader.latest("bank", pods, UID))
 
 
 def probe(ccf: ContainerView, role: labels.Role = labels.Role.PROBE) -> PodView:

@@ -39,26 +39,26 @@ async def test_a_pass_shows_what_was_said_last_and_has_them_asked_again(monkeypa
     monkeypatch.setattr(stage_poller, "AGAIN_SECONDS", 0)
     stages = Stages()
     poller = StagePoller(stages)
-    assert poller.said({"a": "1"}) == {}
+    assert poller.latest({"a": "1"}) == {}
     await heard(stages)
-    assert poller.said({"a": "1"}) == {"a": ReadProgress(1, 10)}
+    assert poller.latest({"a": "1"}) == {"a": ReadProgress(1, 10)}
     await heard(stages)
-    assert poller.said({"a": "1"}) == {"a": ReadProgress(2, 10)}
+    assert poller.latest({"a": "1"}) == {"a": ReadProgress(2, 10)}
 
 
 async def test_one_that_does_not_answer_keeps_nobody_waiting_and_is_shown_as_it_was() -> None:
     stages = Stages()
     poller = StagePoller(stages)
-    poller.said({"a": "1", "d": "dumb"})
+    poller.latest({"a": "1", "d": "dumb"})
     await heard(stages)
     stages.answering.clear()
-    assert poller.said({"a": "1", "d": "dumb"}) == {"a": ReadProgress(1, 10)}
-    assert poller.said({}) == {}
-    assert poller.said({"a": "1"}) == {}, "what another pod said at this address is forgotten"
+    assert poller.latest({"a": "1", "d": "dumb"}) == {"a": ReadProgress(1, 10)}
+    assert poller.latest({}) == {}
+    assert poller.latest({"a": "1"}) == {}, "what another pod said at this address is forgotten"
 
 
 async def test_nobody_is_asked_where_no_stage_runs() -> None:
     stages = Stages()
-    assert StagePoller(stages).said({}) == {}
+    assert StagePoller(stages).latest({}) == {}
     await asyncio.sleep(0)
     assert stages.asked == {}

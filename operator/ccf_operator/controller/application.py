@@ -35,8 +35,8 @@ from ccf_operator.controller.settings import Settings
 from ccf_operator.controller.standby import Standby
 from ccf_operator.controller.wake_event import WakeEvent
 from ccf_operator.controller.watch_gaps import WatchGaps
+from ccf_operator.domain.decide import decide
 from ccf_operator.domain.observation import OperatorView
-from ccf_operator.domain.pipeline import decide
 from ccf_operator.kube.definitions import Definitions
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.watch_cache import CachedReads, WatchCache

@@ -1,1 +1,1 @@
-"""Decisions, pure: from an observation to a status and effects. `pipeline` has their order."""
+"""Pure decisions: from an observation to a status and effects. Start reading at `decide.py`."""

@@ -1,14 +1,16 @@
-"""What the steps of a decision read, and where their results are recorded: the status, and the effects asked for."""
+"""The read-only view that rules take: the observation, the status so far, and common queries on both.
+
+A rule returns a value and never changes what it is given. Only steps change the status, through `draft.Draft`.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, TypeVar, TypeVarTuple
 
 from ccf_operator.api.attempt_status import Attempt, Winner
-from ccf_operator.api.base import StatusModel
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.rollout_status import Fallback
 from ccf_operator.api.spec import CCFNetworkSpec
@@ -16,11 +18,9 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
 from ccf_operator.contract.layout import CCF
-from ccf_operator.domain.changes import Change, PlannedNode, Stop, Update
 from ccf_operator.domain.effects import Effect, object_names
 from ccf_operator.domain.image_versions import version_of_image
 from ccf_operator.domain.observation import ClaimView, Observation, PodView, RefusedEffect
-from ccf_operator.domain.pending_events import Event, pending_event, publication
 from ccf_operator.domain.spec_digests import revision_digest, with_image, with_settings
 
 _Given = TypeVarTuple("_Given")
@@ -29,10 +29,7 @@ _Result = TypeVar("_Result")
 
 @dataclass(frozen=True)
 class ReadOnlyContext:
-    """What was observed of a network in this pass, and what its status says so far.
-
-    Who is given one finds something out, and changes nothing that it is given but a record marked `Mutable`.
-    """
+    """What the operator observed about a network in this reconcile, and the status as decided so far."""
 
     observation: Observation
     status: NetworkStatus
@@ -45,14 +42,6 @@ class ReadOnlyContext:
             self._computed[key] = function(self.observation, *given)
         result: _Result = self._computed[key]
         return result
-
-    def given(self, **fields: object) -> ReadOnlyContext:
-        """The same, were these the values of fields of the status: for what a step derives from its own results."""
-        if all(getattr(self.status, name) is value for name, value in fields.items()):
-            return self
-        other = ReadOnlyContext(self.observation, self.status.model_copy(update=fields))
-        object.__setattr__(other, "_computed", self._computed)
-        return other
 
     @property
     def spec(self) -> CCFNetworkSpec:
@@ -212,112 +201,6 @@ class ReadOnlyContext:
         """What to call a CCF node in a sentence: its name where it is known."""
         record = self.by_node_id(node_id)
         return record.name if record is not None else f"node {node_id[:8]}"
-
-
-@dataclass(frozen=True)
-class Context(ReadOnlyContext):
-    """One whose status, a private copy of the persisted one, may be changed, and the effects that this licenses.
-
-    The pipeline has one. No step is given it: one that changes records in place makes a `WorkingCopy`, for itself and
-    the few modules that write for it (`tests/unit/domain/test_context.py`).
-    """
-
-    effects: list[Effect] = field(default_factory=list)
-
-    @classmethod
-    def of(cls, observation: Observation) -> Context:
-        """A context that starts from what was persisted."""
-        return cls(observation, NetworkStatus.model_validate(observation.status.model_dump()))
-
-    def record(self, update: Update[Mapping[str, object]] | Update[NetworkStatus]) -> None:
-        """Put the result of a step on record: fields of the status by their names, or all of it; then its changes."""
-        value = update.value
-        vars(self.status).update(vars(value) if isinstance(value, NetworkStatus) else value)
-        self.apply(*update.changes)
-
-    def apply(self, *changes: Change) -> None:
-        """Put what was decided on record, and ask for its effects, in this order.
-
-        An event is kept in the status until it has been published.
-        """
-        for change in changes:
-            match change:
-                case Event():
-                    pending = pending_event(self.status.pending_events, change, self.now)
-                    self.status.pending_events.append(pending)
-                    self.effects.append(publication(pending))
-                case Stop(node=record):
-                    record.stop = record.stop or change.reason
-                    record.serving = record.serving and not change.ends_serving
-                case PlannedNode():
-                    self._add_node(change)
-                case _:
-                    self.effects.append(change)
-
-    def take(self, update: Update[_Result]) -> _Result:
-        """Apply what goes with a new value; returns that, for the caller to write where it belongs."""
-        self.apply(*update.changes)
-        return update.value
-
-    def _add_node(self, planned: PlannedNode) -> None:
-        status, volume = self.status, planned.volume
-        if not any(known is volume for known in status.volumes):
-            status.volumes.append(volume)
-            status.counters.next_volume += 1
-        if planned.ends_set_aside:
-            volume.set_aside = None
-        volume.next_generation += 1
-        status.nodes.append(planned.node)
-        status.counters.next_node += 1
-
-
-@dataclass(frozen=True)
-class WorkingCopy(Context):
-    """A step's own copy of the status, where one record after the other is changed and each rests on those before.
-
-    Events and effects are only gathered, in `changes`: the step returns them with what it has made of the status.
-    """
-
-    changes: list[Change] = field(default_factory=list)
-
-    @classmethod
-    def over(cls, context: ReadOnlyContext, result: type = NetworkStatus) -> WorkingCopy:
-        """A copy for a step that returns the fields of `result`, and changes no others."""
-        parts = ((name, getattr(context.status, name)) for name in _COPIES.keys() & result.__annotations__)
-        copies = {name: _COPIES[name](part) for name, part in parts if part is not None}
-        working = cls(context.observation, context.status.model_copy(update=copies))
-        object.__setattr__(working, "_computed", context._computed)
-        return working
-
-    def apply(self, *changes: Change) -> None:
-        """Stop and plan nodes in the copy, and gather all else."""
-        for change in changes:
-            if isinstance(change, Stop | PlannedNode):
-                super().apply(change)
-            else:
-                self.changes.append(change)
-
-
-def _copy_of_records(records: list[StatusModel]) -> list[StatusModel]:
-    return [record.__copy__() for record in records]
-
-
-def _copy_of_attempt(attempt: Attempt) -> Attempt:
-    candidates = [candidate.__copy__() for candidate in attempt.candidates]
-    for candidate in candidates:
-        if candidate.volume_snapshot is not None:
-            candidate.volume_snapshot = candidate.volume_snapshot.model_copy()
-    return attempt.model_copy(
-        update={"candidates": candidates, "timeline": attempt.timeline.model_copy(), "excluded": [*attempt.excluded]}
-    )
-
-
-_COPIES: Mapping[str, Callable[[Any], Any]] = {
-    **dict.fromkeys(("nodes", "volumes", "prior_networks", "decisions"), _copy_of_records),
-    **dict.fromkeys(("counters", "service", "start", "rollout"), StatusModel.__copy__),
-    "attempt": _copy_of_attempt,
-}
-"""How each field of the status is copied that is changed in place; the others are only ever replaced."""
 
 
 def _fallback_spec(

@@ -15,6 +15,7 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.service_status import HighWaterMark, Verdict
 from ccf_operator.ccf.node_responses import ConsensusDetails
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import (
     ApplyIdentity,
     ApplyNetworkPolicy,
@@ -25,7 +26,6 @@ from ccf_operator.domain.effects import (
 )
 from ccf_operator.domain.governance.snapshots import can_be_asked_for_snapshot, makes_snapshots_within
 from ccf_operator.domain.observation import Observation
-from ccf_operator.domain.pipeline import decide
 from ccf_operator.domain.requeue import STEADY, requeue_after
 
 LONGEST_REST = timedelta(minutes=15)

@@ -14,7 +14,7 @@ from ccf_operator.ccf.node_client import RemoveRefused, SnapshotRefused, ask, cr
 from ccf_operator.ccf.response_parsing import parse_state, parse_version
 from ccf_operator.ccf.unknown_values import unknown_values
 from ccf_operator.ccf.unusable_answer import LONGEST_CODE, LONGEST_MESSAGE, UnusableAnswer
-from ccf_operator.domain.pipeline import decide
+from ccf_operator.domain.decide import decide
 from unit.ccf.recorded_node import RECORDINGS, recorded_answers, serve
 from unit.simulation.scenarios import opened
 

@@ -14,9 +14,9 @@ from ccf_operator.cli.network import Network
 from ccf_operator.cli.recovery_plan import RecoveryPlan, plan, render, what_a_start_does
 from ccf_operator.cli.screen import screen
 from ccf_operator.cli.terminal import plain
+from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import AnswerDecision
 from ccf_operator.domain.observation import DecisionView
-from ccf_operator.domain.pipeline import decide
 from ccf_operator.domain.presentation.commands import decision_command
 from ccf_operator.model import labels
 from ccf_operator.model.txid import TxID

@@ -13,7 +13,7 @@ from ccf_operator.controller.executor import Executor, Failure, in_order
 from ccf_operator.controller.network_object import to_wire
 from ccf_operator.controller.observer import Observer
 from ccf_operator.controller.operator_member import OperatorMember
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import (
     AcknowledgeState,
     ApplyServices,
@@ -62,7 +62,7 @@ def test_a_network_is_let_go_when_all_else_is_done() -> None:
     assert in_order((RemoveFinalizer(), TELL, LABEL))[2] == [TELL, LABEL, RemoveFinalizer()]
 
 
-def planned(command: Command, **fields: object) -> Context:
+def planned(command: Command, **fields: object) -> Draft:
     """A pass that plans a node from a spec with these fields."""
     ctx = context(status(), stage_image="operator:1", spec=spec(**fields))
     node = new_node(ctx, volume("v-a"), command, ctx.spec)
@@ -71,7 +71,7 @@ def planned(command: Command, **fields: object) -> Context:
     return ctx
 
 
-async def create(server: ApiServer, of: Context, now: CCFNetworkSpec, stage_image: str = "operator:1") -> list[Failure]:
+async def create(server: ApiServer, of: Draft, now: CCFNetworkSpec, stage_image: str = "operator:1") -> list[Failure]:
     """What fails of the creation of the node that was planned, by an operator that has read this spec."""
     gateway = Gateway(server)
     executor = Executor(gateway, Platform(stage_image), OperatorMember(gateway.get_secret))
@@ -79,7 +79,7 @@ async def create(server: ApiServer, of: Context, now: CCFNetworkSpec, stage_imag
     return await executor.execute((CreateNode(record.name),), {}, observation(of.status, spec=now), of.status)
 
 
-async def observe(server: ApiServer, of: Context) -> Observation:
+async def observe(server: ApiServer, of: Draft) -> Observation:
     """What an operator sees of the network in the next pass."""
     gateway = Gateway(server)
     raw = {
@@ -185,9 +185,9 @@ async def test_a_node_whose_name_a_config_map_of_another_bears_makes_way_for_one
     [record] = of.status.nodes
     await create(server, of, of.spec)
 
-    assert not has_outdated_spec(Context.of(await observe(server, of)), record)
+    assert not has_outdated_spec(Draft.of(await observe(server, of)), record)
     record.generation += 1
-    assert has_outdated_spec(Context.of(await observe(server, of)), record)
+    assert has_outdated_spec(Draft.of(await observe(server, of)), record)
 
 
 @pytest.mark.parametrize("command", [Command.JOIN, Command.START])

@@ -30,7 +30,7 @@ from ccf_operator.ccf.node_responses import (
     NodeRow,
     NodeState,
 )
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.observation import (
     ClaimView,
     ContainerView,
@@ -402,12 +402,12 @@ def observation(of: NetworkStatus, *, after: float = 0, **fields: Any) -> Observ
     return Observation(**{**known, **fields})
 
 
-def context(of: NetworkStatus, *, after: float = 0, **fields: Any) -> Context:
+def context(of: NetworkStatus, *, after: float = 0, **fields: Any) -> Draft:
     """A context of what is decided on such a pass."""
-    return Context.of(observation(of, after=after, **fields))
+    return Draft.of(observation(of, after=after, **fields))
 
 
-def view(of: Context, key: str = OLD) -> ServiceView:
+def view(of: Draft, key: str = OLD) -> ServiceView:
     """What the nodes of a service say together in this pass."""
     return view_service(of, key, of.status.nodes)
 

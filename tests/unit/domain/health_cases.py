@@ -11,8 +11,8 @@ from typing import Any
 
 from ccf_operator.api.crd import UNSEEN_STATUS
 from ccf_operator.controller.network_object import to_wire
+from ccf_operator.domain.decide import decide
 from ccf_operator.domain.observation import SpecReferences
-from ccf_operator.domain.pipeline import decide
 from unit.cli.phases import WORLDS
 from unit.domain.world import World
 

@@ -11,7 +11,7 @@ import pytest
 from ccf_operator.api.attempt_status import AttemptPhase, AttemptResult, Opening
 from ccf_operator.api.decision import Action
 from ccf_operator.api.status import Phase
-from ccf_operator.domain.pipeline import decide
+from ccf_operator.domain.decide import decide
 from ccf_operator.domain.recovery.recovered_network import DEAD_END_PATIENCE
 from ccf_operator.model.txid import TxID
 from unit.domain.world import World

@@ -5,7 +5,7 @@ from typing import Any
 from ccf_operator.api.governance_status import GovernanceStatus, MembersStatus
 from ccf_operator.api.status import Phase
 from ccf_operator.domain.cluster.deletions import find_deletion
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import AnnotateClaim, DeletePod, Effect, PublishEvent, ReleasePod, RemoveFinalizer
 from ccf_operator.domain.observation import ContainerView, PodView
 from ccf_operator.domain.steps.network_deletion import terminate_network
@@ -14,9 +14,9 @@ from unit.domain.given import OLD, attempt, candidate, context, end, ended_conta
 STUCK = {"ccf": ContainerView(), "stage": ContainerView(waiting_reason="ImagePullBackOff")}
 
 
-def down(*pods: PodView, **observed: Any) -> Context:
+def down(*pods: PodView, **observed: Any) -> Draft:
     ctx = context(status(record("a"), record("b", ended=end())), pods={p.name: p for p in pods}, **observed)
-    ctx.record(terminate_network(ctx, find_deletion(ctx)))
+    terminate_network(ctx, find_deletion(ctx))
     return ctx
 
 
@@ -24,7 +24,7 @@ def asked(*pods: PodView, **observed: Any) -> list[Effect]:
     return to_pods(down(*pods, **observed))
 
 
-def to_pods(ctx: Context) -> list[Effect]:
+def to_pods(ctx: Draft) -> list[Effect]:
     return [effect for effect in ctx.effects if not isinstance(effect, AnnotateClaim | PublishEvent)]
 
 
@@ -60,19 +60,19 @@ def test_it_is_said_and_nothing_runs_on() -> None:
     assert ctx.status.phase is Phase.DELETING
     assert {r.name: r.stop for r in ctx.status.nodes} == {"a": "Deleted", "b": "Deleted"}
     again = context(ctx.status, pods={"a": pod("a", deleting=True)}, after=60)
-    again.record(terminate_network(again, find_deletion(again)))
+    terminate_network(again, find_deletion(again))
     assert again.status == ctx.status
     assert [event.reason for event in again.status.pending_events] == ["Deleting"]
 
 
 def test_in_the_middle_of_a_recovery_too() -> None:
     ctx = context(status(record("r-a", attempt=1), attempt=attempt(candidate("a"))), pods={"r-a": pod("r-a")})
-    ctx.record(terminate_network(ctx, find_deletion(ctx)))
+    terminate_network(ctx, find_deletion(ctx))
     assert to_pods(ctx) == [DeletePod("r-a", "uid-r-a")]
 
 
 def test_members_are_not_waited_for_any_more() -> None:
     people = MembersStatus(active=1, total=2, not_active=["bob"])
     ctx = context(status(record("a"), governance=GovernanceStatus(service=OLD, members=people)))
-    ctx.record(terminate_network(ctx, find_deletion(ctx)))
+    terminate_network(ctx, find_deletion(ctx))
     assert ctx.status.governance is None

@@ -11,10 +11,10 @@ from ccf_operator.api.decision import Action
 from ccf_operator.api.status import Phase
 from ccf_operator.contract.stage_report import Outcome, Report, termination_message
 from ccf_operator.domain import effects as fx
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.decide import decide
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.joiner_planning import unused_volumes
 from ccf_operator.domain.observation import Terminated
-from ccf_operator.domain.pipeline import decide
 from ccf_operator.model.labels import VOLUME_ANNOTATION
 from ccf_operator.model.stored_formats import VOLUME_LAYOUT, NewerFormat
 from unit.domain.world import World
@@ -143,4 +143,4 @@ def test_a_recovery_needs_approval_and_no_joiner_reuses_the_volume(newer) -> Non
     assert [
         one.name for one in world.status.nodes if one.volume == volume and one.command == "Join" and one.attempt
     ] == []
-    assert volume not in [one.name for one in unused_volumes(Context.of(world.observe()))]
+    assert volume not in [one.name for one in unused_volumes(Draft.of(world.observe()))]

@@ -8,7 +8,7 @@ import pytest
 from ccf_operator.api.node_status import Command
 from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.api.status import NetworkStatus, Phase
-from ccf_operator.domain.pipeline import decide
+from ccf_operator.domain.decide import decide
 from ccf_operator.domain.requeue import BUSY, EAGER, JUST_STARTED, PATIENT, STEADY, WAITING, requeue_after
 from unit.domain.given import at, attempt, context, inputs, record, status
 from unit.domain.world import World

@@ -5,7 +5,6 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.node_status import NodeRecord
-from ccf_operator.domain.membership.first_node import plan_first_node
 from ccf_operator.domain.observation import SpecReferences
 from ccf_operator.domain.spec_digests import (
     first_node_digest,
@@ -15,6 +14,7 @@ from ccf_operator.domain.spec_digests import (
     spec_of_node,
     storage_digest,
 )
+from ccf_operator.domain.steps.first_node import plan_first_node
 from unit.domain.given import at, context, inputs, record, spec, status
 
 
@@ -118,7 +118,7 @@ def test_claims_are_made_of_the_storage() -> None:
 def first_node() -> NodeRecord:
     """A first node, just planned."""
     ctx = context(status())
-    ctx.apply(*plan_first_node(ctx))
+    plan_first_node(ctx)
     return ctx.status.nodes[0]
 
 

@@ -9,7 +9,7 @@ import pytest
 from ccf_operator.api.operator_member_status import OperatorMemberStatus
 from ccf_operator.ccf.governance.state import GovernanceState, ProposalState
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.pipeline import decide
+from ccf_operator.domain.decide import decide
 from ccf_operator.domain.steady_state import LastPass, SteadyNetwork, only_maintains, steady_network
 from unit.domain.world import World
 

@@ -15,9 +15,9 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.ccf.node_responses import ConsensusConfig, ConsensusDetails, NodeAnswers
 from ccf_operator.ccf.states import ServiceState, StartupState
+from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import DeletePod
 from ccf_operator.domain.observation import Observation
-from ccf_operator.domain.pipeline import decide
 from ccf_operator.domain.recovery.tokens import names_attempt
 from unit.domain import given
 from unit.domain.given import START, UID, answers, claim, labels_of, machine, observation, pod

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from ccf_operator.domain.decide import decide
 from ccf_operator.domain.observation import Observation
-from ccf_operator.domain.pipeline import decide
 from ccf_operator.domain.volume_user import with_volume_user
 from unit.domain.given import configuration, observation, pod, quorum, record, spec, status
 

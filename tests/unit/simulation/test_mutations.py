@@ -30,17 +30,20 @@ from ccf_operator.ccf.ledger.snapshots import complete_snapshots
 from ccf_operator.ccf.ledger.survey import Survey
 from ccf_operator.ccf.pinned_tls import PeerIdentity
 from ccf_operator.domain import effects
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership import joiner_planning
 from ccf_operator.domain.nodes import termination
 from ccf_operator.domain.nodes.new_records import new_node
 from ccf_operator.domain.quorum import loss
 from ccf_operator.domain.quorum.loss import QuorumLoss
 from ccf_operator.domain.quorum.service import ServiceView
-from ccf_operator.domain.recovery import attempt_steps, lifecycle, ranking, recovered_network, results, tokens
+from ccf_operator.domain.recovery import ranking, recovered_network, results, tokens
 from ccf_operator.domain.recovery.next_attempt import may_begin_attempt
 from ccf_operator.domain.recovery.results import Judgement
 from ccf_operator.domain.recovery.transitions import AttemptState
+from ccf_operator.domain.steps import attempt as attempt_steps
+from ccf_operator.domain.steps import attempt_lifecycle
+from ccf_operator.domain.steps.fencing import fence_volumes
 from ccf_operator.model import labels
 from ccf_operator.model.identity import node_id
 from ccf_operator.model.txid import recovered_tx_id
@@ -136,24 +139,24 @@ def _silence_is_loss(possible: Any, ended: Any, testimonies: Any) -> QuorumLoss:
 _judge_loss = loss.judge_loss
 
 
-def _deadlock_is_proof(context: Context, observed: ServiceView, found: QuorumLoss) -> ServiceView | None:
+def _deadlock_is_proof(context: Draft, observed: ServiceView, found: QuorumLoss) -> ServiceView | None:
     return _reconcile_attempt(context, observed, replace(found, proven=found.permits_fencing))
 
 
 _reconcile_attempt = attempt_steps.reconcile_attempt
 
 
-def _unknown_to_any_primary(_context: Context, view: ServiceView, record: Any) -> bool:
+def _unknown_to_any_primary(_context: Draft, view: ServiceView, record: Any) -> bool:
     return view.leader is not None and record.node_id not in {row.node_id for row in view.leader.nodes}
 
 
-def _winner_is_chosen_again(context: Context, base: Any, loss: Any) -> Any:
+def _winner_is_chosen_again(context: Draft, base: Any, loss: Any) -> Any:
     observed = recovered_network.recovering_view(context)
     context.attempt.winner = None
     return observed
 
 
-def _no_record(_self: Context, _volume: str) -> Iterator[Any]:
+def _no_record(_self: Draft, _volume: str) -> Iterator[Any]:
     return iter(())
 
 
@@ -184,7 +187,7 @@ def _by_seqno(found: Any) -> list[Any]:
 _recovered = ranking.recovered_candidates
 
 
-def _anybodys_mark(context: Context, view: ServiceView) -> HighWaterMark | None:
+def _anybodys_mark(context: Draft, view: ServiceView) -> HighWaterMark | None:
     commits = [a.commit for a in context.observation.answers.values() if a.commit is not None]
     key = context.status.service.public_key
     if not commits or key is None:
@@ -196,20 +199,20 @@ def _says_open(self: ServiceView) -> bool:
     return any(a.network is not None and a.network.service_status == "Open" for a in self.answers.values())
 
 
-def _winner_is_all(context: Context, view: Any) -> QuorumLoss:
+def _winner_is_all(context: Draft, view: Any) -> QuorumLoss:
     record = context.status.node(context.winner.node)
     return QuorumLoss(record is not None and record.ended is not None, "the winner has ended")
 
 
-def _patient_for_a_day(context: Context, view: Any) -> bool:
+def _patient_for_a_day(context: Draft, view: Any) -> bool:
     attempt = context.attempt
     since = attempt.timeline.chosen_at or context.now
     if context.now - since > timedelta(days=1):
-        lifecycle.supersede_attempt(context, "the members did not come")
+        attempt_lifecycle.supersede_attempt(context, "the members did not come")
     return context.status.attempt is not attempt
 
 
-def _only_its_own(context: Context) -> None:
+def _only_its_own(context: Draft) -> None:
     number, winner = context.attempt.number, context.winner
     _succeed(context)
     volume = context.status.volume(winner.volume)
@@ -217,7 +220,7 @@ def _only_its_own(context: Context) -> None:
         volume.lineage = volume.lineage[-1:]
 
 
-_succeed = lifecycle.complete_attempt
+_succeed = attempt_lifecycle.complete_attempt
 
 
 def _never(*_args: Any, **_kwargs: Any) -> Any:
@@ -252,7 +255,7 @@ def _finds_no_damage(*arguments: Any) -> Survey:
 _survey, _survey_whole = surveying.survey_with_progress, surveying.survey_whole
 
 
-def _one_after_the_other(context: Context, loss: Any) -> None:
+def _one_after_the_other(context: Draft, loss: Any) -> None:
     attempt = context.attempt
     waiting = [c for c in attempt.candidates if c.result is None]
     others, attempt.candidates = attempt.candidates, waiting[:1] if waiting else attempt.candidates
@@ -260,7 +263,7 @@ def _one_after_the_other(context: Context, loss: Any) -> None:
     attempt.candidates = others
 
 
-_fence = attempt_steps.fence_volumes
+_fence = fence_volumes
 
 
 def _judging(**believed: Any) -> Any:
@@ -279,21 +282,21 @@ def _judging(**believed: Any) -> Any:
 _judge_recovered = results.judge_recovery
 
 
-def _without_need(context: Context, view: Any, base: Any, loss: Any) -> Any:
+def _without_need(context: Draft, view: Any, base: Any, loss: Any) -> Any:
     return _reconcile_joiners(context, view, base, QuorumLoss(True, ""))
 
 
 _reconcile_joiners = attempt_steps.reconcile_joiners
 
 
-def _old_certificate(context: Context, wanted: joiner_planning.WantedJoiners) -> Any:
+def _old_certificate(context: Draft, wanted: joiner_planning.WantedJoiners) -> Any:
     return _next_joiner(context, replace(wanted, certificate=context.status.service.certificate or ""))
 
 
 _next_joiner = joiner_planning.next_joiner
 
 
-def _feeds_the_next(context: Context, why: str) -> None:
+def _feeds_the_next(context: Draft, why: str) -> None:
     for candidate in context.attempt.candidates:
         volume = context.status.volume(candidate.volume)
         if volume is not None and candidate.generation is not None:
@@ -301,14 +304,14 @@ def _feeds_the_next(context: Context, why: str) -> None:
     _supersede(context, why)
 
 
-_supersede = lifecycle.supersede_attempt
+_supersede = attempt_lifecycle.supersede_attempt
 
 
-def _always_anew(context: Context, loss: QuorumLoss) -> bool:
+def _always_anew(context: Draft, loss: QuorumLoss) -> bool:
     return loss.proven and context.status.service.opened_at is not None and context.status.paused is None
 
 
-def _takes_word_for_proof(context: Context, loss: QuorumLoss) -> bool:
+def _takes_word_for_proof(context: Draft, loss: QuorumLoss) -> bool:
     return context.status.attempt is None and (_may_begin(context, loss) or context.status.start is not None)
 
 
@@ -319,7 +322,7 @@ def _one_token(uid: str, attempt: Any, _assessment: Any) -> str:
     return f"{tokens.attempt_token(uid, attempt)}-any"
 
 
-def _every_joiner_is_new(context: Context, record: Any) -> None:
+def _every_joiner_is_new(context: Draft, record: Any) -> None:
     answers = context.observation.answers.get(record.name)
     if answers is not None and answers.node_id is not None:
         record.node_id = answers.node_id
@@ -398,7 +401,7 @@ MUTATIONS = (
     Mutation(
         1,
         "a choice is made twice",
-        "domain.recovery.attempt_steps.reconcile_recovered_network",
+        "domain.steps.attempt.reconcile_recovered_network",
         _winner_is_chosen_again,
         scenarios.a_majority_is_killed,
     ),
@@ -430,7 +433,7 @@ MUTATIONS = (
     Mutation(
         1,
         "an old status is decided from",
-        "domain.decisions.apply.refuse_from_outdated_status",
+        "domain.decisions.judging.refuse_from_outdated_status",
         lambda _context, _decision: None,
         scenarios.an_old_status_is_put_back_when_all_have_ended,
     ),
@@ -455,7 +458,7 @@ MUTATIONS = (
     Mutation(
         2,
         "a record that says so ends a node",
-        "domain.restore.edited_status.corrected_stops",
+        "domain.restore.edited_status.mistaken_stops",
         _nothing,
         UnitTest(
             "domain.restore.test_edited_status",
@@ -466,8 +469,8 @@ MUTATIONS = (
     Mutation(
         2,
         "a record that says so is proof of an end",
-        "domain.restore.edited_status.revoke_edited_termination",
-        _nothing,
+        "domain.restore.edited_status.sign_of_life",
+        _never,
         UnitTest(
             "domain.restore.test_edited_status",
             "test_a_node_said_to_have_ended_that_serves_is_neither_released_nor_replaced",
@@ -596,7 +599,7 @@ MUTATIONS = (
     Mutation(
         2,
         "a deadlock is enough to choose a winner",
-        "domain.recovery.attempt_steps.reconcile_attempt",
+        "domain.steps.attempt.reconcile_attempt",
         _deadlock_is_proof,
         UnitTest("simulation.test_reconfigurations", "test_no_winner_is_chosen_while_the_survivors_cannot_be_stopped"),
     ),
@@ -618,7 +621,7 @@ MUTATIONS = (
     Mutation(
         2,
         "a loss is not proven again",
-        "domain.recovery.attempt_steps.reconcile_joiners",
+        "domain.steps.attempt.reconcile_joiners",
         _without_need,
         UnitTest("domain.recovery.test_recovered_network", "test_nothing_goes_on_while_the_loss_is_doubted"),
     ),
@@ -662,7 +665,11 @@ MUTATIONS = (
         UnitTest("domain.test_refused", "test_a_candidate_whose_pod_is_refused_is_never_late_and_says_who_refuses_it"),
     ),
     Mutation(
-        3, "nobody is fenced", "domain.context.Context.nodes_on_volume", _no_record, scenarios.a_majority_is_killed
+        3,
+        "nobody is fenced",
+        "domain.context.ReadOnlyContext.nodes_on_volume",
+        _no_record,
+        scenarios.a_majority_is_killed,
     ),
     Mutation(
         3,
@@ -737,7 +744,7 @@ MUTATIONS = (
     Mutation(
         5,
         "candidates start one after the other",
-        "domain.recovery.attempt_steps.fence_volumes",
+        "domain.steps.fencing.fence_volumes",
         _one_after_the_other,
         scenarios.a_majority_is_killed,
     ),
@@ -856,7 +863,7 @@ MUTATIONS = (
     Mutation(
         10,
         "the choice is made again",
-        "domain.recovery.attempt_steps.reconcile_recovered_network",
+        "domain.steps.attempt.reconcile_recovered_network",
         _winner_is_chosen_again,
         scenarios.a_majority_is_killed,
     ),
@@ -954,28 +961,28 @@ MUTATIONS = (
     Mutation(
         14,
         "an opened service is forgotten",
-        "domain.recovery.lifecycle.record_prior_network",
+        "domain.steps.attempt_lifecycle.record_prior_network",
         _never,
         scenarios.opened_and_lost_while_nobody_looked,
     ),
     Mutation(
         14,
         "one that was opened unasked is not looked for",
-        "domain.recovery.lifecycle.record_prior_network",
+        "domain.steps.attempt_lifecycle.record_prior_network",
         _never,
         scenarios.members_open_it_unasked_and_it_is_lost,
     ),
     Mutation(
         14,
         "a failed attempt feeds the next",
-        "domain.recovery.lifecycle.supersede_attempt",
+        "domain.steps.attempt_lifecycle.supersede_attempt",
         _feeds_the_next,
         scenarios.the_winner_dies_before_anybody_was_asked,
     ),
     Mutation(
         15,
         "members are given a day",
-        "domain.recovery.attempt_steps.end_if_lost",
+        "domain.steps.attempt.end_if_lost",
         _patient_for_a_day,
         scenarios.members_are_slow,
     ),
@@ -1028,7 +1035,7 @@ MUTATIONS = (
     Mutation(
         17,
         "a lineage is its end",
-        "domain.recovery.lifecycle.complete_attempt",
+        "domain.steps.attempt_lifecycle.complete_attempt",
         _only_its_own,
         scenarios.one_is_recovered_twice,
     ),
@@ -1058,7 +1065,7 @@ MUTATIONS = (
     Mutation(
         18,
         "a node may become another",
-        "domain.nodes.records.update_identity",
+        "domain.steps.node_records.update_identity",
         _every_joiner_is_new,
         UnitTest("domain.nodes.test_records", "test_the_node_id_is_that_of_the_first_contact"),
     ),
@@ -1383,7 +1390,7 @@ MUTATIONS = (
     Mutation(
         23,
         "the dead are replaced by what fails",
-        "domain.context.Context.node_spec",
+        "domain.context.ReadOnlyContext.node_spec",
         property(lambda context: context.spec),
         UnitTest(
             "simulation.test_rollouts",
@@ -1499,8 +1506,8 @@ MUTATIONS = (
     Mutation(
         5,
         "a replay that reports no progress is abandoned after candidateDeadline",
-        "domain.recovery.replay.follow_replay",
-        lambda *_: None,
+        "domain.recovery.replay.last_sign_of_life",
+        lambda candidate, *_: candidate.progress_at,
         UnitTest("simulation.test_nodes_outside_a_service", "test_a_long_replay_is_not_abandoned", {"snapshot": 2}),
     ),
     Mutation(

@@ -7,28 +7,31 @@ PersistentVolume and a reading of that finds the generations of this network's v
 from __future__ import annotations
 
 from collections.abc import Iterator
+from datetime import datetime
 
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.contract.scan_report import ManifestSummary, parse_report
-from ccf_operator.domain.changes import Mutable
 from ccf_operator.domain.cluster.deletions import volume_on_record
 from ccf_operator.domain.cluster.newer_formats import newer_format
 from ccf_operator.domain.cluster.pod_release import outlives_its_claim
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import Effect, RecreateClaim, ScanVolume
-from ccf_operator.domain.observation import ClaimView, scanner_name
-from ccf_operator.domain.pending_events import Event
+from ccf_operator.domain.observation import ClaimView, PersistentVolumeView, scanner_name
 
 
-def update_binding(context: ReadOnlyContext, volume: Mutable[VolumeRecord]) -> None:
-    """Write down which PersistentVolume a claim has, and since when that stays while the claim goes."""
+def bound_volume(context: ReadOnlyContext, volume: VolumeRecord) -> PersistentVolumeView | None:
+    """Return the PersistentVolume that a volume's PVC is bound to."""
     claim = context.claim(volume.name)
-    if claim is not None and claim.phase == "Bound":
-        bound = context.observation.persistent_volumes.get(claim.volume_name or "")
-        if bound is not None:
-            volume.persistent_volume, volume.persistent_volume_uid = bound.name, bound.uid
+    if claim is None or claim.phase != "Bound":
+        return None
+    return context.observation.persistent_volumes.get(claim.volume_name or "")
+
+
+def retained_since(context: ReadOnlyContext, volume: VolumeRecord) -> datetime | None:
+    """Return since when a volume's PVC is being deleted while its PersistentVolume is set to outlive it."""
+    claim = context.claim(volume.name)
     stays = claim is not None and claim.deleting and outlives_its_claim(volume_on_record(context, volume))
-    volume.retained_since = (volume.retained_since or context.now) if stays else None
+    return (volume.retained_since or context.now) if stays else None
 
 
 def claim_changes(context: ReadOnlyContext) -> Iterator[Effect]:
@@ -109,9 +112,3 @@ def why_not_accepted(context: ReadOnlyContext, volume: VolumeRecord, claim: Clai
     if beyond := sorted(number for number in there if number >= volume.next_generation):
         return f"the volume of the claim that was put back has generation {beyond[0]}, which was never planned"
     return None
-
-
-def accept_claim(volume: Mutable[VolumeRecord], claim: ClaimView) -> Event:
-    """Let a claim that was put back stand for the one on record."""
-    volume.uid = claim.uid
-    return Event("ClaimAccepted", f"{volume.name} has its claim again: the volume shows that it is the one")

@@ -31,9 +31,8 @@ from ccf_operator.ccf.governance.state import GovernanceState, MemberState, Prop
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.states import MemberStatus, NodeStatus, StartupState
 from ccf_operator.domain.backoff import wait_after
-from ccf_operator.domain.changes import Change, Mutable, Update
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.effects import AcknowledgeState, Propose, SignAsMember, Withdraw
+from ccf_operator.domain.effects import AcknowledgeState, Effect, Propose, SignAsMember, Withdraw
 from ccf_operator.domain.governance.certificates import early_renewals
 from ccf_operator.domain.governance.members import fits
 from ccf_operator.domain.governance.operator_member import member_standing
@@ -92,24 +91,23 @@ class _Due:
 
 def sign_what_is_due(
     context: ReadOnlyContext, observed: ServiceView, recovering: ServiceView | None, asked: MembershipChanges
-) -> Update[OperatorMemberStatus | None]:
+) -> tuple[OperatorMemberStatus | None, list[Effect | Event]]:
     """How the operator's member stands, with what it signs now. `asked` is what is to be decided of nodes."""
     own, how, said = context.status.operator_member, member_standing(context), context.observation.governance
     if how is None or own is None or how.member is None or said is None or not fits(said, recovering or observed):
-        return Update(own)
+        return own, []
     due = (
         _opening(context, recovering) if context.status.attempt is not None else _node_change(context, observed, asked)
     )
     member = own.model_copy()
     member.proposal = _awaited(context, said, due, how.member) if due is not None else None
     if due is None:
-        return Update(member)
+        return member, []
     if (message := _next_message(due, said, how.member, context.now)) is not None:
-        changes = _sign(context, member, message)
-        return Update(member, changes)
+        return _sign(context, member, message)
     if member.last_signed is not None:
         member.last_signed = member.last_signed.model_copy(update={"refusal": None})
-    return Update(member)
+    return member, []
 
 
 def member_with_refusal(context: ReadOnlyContext) -> OperatorMemberStatus | None:
@@ -331,12 +329,15 @@ def next_signature_at(last: LastSigned) -> datetime:
     return last.at + wait_after(last.tries, FIRST_WAIT, LONGEST_WAIT)
 
 
-def _sign(context: ReadOnlyContext, own: Mutable[OperatorMemberStatus], message: SignAsMember) -> list[Change]:
-    before = own.last_signed
+def _sign(
+    context: ReadOnlyContext, member: OperatorMemberStatus, message: SignAsMember
+) -> tuple[OperatorMemberStatus, list[Effect | Event]]:
+    before = member.last_signed
     again = before if before is not None and before.token == message.token else None
     if before is not None and context.now < (next_signature_at(again) if again is not None else before.at + BREATH):
-        return []
+        return member, []
     what = _in_words(context, message)
+    own = member.model_copy()
     own.last_signed = LastSigned(
         token=message.token,
         what=what,
@@ -347,8 +348,8 @@ def _sign(context: ReadOnlyContext, own: Mutable[OperatorMemberStatus], message:
     if isinstance(message, Propose) and trigger_snapshot() in message.actions:
         own.snapshot = proposed_snapshot(context)
     if again is not None:
-        return [message]
-    return [message, Event("OperatorMemberSigns", f"as member {message.member_id[:8]}…: {'; '.join(what)}")]
+        return own, [message]
+    return own, [message, Event("OperatorMemberSigns", f"as member {message.member_id[:8]}…: {'; '.join(what)}")]
 
 
 def _in_words(context: ReadOnlyContext, message: SignAsMember) -> list[str]:

@@ -2,37 +2,21 @@
 
 from __future__ import annotations
 
-from ccf_operator.api.node_status import Command, EndEvidence, NeverRan, NodeRecord, PodState, StopReason
+from ccf_operator.api.node_status import Command, EndEvidence, NeverRan, NodeRecord, PodState
 from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.domain.backoff import wait_after
-from ccf_operator.domain.changes import Change, PlannedNode, Stop
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import FIRST_WAIT, LONGEST_WAIT, PLACELESS, is_machine_available
 from ccf_operator.domain.nodes.image_refusals import may_start_first_node
-from ccf_operator.domain.nodes.new_records import new_node, new_volume
 from ccf_operator.domain.nodes.outdated_pods import has_outdated_spec, is_claim_unbound
-from ccf_operator.domain.nodes.pod_progress import describe_state, has_waited_too_long, may_have_started
+from ccf_operator.domain.nodes.pod_progress import has_waited_too_long, may_have_started
 from ccf_operator.domain.nodes.termination import describe_ccf_failure, may_have_run_unseen
-from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.spec_digests import first_node_digest, storage_digest
-from ccf_operator.model.plurals import counted
 
 STAGE_BROKE = frozenset({ExitCode.FAILED, ExitCode.NO_ROOM, 137, 143})
 """Exit codes of `stage` that tell of a disk that failed it, or of an end from outside, and not of what it found."""
-
-
-def plan_first_node(context: ReadOnlyContext) -> list[Change]:
-    """The first node of a new service."""
-    creating = Event("Creating", f"starting a service of {counted(context.spec.nodes, 'node')}")
-    return [_plan_start(context, new_volume(context)), creating]
-
-
-def _plan_start(context: ReadOnlyContext, volume: VolumeRecord, tries: int = 0) -> PlannedNode:
-    record = new_node(context, volume, Command.START, context.node_spec)
-    record.started_from, record.tries = first_node_digest(context.spec, context.observation.inputs), tries
-    return PlannedNode(record, volume)
 
 
 def first_node(context: ReadOnlyContext) -> NodeRecord | None:
@@ -68,42 +52,36 @@ def may_have_served(first: NodeRecord) -> bool:
     return describe_ccf_failure(first.ended) is None
 
 
-def retry_first_node(context: ReadOnlyContext) -> list[Change]:
-    """Another first node if the last one has made no service, and what it was made of has changed since, or it never
-    started and is not waited for any longer.
+def replaceable_first_node(context: ReadOnlyContext) -> NodeRecord | None:
+    """Return the last first node if it has created no service and another one is allowed to start.
 
-    Not if it may have served: members may have opened its service, and clients used it, while the operator was away.
+    A node that may have served is never replaced. The members may have opened its service, and clients may have used
+    it, while the operator was down.
     """
     last = first_node(context)
     if not may_start_first_node(context):
-        return []
+        return None
     if last is None or context.status.service.public_key is not None or context.observation.inputs.problems:
-        return []
+        return None
     pod = context.pod(last)
-    if may_have_served(last) or (last.ended is None and pod is not None and pod.ccf.running):
-        return []
-    volume = _reusable_volume(context, last) or new_volume(context)
-    if _is_corrected(context, last):
-        return [Stop(last, StopReason.REPLACED), _plan_start(context, volume)]
-    if not _never_starts(context, last):
-        return []
-    if last.ended is None and last.state is PodState.UNSCHEDULED and not _has_lost_its_volume(context, last):
-        # Its end is proven as soon as its pod is deleted, and then the next can have its volume.
-        return [Stop(last, StopReason.NOT_STARTED)]
-    why = describe_state(last.state) if last.ended is None else last.ended.reason or last.ended.evidence.value
-    return [
-        Stop(last, StopReason.NOT_STARTED),
-        Event("StartFailed", f"{last.name} never started ({why}); another takes its place", warning=True),
-        _plan_start(context, volume, last.tries + 1),
-    ]
+    return None if may_have_served(last) or (last.ended is None and pod is not None and pod.ccf.running) else last
 
 
-def _is_corrected(context: ReadOnlyContext, first: NodeRecord) -> bool:
+def will_free_volume(context: ReadOnlyContext, first: NodeRecord) -> bool:
+    """Return whether the next first node should wait for this one's volume.
+
+    Deleting an unscheduled pod immediately proves that its node has terminated.
+    """
+    return first.ended is None and first.state is PodState.UNSCHEDULED and not _has_lost_its_volume(context, first)
+
+
+def is_corrected(context: ReadOnlyContext, first: NodeRecord) -> bool:
+    """Return whether the spec or the inputs have changed since a first node was planned."""
     made_of_now = first_node_digest(context.spec, context.observation.inputs)
     return first.started_from not in (None, made_of_now) or has_outdated_spec(context, first)
 
 
-def _never_starts(context: ReadOnlyContext, first: NodeRecord) -> bool:
+def never_starts(context: ReadOnlyContext, first: NodeRecord) -> bool:
     """Whether a first node never started and never will, or is not waited for any longer: each try longer than the one
     before."""
     if first.ended is not None:
@@ -135,7 +113,7 @@ def _has_lost_its_volume(context: ReadOnlyContext, first: NodeRecord) -> bool:
     return waits and volume.machine is not None and not is_machine_available(context, volume.machine)
 
 
-def _reusable_volume(context: ReadOnlyContext, last: NodeRecord) -> VolumeRecord | None:
+def reusable_volume(context: ReadOnlyContext, last: NodeRecord) -> VolumeRecord | None:
     """The volume of a node that provably never started, if nothing is wrong with it."""
     volume, claim, ended = context.status.volume(last.volume), context.claim(last.volume), last.ended
     if volume is None or ended is None or ended.evidence is not EndEvidence.NEVER_STARTED:

@@ -12,7 +12,6 @@ from ccf_operator.api.pod_settings import Spread
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.backoff import wait_after
-from ccf_operator.domain.changes import PlannedNode
 from ccf_operator.domain.cluster.expansion import is_of_another_class
 from ccf_operator.domain.cluster.newer_formats import newer_format
 from ccf_operator.domain.context import ReadOnlyContext
@@ -137,7 +136,16 @@ class WantedJoiners:
     attempt: int | None = None
 
 
-def next_joiner(context: ReadOnlyContext, wanted: WantedJoiners) -> PlannedNode | None:
+@dataclass(frozen=True)
+class NewJoiner:
+    """A joiner to add, and its volume. `retries_volume` is set if the volume was set aside and gets another try."""
+
+    node: NodeRecord
+    volume: VolumeRecord
+    retries_volume: bool
+
+
+def next_joiner(context: ReadOnlyContext, wanted: WantedJoiners) -> NewJoiner | None:
     """One of the joiners, on a used volume if there is one, in an empty generation; None: not now.
 
     None while the last that failed is too recent. A new volume goes wherever there is room, so one is made only when
@@ -163,7 +171,7 @@ def next_joiner(context: ReadOnlyContext, wanted: WantedJoiners) -> PlannedNode 
     joiner.history = history = history_for_joiner(context, volume, target, spec)
     if history is not None and may_backfill(context, joiner):
         joiner.history, joiner.backfill = history.model_copy(update={"backfill": True}), Backfill()
-    return PlannedNode(joiner, volume, ends_set_aside=again is not None)
+    return NewJoiner(joiner, volume, retries_volume=again is not None)
 
 
 def _blank(context: ReadOnlyContext) -> VolumeRecord | None:

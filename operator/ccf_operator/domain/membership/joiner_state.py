@@ -1,6 +1,6 @@
 """What has become of a joiner, and what follows: in an open service and in one that is being recovered alike.
 
-`judge_joiner` finds its state, `CONSEQUENCES` has what is done about each, and `joiner_records` does it.
+`judge_joiner` finds its state, `CONSEQUENCES` has what is done about each, and `steps/joiners.py` does it.
 """
 
 from __future__ import annotations

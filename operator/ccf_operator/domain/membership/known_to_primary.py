@@ -18,7 +18,6 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.states import IN_A_SERVICE, MembershipState, ServiceState, StartupState
-from ccf_operator.domain.changes import Mutable
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.unreported import unreported_state
 from ccf_operator.domain.observation import Resolution
@@ -88,25 +87,6 @@ def has_caught_up(record: NodeRecord, leader: NodeAnswers) -> bool:
     return ack is not None and ack.seqno >= leader.commit.seqno
 
 
-def update_unknown_joiner(context: ReadOnlyContext, observed: ServiceView, record: Mutable[NodeRecord]) -> None:
-    """Note since when, pass after pass, the primary has not known a joiner of the service.
-
-    Silence proves nothing, neither a joiner's own nor that of a service without an agreed primary.
-    """
-    if has_joined_in_vain(context, observed, record):
-        record.rolled_back_since = record.rolled_back_since or context.now
-        record.joined_at = None
-        record.note = (
-            f"it says that it has joined, but {observed.primary}, which leads the service, knows nothing of it: what "
-            "made it a part of the service was rolled back. If that stays so, it is stopped and another takes its place"
-        )
-    else:
-        record.rolled_back_since = None
-    record.unregistered_since = _unregistered_since(context, observed, record)
-    if record.note is None and is_unregistered(context, record):
-        record.note = f"{record.name} {describe_unregistered(context, record)}"
-
-
 def has_joined_in_vain(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> bool:
     """Whether it says that it has joined, and a primary that cannot be rolled back any more does not know it.
 
@@ -124,7 +104,8 @@ def has_joined_in_vain(context: ReadOnlyContext, observed: ServiceView, record: 
     )
 
 
-def _unregistered_since(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> datetime | None:
+def unregistered_since(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> datetime | None:
+    """Return since when a pending joiner has had time to register with the primary but has not done so."""
     has_not_asked = (
         record.stop is None
         and observed.leader is not None

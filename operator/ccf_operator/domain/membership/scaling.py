@@ -7,17 +7,15 @@ removable (CCF facts §7).
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Set
+from collections.abc import Iterable, Set
 from dataclasses import dataclass, field
 
-from ccf_operator.api.node_status import NodeRecord, StopReason
+from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.ccf.governance.actions import remove_node
 from ccf_operator.ccf.governance.equivalence import canonical
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.states import NodeStatus
-from ccf_operator.domain.changes import Change, Stop
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.effects import DeleteRetiredNode
 from ccf_operator.domain.membership.abandoned_rows import abandoned_rows
 from ccf_operator.domain.membership.joiner_planning import WantedJoiners, service_joiners
 from ccf_operator.domain.membership.ledger_history import copying_joiners
@@ -25,7 +23,6 @@ from ccf_operator.domain.membership.reconfiguration import Membership, Replaceme
 from ccf_operator.domain.membership.trust_objections import trust_objection
 from ccf_operator.domain.nodes.disruptions import disruption_of
 from ccf_operator.domain.nodes.scrubbing import damaged_volumes
-from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.service import ServiceView, terminated_nodes
 
 
@@ -63,8 +60,8 @@ def staying_joiners(context: ReadOnlyContext, leader: NodeAnswers) -> list[NodeR
 
 def scale(
     context: ReadOnlyContext, observed: ServiceView, joiners: list[NodeRecord], target: NodeRecord, surge: int
-) -> WantedJoiners | list[Stop]:
-    """The joiners that are missing, or the stops of those that are too many.
+) -> WantedJoiners | list[NodeRecord]:
+    """Return the joiners to add, or the records of the joiners to stop.
 
     `joiners`: those that are coming. `target`: the primary. `surge`: how many more there are while nodes are replaced.
     """
@@ -101,8 +98,8 @@ def _is_untried(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
     return (joiner.image, joiner.entrypoint) == (fallback.instead_of.image, fallback.instead_of.command)
 
 
-def _spare_joiners(joiners: list[NodeRecord], untried: list[NodeRecord], unknown: int, wanted: int) -> list[Stop]:
-    """Stop joiners beyond the number wanted: those `untried` first, then the newest.
+def _spare_joiners(joiners: list[NodeRecord], untried: list[NodeRecord], unknown: int, wanted: int) -> list[NodeRecord]:
+    """Return the joiners beyond the number wanted: those `untried` first, then the newest.
 
     A joiner that has not said its node id yet may be one of the trusted nodes that nobody on record is (`unknown`): a
     new service trusts a joiner before the operator has heard of it. Such a one is neither counted twice nor stopped.
@@ -111,23 +108,7 @@ def _spare_joiners(joiners: list[NodeRecord], untried: list[NodeRecord], unknown
     spare = len(joiners) - nameless + max(nameless, unknown) - wanted
     stoppable = [record for record in joiners if record.node_id is not None or not unknown]
     stoppable.sort(key=lambda r: (r in untried, r.planned_at), reverse=True)
-    return [Stop(record, StopReason.NOT_NEEDED) for record in stoppable[: max(0, spare)]]
-
-
-def retire_removable(context: ReadOnlyContext, leader: NodeAnswers, target: NodeRecord) -> Iterator[Change]:
-    """End nodes that are completely retired, then have their rows deleted; some may be forgotten already."""
-    for node in sorted(leader.removable):
-        record = context.by_node_id(node)
-        if record is None or record.ended is not None:
-            yield DeleteRetiredNode(through=target.name, node_id=node)
-        elif record.stop is None:
-            yield Stop(record, StopReason.RETIRED)
-            yield Event("NodeRetired", f"the members have removed {record.name}; stopping it")
-
-
-def stop_ended_nodes(records: list[NodeRecord], active: frozenset[str]) -> list[Stop]:
-    """The pod of a node that has ended is kept as long as it is part of the service, and no longer."""
-    return [Stop(it, StopReason.GONE) for it in records if it.ended is not None and it.node_id not in active]
+    return stoppable[: max(0, spare)]
 
 
 def membership_changes(

@@ -7,10 +7,7 @@ from __future__ import annotations
 
 from ccf_operator.api.node_status import Ended, EndEvidence, NeverRan, NodeRecord
 from ccf_operator.contract.stage_report import ExitCode, Report, parse_report
-from ccf_operator.domain.changes import Mutable
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.nodes.machines import machine_of_live_node
-from ccf_operator.domain.pending_events import Event
 
 
 def found_active_writer(record: NodeRecord) -> bool:
@@ -37,14 +34,11 @@ def active_writers(context: ReadOnlyContext, candidate: NodeRecord) -> list[Node
     ]
 
 
-def revoke_termination(context: ReadOnlyContext, writer: Mutable[NodeRecord], candidate: NodeRecord) -> Event:
-    """Take the end of a writer that a candidate's `stage` has found for not proven any more."""
+def describe_writer(candidate: NodeRecord) -> str:
+    """Return the evidence from a candidate's `stage` container that a writer is still alive."""
     report = _report_of(candidate.ended)
     why = (report.error if report is not None else None) or "it still writes"
-    writer.ended, writer.released = None, False
-    writer.alive_evidence = f"stage on {candidate.volume} has found it alive: {why[:300]}"
-    writer.machine = machine_of_live_node(writer.machine, context.observation.machines)
-    return Event("NodeReturned", f"{writer.name}: {writer.alive_evidence}; it has not ended", warning=True)
+    return f"stage on {candidate.volume} has found it alive: {why[:300]}"
 
 
 def _report_of(ended: Ended | None) -> Report | None:

@@ -1,4 +1,4 @@
-"""The records of nodes and volumes that are to be made; they count once they are applied as a `PlannedNode`."""
+"""Builders for the records of new nodes and volumes. A record takes effect when a step calls `Draft.add_node`."""
 
 from __future__ import annotations
 

@@ -15,7 +15,6 @@ from ccf_operator.api.node_status import (
     StageProgress,
 )
 from ccf_operator.api.spec import Recovery
-from ccf_operator.domain.changes import Mutable
 from ccf_operator.domain.observation import ContainerView, PodView, ReadProgress
 
 UNHEARD = 6
@@ -106,25 +105,6 @@ def awaits_ccf_image(pod: PodView | None) -> bool:
 def describe_state(state: PodState | None) -> str:
     """What a state says of a node."""
     return _IN_WORDS[state or PodState.NOT_CREATED]
-
-
-def update_progress(
-    record: Mutable[NodeRecord], pod: PodView | None, read: ReadProgress | None, recovery: Recovery, now: datetime
-) -> None:
-    """Note a node's state, since when it is in it, and how far its `stage` has come.
-
-    A pod that was there and is not any more shows nothing: its node stays as it was last seen. `read`: what its `stage`
-    says, None where it was not heard.
-    """
-    if pod is None and record.pod_uid is not None:
-        return
-    state = pod_state(pod)
-    if state is not record.state or record.state_since is None:
-        record.state, record.state_since = state, now
-    if state is not PodState.STAGING:
-        record.staged = None
-    else:
-        record.staged = update_read_progress(record.staged, read, recovery, now)
 
 
 def update_read_progress(

@@ -21,7 +21,6 @@ from ccf_operator.api.node_status import (
 from ccf_operator.api.service_status import Configuration
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.states import NodeStatus
-from ccf_operator.domain.changes import Mutable
 from ccf_operator.domain.cluster.pod_release import claim_held_by, hinders_recreation
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import (
@@ -34,22 +33,14 @@ from ccf_operator.domain.effects import (
     LabelPod,
     ReleasePod,
 )
-from ccf_operator.domain.nodes.disruptions import describe_disruption, disruption_of
 from ccf_operator.domain.nodes.liveness import is_selected_by_service
-from ccf_operator.domain.nodes.machines import machine_of_live_node, machine_of_pod
-from ccf_operator.domain.nodes.pod_progress import pod_state, update_progress
+from ccf_operator.domain.nodes.pod_progress import pod_state
 from ccf_operator.domain.nodes.termination import (
     MACHINE_EVIDENCE,
-    describe_termination,
-    is_disproved,
     may_have_run_unseen,
-    prove_node_termination,
     prove_pod_termination,
 )
-from ccf_operator.domain.nodes.unreported import describe_unreported, unreported_state
-from ccf_operator.domain.nodes.unresponsive import describe_unresponsive, is_unresponsive, updated_silence
 from ccf_operator.domain.observation import PodView, is_refused_for_its_code
-from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.spec_digests import spec_of_node
 from ccf_operator.model import labels, names
 
@@ -64,101 +55,29 @@ LOG_AWAITED = timedelta(seconds=10)
 """For how long the pod of a refused joiner is kept at most, so that its log can be read."""
 
 
-def update_state(context: ReadOnlyContext, record: Mutable[NodeRecord]) -> list[Event]:
-    """Write down whether a node has ended, is silent, or how far it has come; returns what people are told of that."""
-    record.ended = _end_of_never_created(context, record)
-    events = _update_end(context, record)
-    record.silence = updated_silence(context, record)
-    if record.note is None and is_unresponsive(context, record):
-        record.note = describe_unresponsive(record)
-    if record.ended is None:
-        read = context.observation.read.get(record.name)
-        update_progress(record, context.pod(record), read, context.spec.recovery, context.now)
-    record.note = record.note or describe_unreported(context, record) or describe_disruption(context, record)
-    record.released = record.ended is not None and context.pod(record) is None
-    return events
-
-
-def update_pod(context: ReadOnlyContext, record: Mutable[NodeRecord]) -> None:
-    """Write down which pod a node has, and on which machine; its note begins anew."""
-    pod = context.pod(record)
-    record.note = None
-    if pod is None:
-        if record.pod_uid is not None and record.ended is None:
-            record.note = f"its pod was removed before its end was seen; {_about_its_machine(context, record)}"
-        return
-    record.pod_uid = pod.uid
-    record.pod_ip = pod.ip or record.pod_ip
-    if pod.ccf.running and record.started_at is None:
-        record.started_at = context.now
-    record.machine = machine_of_pod(record.machine, pod, context.observation.machines)
-
-
-def _about_its_machine(context: ReadOnlyContext, record: NodeRecord) -> str:
+def describe_removed_pod(context: ReadOnlyContext, record: NodeRecord) -> str:
+    """Return the note for a node whose pod disappeared before the operator saw it terminate."""
+    problem = "its pod was removed before its end was seen"
     found = (context.observation.machines or {}).get(record.machine.name) if record.machine is not None else None
     if found is not None and found.ready:
-        return f"look on its machine {found.name}, which is Ready, whether the process still runs"
-    return "if its machine is down for good, taint it node.kubernetes.io/out-of-service or delete the Kubernetes Node"
+        return f"{problem}; look on its machine {found.name}, which is Ready, whether the process still runs"
+    return (
+        f"{problem}; if its machine is down for good, taint it node.kubernetes.io/out-of-service or delete the "
+        "Kubernetes Node"
+    )
 
 
-def update_identity(context: ReadOnlyContext, record: Mutable[NodeRecord]) -> None:
-    """Keep who answers as a node, from the first contact on, and when its certificate runs out."""
-    answers = context.observation.answers.get(record.name)
-    if answers is None or context.pod(record) is None:
-        return
-    if answers.impostor:
-        if unreported_state(record, context.pod(record)) is not None:
-            return  # its address may be another pod's by now
-        record.note = f"whoever answers at its address is not the node that was first met there ({answers.problem})"
-        return
-    if answers.reached and answers.node_id is not None and record.node_id is None:
-        record.node_id = answers.node_id
-    if answers.certificate_expires_at is not None:
-        record.certificate_expires_at = answers.certificate_expires_at
-    if answers.version is not None:
-        record.ccf_version = answers.version
+def end_of_never_created(context: ReadOnlyContext, record: NodeRecord) -> Ended | None:
+    """Treat a node that was stopped before its pod was created as terminated, unless the pod appears after all.
 
-
-def _end_of_never_created(context: ReadOnlyContext, record: NodeRecord) -> Ended | None:
-    """A node that was given up before its pod was made has ended, unless the pod turns up; other ends stay."""
+    Any other recorded termination is returned unchanged.
+    """
     ended = record.ended
     if ended is None:
         if record.stop is not None and record.pod_uid is None:
             return Ended(evidence=EndEvidence.NEVER_STARTED, at=context.now, never_ran=NeverRan.NEVER_CREATED)
         return None
     return None if ended.never_ran is NeverRan.NEVER_CREATED and context.pod(record) is not None else ended
-
-
-def _update_end(context: ReadOnlyContext, record: Mutable[NodeRecord]) -> list[Event]:
-    """Record the proof of a node's end. Somebody's word about its machine does not stand against its own answer."""
-    answers = context.observation.answers.get(record.name)
-    heard = answers is not None and answers.reached and context.pod(record) is not None
-    if heard and record.machine is not None and record.machine.uid is not None:
-        record.machine = machine_of_live_node(record.machine, context.observation.machines)
-    if record.ended is not None and heard and record.ended.evidence in MACHINE_EVIDENCE:
-        returned = Event("NodeReturned", f"{record.name} answers: {record.ended.reason} was not so", warning=True)
-        record.ended = None
-        return [returned]
-    before = record.ended
-    if is_disproved(record):
-        record.ended = None
-    elif before is not None and not may_have_run_unseen(before):
-        return []
-    ended = prove_node_termination(
-        record, context.pod(record), context.observation.machines, context.now, context.observation.watched_since
-    )
-    by_word = ended is not None and ended.evidence in MACHINE_EVIDENCE
-    if not by_word:
-        record.alive_evidence = None  # the next word that is given of its machine counts again
-    elif record.alive_evidence is not None:
-        record.note = record.alive_evidence
-        return []
-    if ended is None or (heard and by_word) or (before is not None and ended.evidence is before.evidence):
-        return []  # nothing is proven, or no more than before
-    disruption = disruption_of(context, record) or (before.disruption if before is not None else None)
-    ended = ended.model_copy(update={"disruption": disruption})
-    record.ended, record.serving = ended, False
-    return [Event("NodeEnded", f"{record.name} has ended ({describe_termination(ended)})", warning=record.stop is None)]
 
 
 def unreached_ids(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, str]]:

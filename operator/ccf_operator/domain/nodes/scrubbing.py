@@ -16,7 +16,6 @@ from ccf_operator.api.volume_status import LedgerCheck, ScrubFailure, VolumeReco
 from ccf_operator.contract import backup_report
 from ccf_operator.contract.scrub_report import MOST_REMOVED, ScrubReport, parse_report
 from ccf_operator.contract.stage_report import ExitCode
-from ccf_operator.domain.changes import Update
 from ccf_operator.domain.cluster.pod_release import claim_held_by
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import DeletePod, Effect, ScrubSpareVolume, ScrubVolume
@@ -81,7 +80,7 @@ def new_ledger_checks(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, 
             yield volume, check.model_copy(update={"damage": check.damage or damage})
 
 
-def removed_generations(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, Update[list[int]]]]:
+def removed_generations(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, list[int], Event]]:
     """The newest generations that are gone from a volume, with an event, where its scrubber tells of new ones."""
     for record, pod in _scrubbers(context):
         volume, ended = context.status.volume(record.volume), pod.scanner.terminated
@@ -91,7 +90,7 @@ def removed_generations(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord
         removed = sorted({*volume.removed, *report.removed})[-MOST_REMOVED:]
         if gone := ", ".join(f"gen-{number}" for number in removed if number not in volume.removed):
             event = Event("GenerationsRemoved", f"{volume.name}: {gone}, which its ledger does not need")
-            yield volume, Update(removed, [event])
+            yield volume, removed, event
 
 
 def damage_events(before: Mapping[str, str], damaged: Mapping[str, str]) -> list[Event]:

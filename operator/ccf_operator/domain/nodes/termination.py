@@ -78,7 +78,8 @@ def prove_node_termination(
     word = _machine_is_gone(_where(record.machine, pod), machines, now)
     ended = _reported(record.machine, pod, machines, now)
     if ended is not None and ended.evidence is EndEvidence.NEVER_STARTED and has_run(record):
-        ended.evidence = EndEvidence.CONTAINER_TERMINATED  # the runtime could not start it once more
+        # It has run before, and the container runtime failed to start it again.
+        ended = ended.model_copy(update={"evidence": EndEvidence.CONTAINER_TERMINATED})
     if pod is None and _went_without_a_machine(record):
         return Ended(evidence=EndEvidence.NEVER_STARTED, at=now, never_ran=NeverRan.NEVER_BOUND, unseen=True)
     if ended is not None or pod is None or has_run(record):
@@ -88,7 +89,7 @@ def prove_node_termination(
         return word
     away = watched_since is None or watched_since > record.planned_at
     waited = word is None and _was_stopped_waiting(record) and _is_reported_waiting(pod)
-    ended.unseen = away and _may_hide_a_start(ended) and not waited
+    ended = ended.model_copy(update={"unseen": away and _may_hide_a_start(ended) and not waited})
     return word if ended.unseen and word is not None else ended
 
 

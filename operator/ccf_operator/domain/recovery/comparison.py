@@ -8,11 +8,11 @@ survey calls a ledger damaged, and no recovery depends on a second pod.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from datetime import timedelta
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
 
 from ccf_operator.api.attempt_status import Candidate, CandidateResult
-from ccf_operator.api.node_status import NodeRecord
-from ccf_operator.domain.changes import Mutable
+from ccf_operator.api.node_status import NodeRecord, StageProgress
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import CompareLedger, DeletePod, Effect
 from ccf_operator.domain.nodes.pod_progress import has_missed_start_deadline, has_stalled, update_reader_progress
@@ -40,24 +40,35 @@ def comparer_changes(context: ReadOnlyContext) -> Iterator[Effect]:
             yield DeletePod(pod=pod.name, uid=pod.uid)
 
 
-def update_comparison(context: ReadOnlyContext, candidate: Mutable[Candidate], record: NodeRecord) -> str | None:
-    """Note how far the comparer of a candidate's node has come; returns why it will not end well, if it will not."""
+@dataclass(frozen=True)
+class Comparison:
+    """The progress of a candidate's comparer, when it finished successfully, and why it cannot succeed, if so."""
+
+    progress: StageProgress | None
+    finished_at: datetime | None
+    failure: str | None = None
+
+
+def observe_comparison(context: ReadOnlyContext, candidate: Candidate, record: NodeRecord) -> Comparison:
+    """Return the current state of the comparison for a candidate's node."""
+    known = Comparison(candidate.compared, candidate.compared_at)
     if not _needs_pod(context, candidate, record):
-        return None
+        return known
     pod, recovery = _comparer(context, record), context.spec.recovery
     if pod is None:
         refused = context.refusal(CompareLedger, of=record.name)
-        is_kept_out = refused is not None and context.now - refused.since >= KEPT_OUT_FOR
-        return f"its comparer is refused ({refused.reason})" if refused is not None and is_kept_out else None
+        if refused is not None and context.now - refused.since >= KEPT_OUT_FOR:
+            return replace(known, failure=f"its comparer is refused ({refused.reason})")
+        return known
     ended = pod.scanner.terminated
     if ended is not None and ended.exit_code == 0:
-        candidate.compared, candidate.compared_at = None, context.now
-        return None
+        return Comparison(None, context.now)
     if (why := _why_failed(context, pod)) is not None:
-        return why
+        return replace(known, failure=why)
     said = context.observation.read.get(pod.name)
-    candidate.compared = update_reader_progress(candidate.compared, pod, said, recovery, context.now)
-    return "its comparer came no further" if has_stalled(candidate.compared, pod, said, recovery, context.now) else None
+    progress = update_reader_progress(known.progress, pod, said, recovery, context.now)
+    stalled = has_stalled(progress, pod, said, recovery, context.now)
+    return replace(known, progress=progress, failure="its comparer came no further" if stalled else None)
 
 
 def _why_failed(context: ReadOnlyContext, pod: PodView) -> str | None:

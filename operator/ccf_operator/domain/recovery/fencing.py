@@ -9,23 +9,18 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import timedelta
 
-from ccf_operator.api.attempt_status import Candidate, CandidateResult, CandidateStage, VolumeSnapshotState
-from ccf_operator.api.node_status import Command, LedgerHistory, NodeRecord, StopReason
+from ccf_operator.api.attempt_status import Candidate, CandidateResult
+from ccf_operator.api.node_status import LedgerHistory, NodeRecord, StopReason
 from ccf_operator.api.spec import AccessMode
-from ccf_operator.domain.changes import Change, Mutable, PlannedNode, Stop
 from ccf_operator.domain.cluster.deletions import why_not_readable
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import DeletePod
 from ccf_operator.domain.membership.ledger_history import least_snapshot_of_candidates
-from ccf_operator.domain.nodes.image_refusals import may_start_candidate
-from ccf_operator.domain.nodes.new_records import new_node
 from ccf_operator.domain.nodes.termination import prove_pod_termination
 from ccf_operator.domain.nodes.unreported import unreported_state
 from ccf_operator.domain.observation import only_reads
-from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.loss import QuorumLoss
 from ccf_operator.domain.quorum.survivors import read_survivor
-from ccf_operator.domain.recovery.volume_snapshots import updated_volume_snapshot
 from ccf_operator.model.durations import milliseconds
 
 STOPPING = timedelta(seconds=60)
@@ -49,49 +44,44 @@ def candidates_to_fence(context: ReadOnlyContext) -> list[Candidate]:
     ]
 
 
-def stop_volume_users(context: ReadOnlyContext, candidate: Candidate, loss: QuorumLoss) -> Iterator[Change]:
-    """The nodes that go to free a candidate's volume. `loss` is of the service being recovered."""
-    if _why_of_no_use(context, candidate) is not None:
-        return  # its old node is not ended for nothing
-    for record in context.nodes_on_volume(candidate.volume):
-        if record.stop is not None:
-            continue
+def why_unusable(context: ReadOnlyContext, candidate: Candidate) -> str | None:
+    """Return why a candidate's volume cannot be read, even if it is fenced."""
+    return not_its_claim(context, candidate) or why_not_readable(context, candidate.volume)
+
+
+def nodes_to_fence(context: ReadOnlyContext, candidate: Candidate, loss: QuorumLoss) -> list[NodeRecord]:
+    """Return the nodes that may be stopped now to free a candidate's volume. `loss` describes the old service."""
+
+    def may_stop(record: NodeRecord) -> bool:
         if record.ended is not None:
-            yield Stop(record, StopReason.FENCED)
-        elif loss.permits_fencing and (record.attempt is not None or read_survivor(context, record) is not None):
-            yield Stop(record, StopReason.FENCED, ends_serving=True)
-            yield Event(
-                "Fencing", f"attempt {context.attempt.number}: stopping {record.name} to free {candidate.volume}"
-            )
+            return True
+        return loss.permits_fencing and (record.attempt is not None or read_survivor(context, record) is not None)
+
+    return [record for record in context.nodes_on_volume(candidate.volume) if record.stop is None and may_stop(record)]
 
 
-def start_if_fenced(context: ReadOnlyContext, candidate: Mutable[Candidate], loss: QuorumLoss) -> list[Change]:
-    """Plan a candidate's node if nobody can write to its volume any more; give it up if that is waited for in vain.
+def is_fenced(context: ReadOnlyContext, candidate: Candidate) -> bool:
+    """Return whether nothing can write to a candidate's volume any more."""
+    return not _running_nodes(context, candidate) and not _foreign_pods(context, candidate.volume)
 
-    The stops of `stop_volume_users` must be on record: a node that was told to stop is given longer.
+
+def why_fencing_failed(context: ReadOnlyContext, candidate: Candidate, loss: QuorumLoss) -> str | None:
+    """Return why the attempt no longer waits for a volume that is not fenced.
+
+    Record the stops of `nodes_to_fence` first, because a node that was told to stop gets more time.
     """
-    if (why := _why_of_no_use(context, candidate)) is not None:
-        return _give_up_candidate(candidate, why)
-    running = [record for record in context.nodes_on_volume(candidate.volume) if record.ended is None]
     foreign = _foreign_pods(context, candidate.volume)
-    if not running and not foreign:
-        snapshot = updated_volume_snapshot(context, candidate)
-        candidate.volume_snapshot = snapshot.value
-        if snapshot.value is None or snapshot.value.state is not VolumeSnapshotState.PENDING:
-            return [*snapshot.changes, *_plan_candidate(context, candidate)]
-        # It may have been given up before it was fenced: nobody is to approve a loss that it can still prevent.
-        candidate.result, candidate.detail, candidate.stage = None, None, CandidateStage.FENCING
-        return [*snapshot.changes]
     if foreign and _waited(context) > context.spec.recovery.quorum_loss_window + STOPPING:
-        return _give_up_candidate(candidate, f"pods that are not on record may write to it: {', '.join(foreign)}")
+        return f"pods that are not on record may write to it: {', '.join(foreign)}"
+    running = _running_nodes(context, candidate)
     if loss.proven and (hopeless := [r for r in running if is_hopeless(context, candidate, r)]):
         state = unreported_state(hopeless[0], context.pod(hopeless[0])) or "its end is not proven"
-        return _give_up_candidate(candidate, f"{hopeless[0].name} may still run: {state}")
-    return []
+        return f"{hopeless[0].name} may still run: {state}"
+    return None
 
 
-def _why_of_no_use(context: ReadOnlyContext, candidate: Candidate) -> str | None:
-    return not_its_claim(context, candidate) or why_not_readable(context, candidate.volume)
+def _running_nodes(context: ReadOnlyContext, candidate: Candidate) -> list[NodeRecord]:
+    return [record for record in context.nodes_on_volume(candidate.volume) if record.ended is None]
 
 
 def revocably_fenced(context: ReadOnlyContext) -> Iterator[NodeRecord]:
@@ -102,20 +92,11 @@ def revocably_fenced(context: ReadOnlyContext) -> Iterator[NodeRecord]:
             yield record
 
 
-def skip_if_silent(context: ReadOnlyContext, candidate: Mutable[Candidate]) -> list[Change]:
-    """Give up a volume whose nodes have not answered and so were not told to stop: no longer wait can be of use.
-
-    To be called when the other candidates show that nothing is missing without it.
-    """
+def why_never_free(context: ReadOnlyContext, candidate: Candidate) -> str | None:
+    """Return why waiting cannot free the volume of a candidate that has no node and no result yet."""
     if _waited(context) < REPORTED_WITHIN or candidate.result is not None or candidate.node is not None:
-        return []
-    why = _why_never_free(context, candidate)
-    return _give_up_candidate(candidate, f"{why}, and the others hold all that was committed") if why else []
-
-
-def _why_never_free(context: ReadOnlyContext, candidate: Candidate) -> str | None:
-    """Why no wait frees a candidate's volume of the nodes that run on it; None: one may, or it is free."""
-    running = [record for record in context.nodes_on_volume(candidate.volume) if record.ended is None]
+        return None
+    running = _running_nodes(context, candidate)
     if not running or any(may_yet_testify(context, record) for record in running):
         return None
     if all(record.stop is None for record in running):
@@ -167,24 +148,6 @@ def _foreign_pods(context: ReadOnlyContext, volume: str) -> list[str]:
     )
 
 
-def _plan_candidate(context: ReadOnlyContext, candidate: Mutable[Candidate]) -> list[Change]:
-    attempt = context.attempt
-    volume = context.status.volume(candidate.volume)
-    if volume is None or not may_start_candidate(context):
-        return []
-    record = new_node(context, volume, Command.RECOVER, context.node_spec)
-    record.attempt, record.service_certificate = attempt.number, attempt.base_certificate
-    record.history = history_for_candidate(context, candidate)
-    candidate.node, candidate.generation, candidate.snapshot = record.name, record.generation, None
-    candidate.created_at, candidate.retry_at = context.now, None
-    candidate.stage, candidate.read = CandidateStage.NOT_CREATED, None
-    candidate.compared = candidate.compared_at = None
-    candidate.spec_digest, record.tries = record.spec_digest, candidate.unstarted
-    if is_next_node_awaited(candidate):
-        candidate.result, candidate.detail = None, None
-    return [PlannedNode(record, volume)]
-
-
 def history_for_candidate(context: ReadOnlyContext, candidate: Candidate) -> LedgerHistory:
     """What is planned for the next node of a candidate: no snapshot, once it or a winner has failed with one."""
     compare_ms = _time_to_compare(context, candidate)
@@ -230,14 +193,6 @@ def _machine_is_down(context: ReadOnlyContext, record: NodeRecord) -> bool:
         return False
     machine = context.observation.machines.get(record.machine.name)
     return machine is not None and not machine.ready
-
-
-def _give_up_candidate(candidate: Mutable[Candidate], why: str) -> list[Change]:
-    """People are told only the first time."""
-    is_news = candidate.result is None
-    candidate.result, candidate.detail, candidate.stage = CandidateResult.UNREACHABLE, why, CandidateStage.DONE
-    candidate.retry_at = None
-    return [Event("CandidateResult", f"{candidate.volume}: Unreachable: {why}", warning=True)] if is_news else []
 
 
 def bystanders(context: ReadOnlyContext) -> Iterator[NodeRecord]:

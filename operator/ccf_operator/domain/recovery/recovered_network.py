@@ -8,18 +8,16 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import timedelta
 
 from ccf_operator.api.attempt_status import Attempt, AttemptPhase, AttemptResult, Opening
-from ccf_operator.api.node_status import Command, NodeRecord, StopReason
+from ccf_operator.api.node_status import Command, NodeRecord
 from ccf_operator.api.reasons import Reason
 from ccf_operator.ccf.node_responses import NetworkInfo
 from ccf_operator.ccf.states import ServiceState
-from ccf_operator.domain.changes import Mutable, Stop, Update
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import WantedJoiners
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
-from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.loss import QuorumLoss, cannot_form_again, judge_loss, possible_configurations
 from ccf_operator.domain.quorum.service import (
     ServiceView,
@@ -32,6 +30,7 @@ from ccf_operator.domain.recovery.awaited_steps import AwaitedStep, awaited_step
 from ccf_operator.domain.recovery.orphaned_joiners import are_joiners_orphaned, committed_nodes, was_never_open
 from ccf_operator.domain.recovery.transitions import AttemptState
 from ccf_operator.domain.recovery.two_services import ask_which_goes_on, has_given_up_the_old
+from ccf_operator.model.txid import TxID
 
 JOINER_PATIENCE = timedelta(seconds=60)
 """How long members are kept waiting for a joiner none of whose containers has started."""
@@ -198,20 +197,17 @@ def named_nodes(attempt: Attempt) -> set[str]:
     return set(attempt.network.nodes).union(*attempt.network.pending) if attempt.network is not None else set()
 
 
-def update_dead_end(attempt: Mutable[Attempt], observed: ServiceView, now: datetime) -> list[Event]:
-    """Note since when the network waits where only a node could open it that was primary when its own reading ended."""
+def commit_at_dead_end(observed: ServiceView) -> TxID | None:
+    """Return the primary's commit point if the network seems to be in the state that CCF cannot leave.
+
+    Only a node that was primary when it finished reading the ledger could open the service from there.
+    """
     leader = observed.leader
-    if awaited_step(observed) is not AwaitedStep.DEAD_END or leader is None or leader.commit is None:
-        attempt.stuck_since, attempt.stuck_at = None, None
-    elif attempt.stuck_at is None or attempt.stuck_at.view != leader.commit.view:
-        attempt.stuck_since, attempt.stuck_at = now, leader.commit
-        words = f"attempt {attempt.number}: it awaits shares that it cannot take"
-        return [Event("DeadEndSuspected", words, warning=True)]
-    return []
+    return leader.commit if leader is not None and awaited_step(observed) is AwaitedStep.DEAD_END else None
 
 
 def confirm_dead_end(context: ReadOnlyContext, observed: ServiceView) -> Hopeless | None:
-    """That where `update_dead_end` has seen the network wait is proven to be a dead end, if it is.
+    """Return the proof of a dead end, once the network has stayed in one for long enough.
 
     One pass proves nothing: a node passes through this state when it opens the service. Two passes that see one
     primary in one view, with all the time between them that it would have needed, and every pass between them the same,
@@ -227,21 +223,15 @@ def confirm_dead_end(context: ReadOnlyContext, observed: ServiceView) -> Hopeles
     )
 
 
-def hold_while_loss_is_unproven(context: ReadOnlyContext, base: ServiceView, loss: QuorumLoss) -> Update[AttemptState]:
-    """Nothing is destroyed or offered, but what a person has given up."""
+def state_while_loss_is_unproven(context: ReadOnlyContext, base: ServiceView, loss: QuorumLoss) -> AttemptState:
+    """Return what an attempt with a winner waits for while the old service's quorum loss is not proven."""
     phase = context.attempt.phase
     if has_given_up_the_old(context):
         message = f"what is left of the service before it is being ended: {loss.why}"
-        return Update(AttemptState(phase, Reason.LOSS_DOUBTED, message), stop_old_nodes(context))
+        return AttemptState(phase, Reason.LOSS_DOUBTED, message)
     if may_have_been_accepted(context):
-        return Update(ask_which_goes_on(context, base, loss))
-    return Update(AttemptState(phase, Reason.LOSS_DOUBTED, f"nothing more is done while {loss.why}"))
-
-
-def stop_old_nodes(context: ReadOnlyContext) -> list[Stop]:
-    """What is left of the lost service can commit nothing: it goes, now or when its machine is back."""
-    left = (record for record in context.live_nodes() if record.attempt is None and record.stop is None)
-    return [Stop(record, StopReason.FENCED, ends_serving=True) for record in left]
+        return ask_which_goes_on(context, base, loss)
+    return AttemptState(phase, Reason.LOSS_DOUBTED, f"nothing more is done while {loss.why}")
 
 
 def trusted_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[NodeRecord]:

@@ -13,7 +13,6 @@ from datetime import datetime, timedelta
 
 from ccf_operator.api.attempt_status import Candidate, CandidateResult
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.domain.changes import Mutable
 from ccf_operator.domain.nodes.pod_progress import PROGRESS_INTERVAL, UNHEARD
 from ccf_operator.domain.recovery.results import Judgement
 
@@ -35,13 +34,22 @@ def unmeasured_replay_time(candidate: Candidate, answers: NodeAnswers | None, no
     return now - candidate.started_at
 
 
-def follow_replay(
-    candidate: Mutable[Candidate], answers: NodeAnswers | None, deadline: timedelta, now: datetime
+def last_sign_of_life(
+    candidate: Candidate, answers: NodeAnswers | None, deadline: timedelta, now: datetime
+) -> datetime | None:
+    """Return the candidate's next `progress_at`. It advances at intervals while the replay is within its limit."""
+    is_alive = bool(unmeasured_replay_time(candidate, answers, now)) and not judge_replay(
+        candidate, answers, deadline, now
+    )
+    is_due = now - (candidate.progress_at or now) >= min(PROGRESS_INTERVAL, deadline / 4)
+    return now if is_alive and is_due else candidate.progress_at
+
+
+def judge_replay(
+    candidate: Candidate, answers: NodeAnswers | None, deadline: timedelta, now: datetime
 ) -> Judgement | None:
-    """Record a replaying candidate's sign of life, or return `TimedOut` if the replay has exceeded its limit."""
-    elapsed, limit = unmeasured_replay_time(candidate, answers, now), replay_limit(candidate, deadline)
-    if elapsed > limit:
+    """Return `TimedOut` if the replay has exceeded its limit."""
+    limit = replay_limit(candidate, deadline)
+    if unmeasured_replay_time(candidate, answers, now) > limit:
         return Judgement(CandidateResult.TIMED_OUT, f"it did not finish replaying its ledger within {limit}")
-    if elapsed and now - (candidate.progress_at or now) >= min(PROGRESS_INTERVAL, deadline / 4):
-        candidate.progress_at = now
     return None

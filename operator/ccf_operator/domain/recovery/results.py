@@ -19,8 +19,6 @@ from ccf_operator.api.node_status import Ended, EndEvidence, NeverRan, NodeRecor
 from ccf_operator.ccf.node_responses import NodeAnswers, NodeState
 from ccf_operator.ccf.states import IN_A_SERVICE
 from ccf_operator.contract.stage_report import ExitCode, Report, SurveyReport, parse_report
-from ccf_operator.domain.changes import Mutable
-from ccf_operator.domain.nodes.pod_progress import PROGRESS_INTERVAL
 from ccf_operator.domain.nodes.termination import (
     OUT_OF_MEMORY,
     describe_ccf_failure,
@@ -28,7 +26,7 @@ from ccf_operator.domain.nodes.termination import (
     found_no_room,
     missing_bytes,
 )
-from ccf_operator.domain.observation import PodView, RefusedEffect
+from ccf_operator.domain.observation import PodView
 from ccf_operator.model.txid import TxID, recovered_tx_id
 
 _STAGE_OF = {
@@ -86,12 +84,14 @@ class Deadlines:
     progress: timedelta
 
 
-def _stage_report(pod: PodView | None) -> Report | None:
+def stage_report(pod: PodView | None) -> Report | None:
+    """Return the report of a pod's `stage` container, once it has terminated."""
     ended = pod.stage.terminated if pod is not None else None
     return parse_report(ended.message) if ended is not None else None
 
 
-def _recorded(found: SurveyReport) -> Survey:
+def survey_record(found: SurveyReport) -> Survey:
+    """Return the part of a survey that the status keeps."""
     return Survey(
         last_signed=found.last_signed,
         service_key=found.service_key,
@@ -110,41 +110,16 @@ def _shorten(sentences: Iterable[str]) -> list[str]:
     return [sentence[:200] for sentence in sentences][:_SURVEY_LIMIT]
 
 
-def update_candidate(
-    candidate: Mutable[Candidate],
-    record: NodeRecord,
-    pod: PodView | None,
-    answers: NodeAnswers | None,
-    now: datetime,
-    refused: RefusedEffect | None = None,
-) -> None:
-    """Note how far a candidate has come; `record` is that of its node.
+def stage_of(candidate: Candidate, record: NodeRecord) -> CandidateStage:
+    """Return a candidate's stage from the state of its node's pod."""
+    return _STAGE_OF.get(record.state or PodState.NOT_CREATED, candidate.stage)
 
-    `refused` says that the API server refuses to make its pod: until it can be made, nothing of it is late.
-    """
-    if candidate.stage is CandidateStage.REFUSED and refused is None:
-        candidate.created_at = now
-    candidate.stage = _STAGE_OF.get(record.state or PodState.NOT_CREATED, candidate.stage)
-    if pod is None and refused is not None:
-        candidate.stage = CandidateStage.REFUSED
-    candidate.read = record.staged
-    if record.ended is not None and found_no_room(record.ended):
-        candidate.aborts = None
-    elif record.ended is not None and describe_ccf_failure(record.ended) is not None:
-        candidate.aborts = (candidate.aborts or 0) + 1
-    report = _stage_report(pod)
-    if report is not None and report.survey is not None:
-        candidate.survey, candidate.snapshot = _recorded(report.survey), report.snapshot
-    if candidate.stage is not CandidateStage.READING:
-        return
-    if candidate.started_at is None:
-        candidate.started_at = (pod.ccf.started_at if pod is not None else None) or now
-        candidate.progress_at = now
-    state = answers.state if answers is not None else None
-    if state is None or state.last_signed_seqno <= candidate.progress:
-        return
-    if candidate.progress == 0 or now - (candidate.progress_at or now) >= PROGRESS_INTERVAL:
-        candidate.progress, candidate.progress_at = state.last_signed_seqno, now
+
+def count_aborts(aborts: int | None, ended: Ended | None) -> int | None:
+    """Return a candidate's abort count, given its node's termination. A full volume resets the count."""
+    if ended is not None and found_no_room(ended):
+        return None
+    return (aborts or 0) + 1 if ended is not None and describe_ccf_failure(ended) is not None else aborts
 
 
 def judge_candidate(
@@ -164,7 +139,7 @@ def judge_candidate(
         detail = f"{found.detail}; its next node checks that the volume has free space"
         return replace(_tried(detail), aborted=True)
     if answers is not None and answers.state is not None and answers.state.state in IN_A_SERVICE:
-        recovered = judge_recovery(attempt, answers, _stage_report(pod))
+        recovered = judge_recovery(attempt, answers, stage_report(pod))
         if recovered is not None:
             return None if recovered.result is CandidateResult.RECOVERED and candidate.awaits_comparison else recovered
     return judge_deadlines(candidate, answers.state if answers is not None else None, deadlines, now)

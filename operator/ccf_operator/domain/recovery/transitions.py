@@ -7,9 +7,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from ccf_operator.api.attempt_status import Attempt, AttemptPhase, AttemptResult
+from ccf_operator.api.attempt_status import AttemptPhase, AttemptResult
 from ccf_operator.api.reasons import Reason
-from ccf_operator.domain.changes import Mutable
 
 
 class UnknownTransition(Exception):
@@ -83,13 +82,6 @@ def check(source: AttemptPhase | None, target: AttemptPhase | AttemptResult) -> 
         raise UnknownTransition(f"no attempt goes from {source or 'nothing'} to {target}")
 
 
-def move(attempt: Mutable[Attempt], to: AttemptPhase) -> None:
-    """Take an attempt to a phase; staying in one is no step. Raises UnknownTransition."""
-    if attempt.phase is not to:
-        check(attempt.phase, to)
-        attempt.phase = to
-
-
 @dataclass(frozen=True)
 class AttemptState:
     """Where an attempt stands, and what it waits for there."""
@@ -101,13 +93,3 @@ class AttemptState:
     """What a person's decision must name, where one is asked for."""
     possible_loss: list[str] | None = None
     """What that person is shown, if not what is on record."""
-
-
-def enter(attempt: Mutable[Attempt], state: AttemptState) -> None:
-    """Take an attempt to a state. Raises UnknownTransition."""
-    move(attempt, state.phase)
-    attempt.reason, attempt.message = state.reason, state.message
-    if state.token is not None:
-        attempt.token = state.token
-    if state.possible_loss is not None:
-        attempt.possible_loss = state.possible_loss

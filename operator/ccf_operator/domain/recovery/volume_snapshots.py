@@ -7,30 +7,31 @@ from __future__ import annotations
 
 from ccf_operator.api.attempt_status import Attempt, Candidate, VolumeSnapshotRecord, VolumeSnapshotState
 from ccf_operator.api.spec import SnapshotBefore, SnapshotPolicy
-from ccf_operator.domain.changes import Update
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.effects import CreateVolumeSnapshot
+from ccf_operator.domain.effects import CreateVolumeSnapshot, Effect
 from ccf_operator.domain.pending_events import Event
 
 
-def updated_volume_snapshot(context: ReadOnlyContext, candidate: Candidate) -> Update[VolumeSnapshotRecord | None]:
+def updated_volume_snapshot(
+    context: ReadOnlyContext, candidate: Candidate
+) -> tuple[VolumeSnapshotRecord | None, list[Effect | Event]]:
     """How far the snapshot of a volume is that is fenced, with the request for it; None where none is wanted."""
     wanted, known = context.spec.recovery.snapshot_before, candidate.volume_snapshot
     if wanted is not None and known is None:
         # By the time: numbers of attempts begin anew where another network adopts the volume.
         known = VolumeSnapshotRecord(name=f"{candidate.volume}-{context.now:%Y%m%d-%H%M%S}", requested_at=context.now)
     if known is None or known.state is not VolumeSnapshotState.PENDING:
-        return Update(known)
+        return known, []
     state, problem = _judge(context, wanted, known, candidate.volume)
     record = known.model_copy(update={"state": state, "problem": problem})
     about = f"attempt {context.attempt.number}: VolumeSnapshot {record.name}"
     if state is VolumeSnapshotState.TAKEN:
-        return Update(record, [Event("VolumeSnapshotTaken", about)])
+        return record, [Event("VolumeSnapshotTaken", about)]
     if state is VolumeSnapshotState.SKIPPED:
-        return Update(record, [Event("VolumeSnapshotSkipped", f"{about} is not waited for: {problem}", warning=True)])
+        return record, [Event("VolumeSnapshotSkipped", f"{about} is not waited for: {problem}", warning=True)]
     if wanted is not None and record.name not in context.observation.volume_snapshots:
-        return Update(record, [CreateVolumeSnapshot(record.name, candidate.volume, wanted.class_name)])
-    return Update(record)
+        return record, [CreateVolumeSnapshot(record.name, candidate.volume, wanted.class_name)]
+    return record, []
 
 
 def awaited_volume_snapshots(attempt: Attempt | None) -> list[VolumeSnapshotRecord]:

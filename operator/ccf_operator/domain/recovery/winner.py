@@ -1,4 +1,7 @@
-"""The choice among the candidates: when it can be made, and whether the operator makes it or a person is asked."""
+"""The choice of a winner among the candidates, and when there are enough results to make it.
+
+`ranking.py` finds the best ledger. `approval.py` decides whether an administrator must approve the choice.
+"""
 
 from __future__ import annotations
 
@@ -6,24 +9,20 @@ from dataclasses import dataclass
 
 from ccf_operator.api.attempt_status import (
     Approval,
-    Attempt,
     AttemptPhase,
     Candidate,
-    CandidateResult,
     CandidateStage,
     Opening,
     PriorNetwork,
     Winner,
 )
 from ccf_operator.api.reasons import Reason
-from ccf_operator.api.spec import RecoveryMode
-from ccf_operator.domain.cluster.newer_formats import newer_formats
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.recovery.data_loss import assess_data_loss, assess_ledgers, committed_beside, shows_opening
+from ccf_operator.domain.recovery import approval
+from ccf_operator.domain.recovery.data_loss import assess_data_loss, shows_opening
 from ccf_operator.domain.recovery.fencing import is_next_node_awaited
 from ccf_operator.domain.recovery.loss_assessment import LossAssessment
 from ccf_operator.domain.recovery.ranking import best_candidate, surpassed_candidates
-from ccf_operator.domain.recovery.tokens import choice_token, earlier_choice_token
 from ccf_operator.domain.recovery.transitions import AttemptState
 
 
@@ -47,18 +46,16 @@ Choice = Winner | AttemptState | RecoverInstead | ForgetPriorNetwork
 
 
 def is_awaiting_results(context: ReadOnlyContext) -> bool:
-    """Whether a candidate without a result is waited for.
+    """Return whether the choice must wait for a candidate that has no result.
 
-    None is that is surpassed, unless a person is to be asked, or another network may have to be recovered instead: then
-    all there is to know is wanted.
+    A candidate that cannot win is skipped. The exceptions need all results: the choice may require approval, or the
+    attempt recovers a prior network.
     """
     attempt = context.attempt
     waiting, surpassed = [c for c in attempt.candidates if c.result is None], surpassed_candidates(attempt)
     if not waiting or any(c not in surpassed for c in waiting):
         return bool(waiting)
-    automatic = context.spec.recovery.mode is RecoveryMode.AUTOMATIC and not _newer_volumes(context)
-    simple = attempt.base_attempt is None and automatic
-    return not simple or assess_data_loss(context).loss_possible
+    return attempt.base_attempt is not None or approval.may_be_required(context)
 
 
 def the_others_suffice(context: ReadOnlyContext) -> bool:
@@ -81,37 +78,19 @@ def choose(context: ReadOnlyContext, assessment: LossAssessment) -> Choice:
     attempt = context.attempt
     best = best_candidate(attempt)
     waiting = [c.volume for c in attempt.candidates if c.retry_at is not None and is_next_node_awaited(c)]
-    approval = attempt.approval if _is_approved(context, assessment) else None
-    if assessment.loss_possible and waiting and approval is None:
+    approved = approval.current_approval(context.uid, attempt, assessment)
+    if assessment.loss_possible and waiting and approved is None:
         return AttemptState(AttemptPhase.RECOVERING, Reason.TRYING_AGAIN, f"{', '.join(waiting)} will be tried again")
     if attempt.base_attempt is None and (opened := _opened_unseen(context)) is not None:
         why = f"the network of attempt {opened.attempt} had been opened before it was lost, and is recovered instead"
         return RecoverInstead(opened, why)
     if attempt.base_attempt is not None and not shows_opening(best):
-        return _resolve_unopened_network(context, assessment, approval)
+        return _resolve_unopened_network(context, assessment, approved)
     if best is None:
         return AttemptState(AttemptPhase.AWAITING_APPROVAL, Reason.NOTHING_RECOVERED, "; ".join(attempt.possible_loss))
-    manual = context.spec.recovery.mode is RecoveryMode.MANUAL
-    if approval is None and (assessment.loss_possible or manual or _newer_volumes(context)):
-        return _ask(context, best, assessment)
+    if approved is None and approval.is_required_to_select(context, assessment):
+        return approval.request_to_select(context, best, assessment)
     return _select(context, best)
-
-
-def _newer_volumes(context: ReadOnlyContext) -> list[str]:
-    """Describe each volume of a later release that no administrator has excluded.
-
-    The operator cannot tell whether such a volume holds a later service, whatever the other ledgers prove.
-    """
-    excluded = {one.volume for one in context.attempt.candidates if one.result is CandidateResult.EXCLUDED}
-    return [f"{name}: {message}" for name, message in newer_formats(context).items() if name not in excluded]
-
-
-def _is_approved(context: ReadOnlyContext, assessment: LossAssessment) -> bool:
-    """Whether a person has approved this very choice, be it before the operator was upgraded."""
-    uid, attempt = context.uid, context.attempt
-    if attempt.approval is None:
-        return False
-    return attempt.approval.token in (choice_token(uid, attempt, assessment), earlier_choice_token(uid, attempt))
 
 
 def _opened_unseen(context: ReadOnlyContext) -> PriorNetwork | None:
@@ -122,46 +101,19 @@ def _opened_unseen(context: ReadOnlyContext) -> PriorNetwork | None:
     return doubtful if shown else None
 
 
-def _ask(context: ReadOnlyContext, best: Candidate, assessment: LossAssessment) -> AttemptState:
-    """Show a person what would be recovered, and exactly what may be missing from it."""
-    attempt = context.attempt
-    both = attempt.base_attempt is not None and committed_beside(context.status)
-    said = [f"ready to recover {best.tx_id} from {best.volume}", *attempt.possible_loss, *_newer_volumes(context)]
-    if assessment.loss_possible and not both:
-        said += _if_disks_are_trusted(attempt)
-    if attempt.approval is not None:
-        said.append(f"{attempt.approval.decision} has approved something else")
-    reason, token = (
-        Reason.TWO_SERVICES if both else Reason.APPROVAL_REQUIRED,
-        choice_token(context.uid, attempt, assessment),
-    )
-    return AttemptState(AttemptPhase.AWAITING_APPROVAL, reason, "; ".join(said), token)
-
-
-def _if_disks_are_trusted(attempt: Attempt) -> list[str]:
-    """What to add to a possible loss that only disks which do not keep all they were given make possible."""
-    if assess_ledgers(attempt, lambda _node: None).loss_possible:
-        return []
-    return [
-        "if these disks keep all they were given though their machines go down, set spec.recovery.trustMachineDisks to "
-        "true"
-    ]
-
-
 def _resolve_unopened_network(
-    context: ReadOnlyContext, assessment: LossAssessment, approval: Approval | None
+    context: ReadOnlyContext, assessment: LossAssessment, approved: Approval | None
 ) -> Choice:
-    """No ledger shows that the members had opened the prior network.
+    """Decide about a prior network whose ledgers do not show that the members opened it.
 
-    If no data can be missing from these ledgers, they had not: it is forgotten, and the service before it is recovered.
-    Else a person decides, and may lose with it what its clients had committed: `approval` is of this very choice.
+    If no data can be missing from those ledgers, it was never opened, and the service before it is recovered instead.
+    Otherwise, discarding it requires approval.
     """
     attempt = context.attempt
-    if assessment.loss_possible and approval is None:
-        message, token = "; ".join(attempt.possible_loss), choice_token(context.uid, attempt, assessment)
-        return AttemptState(AttemptPhase.AWAITING_APPROVAL, Reason.MAY_HAVE_OPENED, message, token)
-    given_up = f"is given up, as {approval.decision} says" if approval is not None else ""
-    return ForgetPriorNetwork(f"the network of attempt {attempt.base_attempt} {given_up or 'had not been opened'}")
+    if approved is None and approval.is_required_to_discard(assessment):
+        return approval.request_to_discard(context.uid, attempt, assessment)
+    outcome = f"is given up, as {approved.decision} says" if approved is not None else "had not been opened"
+    return ForgetPriorNetwork(f"the network of attempt {attempt.base_attempt} {outcome}")
 
 
 def _select(context: ReadOnlyContext, best: Candidate) -> Choice:

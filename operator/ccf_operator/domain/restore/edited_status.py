@@ -9,22 +9,20 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import timedelta
 
-from ccf_operator.api.attempt_status import Attempt, Start
+from ccf_operator.api.attempt_status import Start
 from ccf_operator.api.decision import Action, DecisionState
-from ccf_operator.api.node_status import Command, Ended, NodeRecord
-from ccf_operator.api.restore_status import Adopted
-from ccf_operator.api.service_status import Configuration, HighWaterMark
+from ccf_operator.api.node_status import Command, Ended, NodeRecord, StopReason
+from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.domain.changes import Mutable, Update
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.records import ids_in_rows, relevant_node_ids
 from ccf_operator.domain.nodes.termination import MACHINE_EVIDENCE
 from ccf_operator.domain.observation import PodView, annotation_on
-from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.recovery.tokens import numbered_token
+from ccf_operator.model.txid import TxID
 
 SETTLED = timedelta(seconds=10)
 """How old what was seen of a service must be before a later answer that falls short of it counts against it: answers of
@@ -39,16 +37,6 @@ def is_without_service_and_nodes(status: NetworkStatus) -> bool:
     under_way = (status.attempt, status.start, status.paused, status.configuration)
     left = bool(status.volumes or status.prior_networks) or any(one is not None for one in under_way)
     return left and status.service.public_key is None and not status.nodes
-
-
-def correct_from_pod(record: Mutable[NodeRecord], pod: PodView) -> None:
-    """A node writes the generation that its pod was made for, and has the interface for joiners that it was made with,
-    whatever is on record. An earlier operator that was put back for a while has dropped the latter from the status.
-    """
-    if pod.generation is not None:
-        record.generation = pod.generation
-    if pod.join_port is not None:
-        record.join_port = pod.join_port
 
 
 def corrected_lineage(context: ReadOnlyContext, volume: VolumeRecord) -> list[int]:
@@ -69,28 +57,20 @@ def _lacks_ancestors(context: ReadOnlyContext, volume: str, lineage: list[int]) 
     return len(lineage) == 1 and any(record.command is Command.RECOVER for record in writers)
 
 
-def forget_empty_network(attempt: Mutable[Attempt]) -> None:
-    """A recovering network has nodes: one on record without any was not seen yet, else it could never be lost."""
-    if attempt.network is not None and not attempt.network.nodes:
-        attempt.network = None
+def why_adoption_is_over(status: NetworkStatus) -> str | None:
+    """Return why a recorded adoption cannot be current.
 
-
-def corrected_adoption(context: ReadOnlyContext) -> Update[Adopted | None]:
-    """An earlier network is adopted until its service is open again, and before that only nodes of attempts are on
-    record.
-
-    While it is, a loss counts as proven whenever nobody is seen to lead, and what claims tell is not held against the
-    status: of a network that has nodes both would end them.
+    An adoption lasts until its service is open again, and until then all nodes belong to attempts. During an adoption,
+    quorum loss counts as proven whenever no primary is seen, and PVC annotations do not outweigh the status. In a
+    network that has nodes, either could stop them.
     """
-    adopted = context.status.adopted
-    nodes = sorted(record.name for record in context.status.nodes if record.attempt is None)
-    if adopted is None or not nodes:
-        return Update(adopted)
-    why = f"what {adopted.decision} has adopted was open again since: {', '.join(nodes)} are nodes of it"
-    return Update(None, [Event("AdoptionTakenBack", why, warning=True)])
+    nodes = sorted(record.name for record in status.nodes if record.attempt is None)
+    if status.adopted is None or not nodes:
+        return None
+    return f"what {status.adopted.decision} has adopted was open again since: {', '.join(nodes)} are nodes of it"
 
 
-def corrected_node_ids(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, Update[str]]]:
+def corrected_node_ids(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, str]]:
     """A node that is on record with an id that nobody knows has the one that its service, or its claim, knows it by.
 
     Whoever answers as such a node would be taken for an impostor for ever, and the node for no part of its service.
@@ -107,9 +87,7 @@ def corrected_node_ids(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, U
     for record in unknown:
         node_id = (ids if record.node_id is not None else on_claims).get(record.name)
         if node_id is not None and node_id in matters and node_id not in taken:
-            before = f"not {record.node_id[:8]}" if record.node_id is not None else "which was not on record"
-            event = Event("NodeIdCorrected", f"{record.name} is node {node_id[:8]}, {before}", warning=True)
-            yield record, Update(node_id, [event])
+            yield record, node_id
 
 
 def _ids_on_claims(context: ReadOnlyContext) -> dict[str, str]:
@@ -125,17 +103,11 @@ def _ids_on_claims(context: ReadOnlyContext) -> dict[str, str]:
     return found
 
 
-def corrected_start(context: ReadOnlyContext) -> Update[Start | None]:
-    """No recovery is started that no decision on record has started, nor one twice: it would end every node of a
-    service. A start is of one attempt to recover one service, which has another key afterwards.
+def why_not_to_start(context: ReadOnlyContext, start: Start) -> str | None:
+    """Return why a recorded manual start must not stop the nodes of the service.
+
+    A start needs an applied decision, and it is valid for one attempt to recover one service key.
     """
-    start = context.status.start
-    if start is None or (why := _why_not_to_start(context, start)) is None:
-        return Update(start)
-    return Update(None, [Event("StartTakenBack", f"{why}: no node is ended for it", warning=True)])
-
-
-def _why_not_to_start(context: ReadOnlyContext, start: Start) -> str | None:
     status = context.status
     decided = ((one.name, one.action, one.state) for one in status.decisions)
     if (start.decision, Action.START, DecisionState.APPLIED) not in decided:
@@ -146,21 +118,12 @@ def _why_not_to_start(context: ReadOnlyContext, start: Start) -> str | None:
     return None
 
 
-def revoke_edited_termination(context: ReadOnlyContext, record: Mutable[NodeRecord]) -> list[Event]:
-    """A node has not ended whose very pod its kubelet reports to run, or that answers.
+def sign_of_life(context: ReadOnlyContext, record: NodeRecord, ended: Ended) -> str | None:
+    """Return the evidence that a node with a recorded termination is still running.
 
-    A container that has ended never runs again. Somebody's word about a machine, once it is taken back, does not stand
-    against a kubelet that reports from that machine, which has not booted since.
+    Its kubelet may report that the same pod runs, or the node may answer. A terminated container never runs again. If
+    the termination was inferred from its Kubernetes node, that node must be back without a reboot.
     """
-    if record.ended is None or (how := _sign_of_life(context, record, record.ended)) is None:
-        return []
-    words = f"{record.name} has not ended ({record.ended.evidence}): {how}"
-    record.ended, record.released = None, False
-    return [Event("EndTakenBack", words, warning=True)]
-
-
-def _sign_of_life(context: ReadOnlyContext, record: NodeRecord, ended: Ended) -> str | None:
-    """What speaks against the end of a node that is on record."""
     pod, answers = context.pod(record), context.observation.answers.get(record.name)
     if pod is None or pod.ccf.terminated is not None:
         return None
@@ -180,12 +143,12 @@ def _reports_from_the_same_boot(context: ReadOnlyContext, record: NodeRecord, po
     return there and (machine.uid, machine.boot_id) == (known.uid, known.boot_id)
 
 
-def corrected_stops(context: ReadOnlyContext, observed: ServiceView) -> Iterator[tuple[NodeRecord, Update[None]]]:
-    """No node of a service is ended before the members have removed it, or a person wants it, or its loss is proven.
+def mistaken_stops(context: ReadOnlyContext, observed: ServiceView) -> Iterator[tuple[NodeRecord, StopReason]]:
+    """Yield the nodes that are marked to stop although the service needs them, each with the recorded reason.
 
-    `observed` is of the open service. Where nobody is seen to lead it, its last known configuration counts: what may be
-    right then is decided once more when a primary tells of it, or an attempt begins. Of a service that is being
-    recovered no node is ended that is part of it. What Kubernetes has been asked for cannot be taken back.
+    A node may stop only after the members remove it, an administrator requests it, or quorum loss is proven. Without a
+    primary, the last known configuration counts, and a justified stop is decided again later. A node of a recovering
+    network never stops while it is part of it. A pod deletion that was already requested cannot be undone.
     """
     needed, attempt = _needed(context, observed), context.status.attempt
     for record in context.live_nodes():
@@ -194,8 +157,7 @@ def corrected_stops(context: ReadOnlyContext, observed: ServiceView) -> Iterator
         if record.stop is None or not mine or record.node_id is None or record.node_id not in needed:
             continue
         if pod is not None and not pod.deleting:
-            why = f"{record.name} was to end ({record.stop.value}), and is part of the service: it is left alone"
-            yield record, Update(None, [Event("StopTakenBack", why, warning=True)])
+            yield record, record.stop
 
 
 def _needed(context: ReadOnlyContext, observed: ServiceView) -> set[str]:
@@ -210,37 +172,25 @@ def _needed(context: ReadOnlyContext, observed: ServiceView) -> set[str]:
     return set(known.nodes).union(*known.pending) - removable
 
 
-def corrected_high_water_mark(context: ReadOnlyContext, observed: ServiceView) -> Update[HighWaterMark | None]:
-    """Take back a mark that the service cannot have reached: its primary and all of its nodes fall short of it."""
-    mark, commit = context.status.high_water_mark, observed.commit()
-    if mark is None or commit is None or mark.service != observed.key or not _all_answer(context, observed):
-        return Update(mark)
-    if timedelta(0) <= context.now - mark.seen_at < SETTLED or mark.tx_id <= commit:
-        return Update(mark)
-    why = f"{mark.tx_id} was never committed: the primary and all nodes of the service say {commit}"
-    lowered = mark.model_copy(update={"tx_id": commit, "seen_at": context.now})
-    return Update(lowered, [Event("HighWaterMarkCorrected", why, warning=True)])
+def commit_below_mark(context: ReadOnlyContext, observed: ServiceView, mark: HighWaterMark) -> TxID | None:
+    """Return the service's commit point if its primary and all of its nodes are below the high-water mark."""
+    commit = observed.commit()
+    if commit is None or mark.service != observed.key or not _all_answer(context, observed):
+        return None
+    return None if timedelta(0) <= context.now - mark.seen_at < SETTLED or mark.tx_id <= commit else commit
 
 
-def corrected_configuration(context: ReadOnlyContext, observed: ServiceView) -> Update[Configuration | None]:
-    """Forget a configuration that is on record as committed beyond all that the service's agreed primary has committed.
-
-    It then is written anew from what that one says.
-    """
+def why_configuration_is_wrong(context: ReadOnlyContext, observed: ServiceView) -> str | None:
+    """Return why the recorded configuration cannot be committed: it is beyond the agreed primary's commit point."""
     known, leader = context.status.configuration, observed.leader
-    if (
-        known is None
-        or leader is None
-        or leader.commit is None
-        or not observed.configs
-        or known.service != observed.key
-    ):
-        return Update(known)
+    if known is None or known.service != observed.key:
+        return None
+    if leader is None or leader.commit is None or not observed.configs:
+        return None
     age = context.now - known.seen_at
     if has_committed(leader) and known.seqno > leader.commit.seqno and not timedelta(0) <= age < SETTLED:
-        why = f"the configuration was not set at seqno {known.seqno}: the primary has committed {leader.commit}"
-        return Update(None, [Event("ConfigurationCorrected", why, warning=True)])
-    return Update(known)
+        return f"the configuration was not set at seqno {known.seqno}: the primary has committed {leader.commit}"
+    return None
 
 
 def has_committed(leader: NodeAnswers) -> bool:

@@ -13,7 +13,6 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.rollout_status import Revision, RolloutFailure, RolloutPhase, RolloutStatus
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.ccf.versions.upgrades import Refusal, Refused
-from ccf_operator.domain.changes import Update
 from ccf_operator.domain.cluster.expansion import is_of_another_class
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import service_joiners
@@ -167,13 +166,15 @@ def are_join_failures_obsolete(context: ReadOnlyContext, left: NodesLeft) -> boo
     return before is not None and _goes_on(context, before) and _is_resumed(context, before)
 
 
-def updated_rollout(context: ReadOnlyContext, observed: ServiceView, left: NodesLeft) -> Update[RolloutStatus | None]:
+def updated_rollout(
+    context: ReadOnlyContext, observed: ServiceView, left: NodesLeft
+) -> tuple[RolloutStatus | None, list[Event]]:
     """The rollout on record, as it stands with these nodes left to replace; a new one where that is about others."""
     before, old = context.status.rollout, left.old
     done = sum(record not in old for record in context.joined_nodes())
     numbers = {"total": context.spec.nodes, "done": max(0, min(done, context.spec.nodes - len(old)))}
     if before is not None and left.goes_back:  # even if the last of the old nodes has ended meanwhile
-        return Update(before.model_copy(update={**numbers, "drained_machines": drained_machines(context)}))
+        return before.model_copy(update={**numbers, "drained_machines": drained_machines(context)}), []
     if not old:
         return _without_old_nodes(context, observed, before, numbers)
     before, drained, events = _about_these(context, old), drained_machines(context), []
@@ -194,9 +195,7 @@ def updated_rollout(context: ReadOnlyContext, observed: ServiceView, left: Nodes
     if rollout.failure is None and (failure := _new_failure(context, rollout, observed.trusted)) is not None:
         rollout.failure = failure
         events.append(_stopped(failure))
-    return Update(
-        rollout.model_copy(update={**numbers, "drained_machines": drained or rollout.drained_machines}), events
-    )
+    return rollout.model_copy(update={**numbers, "drained_machines": drained or rollout.drained_machines}), events
 
 
 def _about_these(context: ReadOnlyContext, old: Sequence[NodeRecord]) -> RolloutStatus | None:
@@ -262,25 +261,25 @@ def _stopped(failure: RolloutFailure) -> Event:
 
 def _without_old_nodes(
     context: ReadOnlyContext, observed: ServiceView, before: RolloutStatus | None, numbers: dict[str, int]
-) -> Update[RolloutStatus | None]:
+) -> tuple[RolloutStatus | None, list[Event]]:
     """A rollout is complete once the last new node has caught up, and the last removal is committed; until then it may
     fail."""
     if before is None or before.phase is RolloutPhase.COMPLETE:
-        return Update(before)
+        return before, []
     trusted = observed.trusted
     last = before.model_copy(update={**numbers, "remove": [], "waiting": []})
     may_fail = last.failure is None and last.to.is_same(wanted_revision(context))
     if may_fail and (failure := _new_failure(context, last, trusted)) is not None:
-        return Update(last.model_copy(update={"failure": failure}), [_stopped(failure)])
+        return last.model_copy(update={"failure": failure}), [_stopped(failure)]
     if late := ", ".join(r.name for r in context.live_nodes() if r.node_id in trusted and _catches_up(context, r)):
         last.phase, last.message = RolloutPhase.CATCHING_UP, f"{late} catches up with the primary"
-        return Update(last)
+        return last, []
     if len(observed.configs) > 1:
         last.phase, last.message = _RECONFIGURING
-        return Update(last)
+        return last, []
     complete = Event("RolloutComplete", f"no node is left to replace: {describe_revisions(before)}")
     over = {"phase": RolloutPhase.COMPLETE, "message": "", "paused": False, "failure": None}
-    return Update(last.model_copy(update={**over, "to": wanted_revision(context)}), [complete])
+    return last.model_copy(update={**over, "to": wanted_revision(context)}), [complete]
 
 
 def describe_revisions(rollout: RolloutStatus) -> str:

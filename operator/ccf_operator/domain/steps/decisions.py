@@ -1,58 +1,109 @@
-"""The steps that apply what people have decided."""
+"""Steps that apply the decisions of administrators, and gather the facts that they need for the next one.
+
+A decision and all its changes are written to the status before it has any effect and before it is answered. After a
+crash, it is therefore neither applied twice nor forgotten. If it is withdrawn later, it gets a new answer.
+"""
 
 from __future__ import annotations
 
-from typing import TypedDict
+from typing import assert_never
 
-from ccf_operator.api.restore_status import OrphanedVolumes, Outdated
-from ccf_operator.api.status import NetworkStatus
-from ccf_operator.domain.changes import FinalUpdate, Update
+from ccf_operator.api.attempt_status import CandidateResult, CandidateStage, Opening
+from ccf_operator.api.decision import DecisionState
+from ccf_operator.api.node_status import StopReason
 from ccf_operator.domain.cluster.deletions import Deletion
-from ccf_operator.domain.context import ReadOnlyContext, WorkingCopy
-from ccf_operator.domain.decisions.apply import apply_decisions
+from ccf_operator.domain.decisions import rulings
+from ccf_operator.domain.decisions.judging import is_answered, judge_decision, needed_decisions
+from ccf_operator.domain.draft import Draft
+from ccf_operator.domain.effects import AnswerDecision
 from ccf_operator.domain.nodes.join_interface import wanted_network_policy
-from ccf_operator.domain.presentation.phase_summary import (
-    add_deletion_advice,
-)
+from ccf_operator.domain.pending_events import Event
+from ccf_operator.domain.presentation.phase_summary import add_deletion_advice
 from ccf_operator.domain.presentation.restore_summary import summarize_stale_status
 from ccf_operator.domain.restore.orphaned_volumes import (
+    AdoptVolumes,
+    IgnoreVolumes,
     scans_of_orphaned_volumes,
     updated_orphaned_volumes,
 )
-from ccf_operator.domain.steps.summary import Summary, updated_summary
+from ccf_operator.domain.steps import attempt_lifecycle
+from ccf_operator.domain.steps.status_repair import write_adoption
+from ccf_operator.domain.steps.summary import write_summary
 
 
-class Orphans(TypedDict):
-    """The volumes that nobody uses, for people to decide about."""
+def apply_decisions(draft: Draft) -> None:
+    """Apply or refuse each new decision, oldest first, and answer each decision whose answer is not current.
 
-    orphaned_volumes: OrphanedVolumes | None
-
-
-def apply_decisions_of_people(context: ReadOnlyContext) -> Update[NetworkStatus] | None:
-    """Apply what people have decided: one that ends an attempt, or adopts volumes, changes nearly all of the status."""
-    if not context.observation.decisions and not context.status.decisions:
-        return None
-    copy = WorkingCopy.over(context)
-    apply_decisions(copy)
-    return Update(copy.status, copy.changes)
-
-
-def scan_orphaned_volumes(context: ReadOnlyContext) -> Update[Orphans]:
-    """Find out what people are to decide about volumes that nobody uses."""
-    scans = list(scans_of_orphaned_volumes(context))
-    return Update(Orphans(orphaned_volumes=updated_orphaned_volumes(context)), scans)
-
-
-def summarize_outdated_status(
-    context: ReadOnlyContext, outdated: Outdated | None, deletion: Deletion | None
-) -> FinalUpdate[Summary] | None:
-    """Of a network whose status is out of date, nothing but what people are to decide about that.
-
-    The pass ends even where they have just settled it: the records are not up to date yet.
+    A decision that has an answer but no record is old, or belongs to an earlier network with the same name.
     """
-    if outdated is None:
-        return None
-    # What runs tells more than the status, if the operator may ask it: it may be in another namespace by now.
-    policy = [] if context.observation.namespace_terminating else [wanted_network_policy(context)]
-    summary = updated_summary(context, add_deletion_advice(summarize_stale_status(context), deletion))
-    return FinalUpdate(summary.value, [*policy, *summary.changes])
+    known = {record.uid: record for record in draft.status.decisions}
+    for decision in draft.observation.decisions:
+        record = known.get(decision.uid)
+        if record is None:
+            if decision.state is not None:
+                continue
+            ruling, record = judge_decision(draft, decision)
+            if ruling is not None:
+                _carry_out(draft, ruling)
+            message = f"{decision.name} ({decision.spec.action}): {record.message}"
+            draft.add(Event(f"Decision{record.state.value}", message, warning=record.state is DecisionState.REFUSED))
+            draft.status.decisions.insert(0, record)
+        if not is_answered(decision, record):
+            draft.add(AnswerDecision(record.name, record.uid, record.state, record.message, record.at))
+    draft.status.decisions = needed_decisions(draft)
+
+
+def _carry_out(draft: Draft, ruling: rulings.Ruling) -> None:
+    status = draft.status
+    match ruling:
+        case rulings.Approve(approval):
+            draft.attempt.approval = approval
+        case rulings.GiveUpOldService(approval):
+            draft.attempt.approval, draft.attempt.approved_loss = approval, list(approval.possible_loss)
+        case rulings.GiveUpRecoveredService(why):
+            attempt_lifecycle.forget_prior_network(draft, Opening.POSSIBLE)
+            attempt_lifecycle.supersede_attempt(draft, why)
+        case rulings.Exclude(candidate, why):
+            attempt = draft.attempt
+            attempt.excluded.append(candidate.volume)
+            attempt.pinned = attempt.pinned if attempt.pinned != candidate.volume else None
+            candidate.result, candidate.detail = CandidateResult.EXCLUDED, why
+            candidate.stage, candidate.retry_at = CandidateStage.DONE, None
+            if (record := status.node(candidate.node or "")) is not None:
+                draft.stop_node(record, StopReason.EXCLUDED)
+        case rulings.Pin(volume):
+            draft.attempt.pinned = volume
+        case rulings.Abort(why, paused, opening):
+            if opening is not None:
+                attempt_lifecycle.record_prior_network(draft, opening)
+            attempt_lifecycle.abandon_attempt(draft, why)
+            # The administrator has seen which nodes are alive, so evidence about Kubernetes nodes counts again.
+            for node in status.nodes:
+                node.alive_evidence = None
+            status.paused = paused
+        case rulings.Resume():
+            status.paused = None
+        case rulings.StartRecovery(start):
+            status.start, status.counters.next_attempt = start, start.attempt + 1
+        case rulings.CallOff(start, why):
+            attempt_lifecycle.forget_start(draft, start, DecisionState.APPLIED, why)
+        case AdoptVolumes():
+            write_adoption(draft, ruling)
+        case IgnoreVolumes(ignored, counters):
+            status.ignored, status.counters = [*status.ignored, *ignored], counters
+        case _:
+            assert_never(ruling)
+
+
+def scan_orphaned_volumes(draft: Draft) -> None:
+    """Scan the volumes that no network uses, so that an administrator can decide whether to adopt them."""
+    draft.add(*scans_of_orphaned_volumes(draft))
+    draft.status.orphaned_volumes = updated_orphaned_volumes(draft)
+
+
+def report_outdated_status(draft: Draft, deletion: Deletion | None) -> None:
+    """Report that the status is outdated, and what an administrator must decide."""
+    # The running nodes know more than the status. The operator must reach them, even if it moved to another namespace.
+    if not draft.observation.namespace_terminating:
+        draft.add(wanted_network_policy(draft))
+    write_summary(draft, add_deletion_advice(summarize_stale_status(draft), deletion))

@@ -1,14 +1,10 @@
-"""The steps that ask for the pods, claims and shared objects that the status calls for."""
+"""Steps that request the pods, PVCs and shared Kubernetes objects that the status calls for."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TypedDict
 
-from ccf_operator.api.node_status import NodeRecord, StopReason
-from ccf_operator.api.service_status import ServiceStatus
-from ccf_operator.api.status import JoinFailures
-from ccf_operator.domain.changes import Change, Stop, Update
+from ccf_operator.api.node_status import StopReason
 from ccf_operator.domain.cluster.claims import (
     claim_changes,
 )
@@ -16,6 +12,7 @@ from ccf_operator.domain.cluster.expansion import expansion_changes
 from ccf_operator.domain.cluster.owner_references import missing_owner_references
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions import start_recovery
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import ApplyIdentity, ApplyServices, Effect
 from ccf_operator.domain.membership.backfill import backfill_changes
 from ccf_operator.domain.membership.ledger_history import sender_changes
@@ -46,59 +43,43 @@ from ccf_operator.domain.rollout.host_data import host_data_probe, with_attested
 from ccf_operator.domain.steps.nodes import NodesOutcome
 
 
-class Announcements(TypedDict):
-    """What clients are to trust, what a person must name to start a recovery, which code members are to allow."""
-
-    service: ServiceStatus
-    recovery_token: str | None
-    join_failures: JoinFailures | None
-
-
-class NodeRecords(TypedDict):
-    """The nodes that stay on record."""
-
-    nodes: list[NodeRecord]
+def update_announcements(draft: Draft, service: ServiceView) -> None:
+    """Record the certificates for clients to trust, the token that starts a recovery, and the code to allow."""
+    status = draft.status
+    status.service.previous_certificate = previous_certificate(status.service, service)
+    status.service.overlap_ended = is_overlap_over(draft)
+    status.recovery_token = start_recovery.next_recovery_token(draft)
+    status.join_failures = with_attested_code(draft)
 
 
-def update_announcements(context: ReadOnlyContext, service: ServiceView) -> Update[Announcements]:
-    """Record what clients, people and members need to know of the service as it is by now."""
-    before = context.status.service
-    known = before.model_copy(update={"previous_certificate": previous_certificate(before, service)})
-    known.overlap_ended = is_overlap_over(context.given(service=known))
-    token = start_recovery.next_recovery_token(context)
-    return Update(Announcements(service=known, recovery_token=token, join_failures=with_attested_code(context)))
+def ensure_pods(draft: Draft) -> None:
+    """Request the pods that the records need, and stop the joiners whose pods cannot be created."""
+    draft.add(*missing_owner_references(draft))
+    if not draft.observation.namespace_terminating:
+        draft.add(*restore_changes(draft))
+    if _may_have_objects(draft):
+        draft.add(*pod_changes(draft))
+        draft.add(*backfill_changes(draft))
+        draft.add(*comparer_changes(draft))
+        draft.add(*sender_changes(draft))
+        draft.add(*scrub_changes(draft))
+        draft.add(*probe_changes(draft, host_data_probe(draft)))
+        for record in joiners_without_spec(draft):
+            draft.stop_node(record, StopReason.REPLACED)
 
 
-def ensure_pods(context: ReadOnlyContext) -> list[Change]:
-    """Ask for the pods that the records need, and stop the joiners of which none can be made."""
-    changes: list[Change] = [*missing_owner_references(context)]
-    if not context.observation.namespace_terminating:
-        changes += restore_changes(context)
-    if _may_have_objects(context):
-        changes += pod_changes(context)
-        changes += backfill_changes(context)
-        changes += comparer_changes(context)
-        changes += sender_changes(context)
-        changes += scrub_changes(context)
-        changes += probe_changes(context, host_data_probe(context))
-        changes += (Stop(record, StopReason.REPLACED) for record in joiners_without_spec(context))
-    return changes
+def ensure_other_objects(draft: Draft) -> None:
+    """Request the PVCs, shared objects, labels and annotations that the records need."""
+    if _may_have_objects(draft):
+        draft.add(*claim_changes(draft), *expansion_changes(draft))
+        if draft.status.nodes and not draft.observation.namespace_terminating:
+            draft.add(*_shared_objects(draft))
+    draft.add(*label_changes(draft), *releases_of_adopted_pods(draft), *annotation_changes(draft))
 
 
-def ensure_other_objects(context: ReadOnlyContext) -> list[Effect]:
-    """Ask for the claims and the shared objects that the records need, and for labels and annotations."""
-    effects: list[Effect] = []
-    if _may_have_objects(context):
-        effects += claim_changes(context)
-        effects += expansion_changes(context)
-        if context.status.nodes and not context.observation.namespace_terminating:
-            effects += _shared_objects(context)
-    return [*effects, *label_changes(context), *releases_of_adopted_pods(context), *annotation_changes(context)]
-
-
-def drop_unneeded_records(context: ReadOnlyContext, service: ServiceView, outcome: NodesOutcome) -> Update[NodeRecords]:
+def drop_unneeded_records(draft: Draft, service: ServiceView, outcome: NodesOutcome) -> None:
     """Keep only the records of nodes that something still needs."""
-    return Update(NodeRecords(nodes=needed_records(context, led=(outcome.recovering or service).primary is not None)))
+    draft.status.nodes = needed_records(draft, led=(outcome.recovering or service).primary is not None)
 
 
 def _may_have_objects(context: ReadOnlyContext) -> bool:

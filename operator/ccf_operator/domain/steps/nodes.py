@@ -1,4 +1,4 @@
-"""The steps that decide who takes care of the nodes: the first node, a recovery, or scaling."""
+"""The step that selects who manages the nodes: a recovery attempt, a manually started recovery, or scaling."""
 
 from __future__ import annotations
 
@@ -7,104 +7,73 @@ from dataclasses import dataclass, field
 from ccf_operator.api.attempt_status import Start
 from ccf_operator.api.decision import DecisionState
 from ccf_operator.api.node_status import StopReason
-from ccf_operator.api.status import NetworkStatus
-from ccf_operator.domain.changes import Change, Stop, Update
-from ccf_operator.domain.context import Context, ReadOnlyContext, WorkingCopy
 from ccf_operator.domain.decisions import start_recovery
-from ccf_operator.domain.membership.first_node import plan_first_node, retry_first_node
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.joiner_planning import service_joiners
-from ccf_operator.domain.membership.joiner_records import stop_failed_joiners
-from ccf_operator.domain.membership.scaling import (
-    MembershipChanges,
-)
-from ccf_operator.domain.nodes.image_refusals import may_start_first_node
+from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.loss import QuorumLoss
-from ccf_operator.domain.quorum.service import (
-    ServiceView,
-    raised_high_water_mark,
-)
-from ccf_operator.domain.recovery import attempt_steps, lifecycle
+from ccf_operator.domain.quorum.service import ServiceView, raised_high_water_mark
 from ccf_operator.domain.recovery.next_attempt import may_begin_attempt
-from ccf_operator.domain.restore.from_backup import awaits_backup
-from ccf_operator.domain.restore.orphaned_volumes import (
-    has_begun,
-)
-from ccf_operator.domain.rollout.progress import (
-    suspended_rollout,
-)
+from ccf_operator.domain.rollout.progress import suspended_rollout
+from ccf_operator.domain.steps import attempt_lifecycle
+from ccf_operator.domain.steps.attempt import reconcile_attempt
+from ccf_operator.domain.steps.joiners import stop_failed_joiners
 from ccf_operator.domain.steps.scaling import scale_and_replace_nodes
 
 
 @dataclass(frozen=True)
 class NodesOutcome:
-    """Who has taken care of the nodes, and to what end.
+    """What later steps need to know from `reconcile_nodes`.
 
-    `recovering` is the recovered network as an attempt has seen it, once a winner is chosen. `decisions` are the
-    members' to make about nodes of the open service.
+    `recovering` is the view of the recovered network, once an attempt has a winner. `decisions` are the changes to the
+    open service that its members should vote on.
     """
 
     recovering: ServiceView | None = None
     decisions: MembershipChanges = field(default_factory=MembershipChanges)
 
 
-def ensure_first_node(context: ReadOnlyContext) -> list[Change]:
-    """A network that has no service yet gets the node that makes one, unless something speaks against it."""
-    observation = context.observation
-    if has_begun(context):
-        return [] if observation.name_taken else retry_first_node(context)
-    blocked = observation.name_taken or observation.inputs.problems or observation.namespace_terminating
-    waits = blocked or context.status.orphaned_volumes or awaits_backup(context)
-    return plan_first_node(context) if not waits and may_start_first_node(context) else []
-
-
-def reconcile_nodes(
-    context: ReadOnlyContext, service: ServiceView, loss: QuorumLoss
-) -> tuple[Update[NetworkStatus], NodesOutcome]:
-    """Have an attempt, a recovery that a person has started, or scaling take care of the nodes; with scaling, a rollout
-    replaces them. An attempt that succeeds changes nearly all of the status."""
-    copy = WorkingCopy.over(context)
-    outcome = _take_care_of_nodes(copy, service, loss)
-    return Update(copy.status, copy.changes), outcome
-
-
-def _take_care_of_nodes(context: Context, service: ServiceView, loss: QuorumLoss) -> NodesOutcome:
-    status = context.status
+def reconcile_nodes(draft: Draft, service: ServiceView, loss: QuorumLoss) -> NodesOutcome:
+    """Begin or continue a recovery if one is due. Otherwise, scale the service and run its rollout."""
+    status = draft.status
     if service.primary is None:
-        stop_failed_joiners(context, service_joiners(context), service, frozenset())
-    elif status.paused is not None:  # a pause is about one loss: with the quorum back it has served its purpose
+        stop_failed_joiners(draft, service_joiners(draft), service, frozenset())
+    elif status.paused is not None:  # A pause applies to one quorum loss, and that loss is over.
         status.paused = None
-        words = f"the quorum is back ({service.primary} leads): recovery is not paused any more"
-        context.apply(Event("RecoveryResumed", words))
-    if may_begin_attempt(context, loss):
-        lifecycle.begin_attempt(context)
+        message = f"the quorum is back ({service.primary} leads): recovery is not paused any more"
+        draft.add(Event("RecoveryResumed", message))
+    if may_begin_attempt(draft, loss):
+        attempt_lifecycle.begin_attempt(draft)
     if status.attempt is not None or status.start is not None:
-        status.rollout = suspended_rollout(context)
+        status.rollout = suspended_rollout(draft)
     if status.attempt is not None:
-        return NodesOutcome(recovering=attempt_steps.reconcile_attempt(context, service, loss))
+        return NodesOutcome(recovering=reconcile_attempt(draft, service, loss))
     if status.start is not None:
-        _end_service(context, status.start, service)
+        _stop_service(draft, status.start, service)
         return NodesOutcome()
-    return NodesOutcome(decisions=scale_and_replace_nodes(context, service))
+    return NodesOutcome(decisions=scale_and_replace_nodes(draft, service))
 
 
-def _end_service(context: Context, start: Start, service: ServiceView) -> None:
-    """End the nodes of a service that a person wants recovered, gracefully: first they get no new clients.
+def _stop_service(draft: Draft, start: Start, service: ServiceView) -> None:
+    """Gracefully stop a service that an administrator wants to recover. Its nodes first lose their client traffic.
 
-    Nothing is ended in the pass that hears of the start, nor where by now it is not sure that recovery can work.
+    No node stops in the reconcile that first sees the decision, or if the recovery might no longer work.
     """
-    for record in context.service_nodes():
+    for record in draft.service_nodes():
         record.serving = False
     if start.ending_since is None:
-        if not start_recovery.may_end_nodes(context):
+        if not start_recovery.may_end_nodes(draft):
             return
-        if (problem := start_recovery.obstacle(context)) is not None:
+        if (problem := start_recovery.obstacle(draft)) is not None:
             why = f"not done: {problem}; no node was ended"
-            lifecycle.forget_start(context, start, DecisionState.REFUSED, why)
-            context.apply(Event("StartWithdrawn", f"{start.decision} is {why}", warning=True))
+            attempt_lifecycle.forget_start(draft, start, DecisionState.REFUSED, why)
+            draft.add(Event("StartWithdrawn", f"{start.decision} is {why}", warning=True))
             return
-        start.ending_since = context.now
-        context.status.high_water_mark = raised_high_water_mark(context, service)
-        words = f"attempt {start.attempt}: ending all nodes, as {start.decision} says"
-        context.apply(Event("EndingNodes", words, warning=True))
-    context.apply(*(Stop(it, StopReason.RECOVERY_STARTED) for it in context.service_nodes() if it.ended is None))
+        start.ending_since = draft.now
+        draft.status.high_water_mark = raised_high_water_mark(draft, service)
+        message = f"attempt {start.attempt}: ending all nodes, as {start.decision} says"
+        draft.add(Event("EndingNodes", message, warning=True))
+    for record in draft.service_nodes():
+        if record.ended is None:
+            draft.stop_node(record, StopReason.RECOVERY_STARTED)

@@ -1,130 +1,91 @@
-"""The steps that put on record what was observed of nodes, claims and images."""
+"""Steps that record the observed nodes, PVCs and images, before any decision relies on them."""
 
 from __future__ import annotations
 
-from typing import TypedDict
-
-from ccf_operator.api.attempt_status import Attempt, Start
-from ccf_operator.api.image_status import ImageRecord
-from ccf_operator.api.node_status import NodeRecord
-from ccf_operator.api.restore_status import Outdated
-from ccf_operator.api.rollout_status import Fallback
-from ccf_operator.api.volume_status import VolumeRecord
-from ccf_operator.domain.changes import Change, Update
-from ccf_operator.domain.cluster.claims import (
-    accept_claim,
-    claims_put_back,
-    update_binding,
-    why_not_accepted,
-)
+from ccf_operator.domain.cluster.claims import bound_volume, claims_put_back, retained_since, why_not_accepted
 from ccf_operator.domain.cluster.expansion import grown_volumes
 from ccf_operator.domain.cluster.newer_formats import updated_newer_layout
-from ccf_operator.domain.context import Context, ReadOnlyContext, WorkingCopy
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.backfill import backfill_events, updated_backfill
 from ccf_operator.domain.nodes.image_probe import image_events, probed_images, updated_images
-from ccf_operator.domain.nodes.records import (
-    unreached_ids,
-    update_identity,
-    update_pod,
-    update_state,
-)
+from ccf_operator.domain.nodes.records import unreached_ids
 from ccf_operator.domain.nodes.volume_use import updated_room
-from ccf_operator.domain.restore.edited_status import (
-    corrected_start,
-    revoke_edited_termination,
-)
+from ccf_operator.domain.pending_events import Event, publication, still_pending
 from ccf_operator.domain.rollout.fallback import fallback_events, find_fallback
 from ccf_operator.domain.spec_digests import storage_digest
+from ccf_operator.domain.steps import corrections, node_records
 
 
-class NodeAndClaimRecords(TypedDict):
-    """The records of nodes and volumes; an edited start is taken back, and candidates follow their claims."""
-
-    nodes: list[NodeRecord]
-    volumes: list[VolumeRecord]
-    start: Start | None
-    attempt: Attempt | None
+def publish_pending_events(draft: Draft) -> None:
+    """Request again the events of earlier reconciles that are not known to be published."""
+    status = draft.status
+    status.pending_events = still_pending(status.pending_events, draft.observation.published, draft.now)
+    draft.add(*(publication(event) for event in status.pending_events))
 
 
-class ImageRecords(TypedDict):
-    """The versions in images, and of which image new nodes are made for now."""
-
-    images: list[ImageRecord]
-    fallback: Fallback | None
-
-
-def update_node_and_claim_records(
-    context: ReadOnlyContext, outdated: Outdated | None
-) -> Update[NodeAndClaimRecords] | None:
-    """Bring the records of nodes and claims up to date, unless the status that holds them is out of date."""
-    if outdated is not None:
-        return None
-    copy = WorkingCopy.over(context, NodeAndClaimRecords)
-    status = copy.status
-    status.start = copy.take(corrected_start(copy))
+def update_node_and_claim_records(draft: Draft) -> None:
+    """Update the records of the nodes and their volumes."""
+    status = draft.status
+    corrections.correct_start(draft)
+    corrections.correct_terminations(draft)
+    update_records(draft)
+    update_claims(draft)
     for record in status.nodes:
-        copy.apply(*revoke_edited_termination(copy, record))
-    update_records(copy)
-    update_claims(copy)
-    for record in status.nodes:
-        backfill = updated_backfill(copy, record)
-        copy.apply(*backfill_events(record, backfill))
+        backfill = updated_backfill(draft, record)
+        draft.add(*backfill_events(record, backfill))
         record.backfill = backfill
-    for volume in grown_volumes(copy):
-        volume.storage = storage_digest(context.spec)
+    for volume in grown_volumes(draft):
+        volume.storage = storage_digest(draft.spec)
     for volume in status.volumes:
         if volume.storage_class is None:
-            volume.storage_class = context.spec.storage.storage_class_name or ""
-    records = NodeAndClaimRecords(
-        nodes=status.nodes, volumes=status.volumes, start=status.start, attempt=status.attempt
-    )
-    return Update(records, copy.changes)
+            volume.storage_class = draft.spec.storage.storage_class_name or ""
 
 
-def update_records(context: Context) -> None:
-    """Record which claim each volume has, which pod and id each node, and whether it has ended."""
-    status = context.status
+def update_records(draft: Draft) -> None:
+    """Record the PVC of each volume, and the pod, node ID and termination of each node."""
+    status = draft.status
     for volume in status.volumes:
-        claim = context.observation.claims.get(volume.name)
+        claim = draft.observation.claims.get(volume.name)
         if claim is not None and volume.uid is None:
             volume.uid = claim.uid
-        volume.room = updated_room(context, volume)
-        volume.newer_layout = updated_newer_layout(context, volume)
+        volume.room = updated_room(draft, volume)
+        volume.newer_layout = updated_newer_layout(draft, volume)
     for record in status.nodes:
-        update_pod(context, record)
+        node_records.update_pod(draft, record)
         used = status.volume(record.volume)
         if used is not None and record.machine is not None and record.ended is None:
             used.machine = record.machine.name
-        update_identity(context, record)
-    # Before the ends: who is part of a service has run, whatever its pod says.
-    for record, node_id in unreached_ids(context):
+        node_records.update_identity(draft, record)
+    # Node IDs come before terminations: a node that is part of a service has run, whatever its pod shows.
+    for record, node_id in unreached_ids(draft):
         record.node_id = node_id
     for record in status.nodes:
-        context.apply(*update_state(context, record))
+        node_records.update_state(draft, record)
 
 
-def update_claims(context: Context) -> None:
-    """Record which PersistentVolumes the claims have, and let claims that were put back stand for the old ones."""
-    status = context.status
+def update_claims(draft: Draft) -> None:
+    """Record the PersistentVolume of each PVC, and accept recreated PVCs that prove to hold the original volume."""
+    status = draft.status
     for volume in status.volumes:
-        update_binding(context, volume)
-    for volume, claim in claims_put_back(context):
-        volume.note = why_not_accepted(context, volume, claim)
+        if (bound := bound_volume(draft, volume)) is not None:
+            volume.persistent_volume, volume.persistent_volume_uid = bound.name, bound.uid
+        volume.retained_since = retained_since(draft, volume)
+    for volume, claim in claims_put_back(draft):
+        volume.note = why_not_accepted(draft, volume, claim)
         if volume.note is None:
             for candidate in status.attempt.candidates if status.attempt is not None else ():
                 if (candidate.volume, candidate.claim_uid) == (volume.name, volume.uid):
                     candidate.claim_uid = claim.uid
-            context.apply(accept_claim(volume, claim))
+            volume.uid = claim.uid
+            draft.add(Event("ClaimAccepted", f"{volume.name} has its claim again: the volume shows that it is the one"))
 
 
-def update_image_records(context: ReadOnlyContext, outdated: Outdated | None) -> Update[ImageRecords] | None:
-    """Record what nodes and images say of their versions, and of which image new nodes are made for now."""
-    if outdated is not None:
-        return None
-    images = before = context.status.images
-    events: list[Change] = []
-    if not context.observation.deleting:
-        images = probed_images(context.given(images=updated_images(context)))
-        events += image_events(before, images)
-    records = ImageRecords(images=images, fallback=find_fallback(context.given(images=images)))
-    return Update(records, [*events, *fallback_events(context.given(**records), before=context.fallback)])
+def update_image_records(draft: Draft) -> None:
+    """Record the CCF version in each image, and the fallback for new nodes if they cannot use the spec."""
+    status, images_before, fallback_before = draft.status, draft.status.images, draft.fallback
+    if not draft.observation.deleting:
+        status.images = updated_images(draft)
+        status.images = probed_images(draft)
+        draft.add(*image_events(images_before, status.images))
+    status.fallback = find_fallback(draft)
+    draft.add(*fallback_events(draft, before=fallback_before))

@@ -1,20 +1,21 @@
-"""The part of `reconcile_nodes` for a service that is not being recovered: how many nodes, and which are replaced."""
+"""Steps for a service that is not being recovered: they scale it and replace its nodes in a rollout."""
 
 from __future__ import annotations
 
+from ccf_operator.api.node_status import NodeRecord, StopReason
 from ccf_operator.api.rollout_status import RolloutPhase
-from ccf_operator.domain.context import Context
+from ccf_operator.ccf.node_responses import NodeAnswers
+from ccf_operator.domain.draft import Draft
+from ccf_operator.domain.effects import DeleteRetiredNode
 from ccf_operator.domain.membership.joiner_planning import WantedJoiners
-from ccf_operator.domain.membership.joiner_records import plan_joiners, stop_failed_joiners
 from ccf_operator.domain.membership.scaling import (
     MembershipChanges,
     coming_joiners,
     membership_changes,
-    retire_removable,
     scale,
     staying_joiners,
-    stop_ended_nodes,
 )
+from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.service import (
     ServiceView,
 )
@@ -30,58 +31,75 @@ from ccf_operator.domain.rollout.progress import (
 )
 from ccf_operator.domain.rollout.revisions import inferred_revision, updated_current_revision, volumes_to_set_aside
 from ccf_operator.domain.rollout.unhealthy_nodes import judge_health
+from ccf_operator.domain.steps.joiners import plan_joiners, stop_failed_joiners
 
 
-def scale_and_replace_nodes(context: Context, service: ServiceView) -> MembershipChanges:
-    """Have as many nodes as the spec and a rollout want; returns what the members are to decide for that."""
-    plan = _update_rollout(context, service)
-    changes = add_replacement(context, service, ensure_nodes(context, service, plan.surge), plan)
-    context.status.rollout = rollout_with_progress(context, service, changes, plan)
+def scale_and_replace_nodes(draft: Draft, service: ServiceView) -> MembershipChanges:
+    """Run as many nodes as the spec and the rollout need, and return the changes that the members should vote on."""
+    plan = _update_rollout(draft, service)
+    changes = add_replacement(draft, service, ensure_nodes(draft, service, plan.surge), plan)
+    draft.status.rollout = rollout_with_progress(draft, service, changes, plan)
     return changes
 
 
-def _update_rollout(context: Context, service: ServiceView) -> RolloutPlan:
+def _update_rollout(draft: Draft, service: ServiceView) -> RolloutPlan:
     """Begin, continue, stop or complete the rollout of an open service that has a primary."""
-    status = context.status
+    status = draft.status
     if service.leader is None or status.service.opened_at is None:
-        status.rollout = suspended_rollout(context)
+        status.rollout = suspended_rollout(draft)
         return RolloutPlan()
-    for record in context.live_nodes():
-        if (made_of := inferred_revision(context, record)) is not None:
+    for record in draft.live_nodes():
+        if (made_of := inferred_revision(draft, record)) is not None:
             record.image, record.entrypoint, record.revision = made_of.image, made_of.command, made_of.digest
-    for record, unhealthy in judge_health(context, service):
+    for record, unhealthy in judge_health(draft, service):
         record.unhealthy = unhealthy
-    for volume, why in volumes_to_set_aside(context):
+    for volume, why in volumes_to_set_aside(draft):
         volume.set_aside = why
-    left = find_nodes_left(context, service)
-    if are_join_failures_obsolete(context, left):
+    left = find_nodes_left(draft, service)
+    if are_join_failures_obsolete(draft, left):
         status.join_failures = None
-    status.rollout = rollout = context.take(updated_rollout(context, service, left))
+    rollout, events = updated_rollout(draft, service, left)
+    status.rollout = rollout
+    draft.add(*events)
     if rollout is None or rollout.phase is RolloutPhase.COMPLETE or rollout.previous.is_same(rollout.to):
-        status.current_revision = updated_current_revision(context)
-    plan = plan_rollout(context, service, left)
+        status.current_revision = updated_current_revision(draft)
+    plan = plan_rollout(draft, service, left)
     if rollout is not None and plan.unhealthy:
         rollout.unhealthy_nodes = sorted({*rollout.unhealthy_nodes, *plan.unhealthy})
     return plan
 
 
-def ensure_nodes(context: Context, service: ServiceView, surge: int = 0) -> MembershipChanges:
-    """Bring the number of nodes to what the spec wants, as far as that is the operator's; say what is the members'.
+def ensure_nodes(draft: Draft, service: ServiceView, surge: int = 0) -> MembershipChanges:
+    """Add and stop nodes to match the spec, and return the changes that only the members can make.
 
-    `surge`: how many more there are while nodes are replaced.
+    `surge` is the number of extra nodes during a rollout.
     """
-    target, leader = context.status.node(service.primary or ""), service.leader
-    if target is None or leader is None or context.status.service.certificate is None:
+    target, leader = draft.status.node(service.primary or ""), service.leader
+    if target is None or leader is None or draft.status.service.certificate is None:
         return MembershipChanges()
     active = frozenset[str]().union(*(config.nodes for config in service.configs))
-    joiners = staying_joiners(context, leader)
-    context.apply(*retire_removable(context, leader, target))
-    stop_failed_joiners(context, joiners, service, active)
-    context.apply(*stop_ended_nodes(context.status.nodes, active))
+    joiners = staying_joiners(draft, leader)
+    _retire_removable(draft, leader, target)
+    stop_failed_joiners(draft, joiners, service, active)
+    for record in draft.status.nodes:  # The pod of a terminated node is kept only while it is part of the service.
+        if record.ended is not None and record.node_id not in active:
+            draft.stop_node(record, StopReason.GONE)
     coming = coming_joiners(joiners, service.trusted)
-    match scale(context, service, coming, target, surge):
+    match scale(draft, service, coming, target, surge):
         case WantedJoiners() as wanted:
-            plan_joiners(context, wanted)
-        case stops:
-            context.apply(*stops)
-    return membership_changes(context, service, leader, coming)
+            plan_joiners(draft, wanted)
+        case spare:
+            for record in spare:
+                draft.stop_node(record, StopReason.NOT_NEEDED)
+    return membership_changes(draft, service, leader, coming)
+
+
+def _retire_removable(draft: Draft, leader: NodeAnswers, target: NodeRecord) -> None:
+    """Stop the nodes that CCF lists as removable, then delete their rows. Some may have no record any more."""
+    for node in sorted(leader.removable):
+        record = draft.by_node_id(node)
+        if record is None or record.ended is not None:
+            draft.add(DeleteRetiredNode(through=target.name, node_id=node))
+        elif record.stop is None:
+            draft.stop_node(record, StopReason.RETIRED)
+            draft.add(Event("NodeRetired", f"the members have removed {record.name}; stopping it"))

@@ -1,76 +1,96 @@
-"""The steps that correct a status which was edited, or is older than what runs."""
+"""Steps that repair or replace a status that was edited, or that is older than the running network.
+
+A replaced status keeps the administrators' decisions, the history of attempts, and the numbers that were already used.
+"""
 
 from __future__ import annotations
 
-from ccf_operator.api.restore_status import Outdated
-from ccf_operator.api.status import NetworkStatus
-from ccf_operator.domain.changes import Update
-from ccf_operator.domain.context import Context, ReadOnlyContext, WorkingCopy
-from ccf_operator.domain.restore.edited_status import (
-    correct_from_pod,
-    corrected_adoption,
-    corrected_lineage,
-    corrected_node_ids,
-    forget_empty_network,
-    is_without_service_and_nodes,
-)
+from ccf_operator.api.decision import DecisionState
+from ccf_operator.api.service_status import Configuration, QuorumStatus, ServiceStatus
+from ccf_operator.domain.draft import Draft
+from ccf_operator.domain.restore.edited_status import corrected_lineage, is_without_service_and_nodes
 from ccf_operator.domain.restore.given_numbers import (
     counters_above_all_seen,
     counters_above_records,
     generation_above_all_seen,
     generation_above_records,
 )
-from ccf_operator.domain.restore.rebuild_status import rebuild_status
-from ccf_operator.domain.restore.reset_status import reset_status, write_rebuilt_status
+from ccf_operator.domain.restore.orphaned_volumes import AdoptVolumes
+from ccf_operator.domain.restore.rebuild_status import RebuiltStatus, rebuild_status
 from ccf_operator.domain.restore.stale_status import (
     find_evidence,
     foreign_claims,
     staleness_events,
     updated_staleness,
 )
+from ccf_operator.domain.steps import attempt_lifecycle, corrections
 
 
-def repair_status(context: ReadOnlyContext) -> Update[NetworkStatus] | None:
-    """Correct what was edited, and rebuild from what runs a status that is older than that: any part may be new.
-
-    That of a network which is being deleted stays as it is.
-    """
-    if context.observation.deleting:
-        return None
-    copy = WorkingCopy.over(context)
-    _repair(copy)
-    return Update(copy.status, copy.changes)
-
-
-def find_outdated(context: ReadOnlyContext) -> Outdated | None:
-    """What still shows the status to be out of date; of a network that is being deleted nobody asks."""
-    return None if context.observation.deleting else context.status.outdated
-
-
-def _repair(context: Context) -> None:
-    status = context.status
+def repair_status(draft: Draft) -> None:
+    """Correct edits, detect an outdated status, and rebuild it from the running nodes if that is possible."""
+    status = draft.status
     if is_without_service_and_nodes(status):
-        reset_status(context, "the status knows of no service and no node")
-    if status.attempt is not None:
-        forget_empty_network(status.attempt)
-    status.adopted = context.take(corrected_adoption(context))
+        reset_status(draft, "the status knows of no service and no node")
+    corrections.forget_empty_network(draft)
+    corrections.correct_adoption(draft)
     for record in status.nodes:
-        if (pod := context.pod(record)) is not None:
-            correct_from_pod(record, pod)
-    for record, corrected in corrected_node_ids(context):
-        record.node_id = context.take(corrected)
+        if (pod := draft.pod(record)) is not None:
+            corrections.correct_from_pod(record, pod)
+    corrections.correct_node_ids(draft)
     for volume in status.volumes:
-        volume.lineage = corrected_lineage(context, volume)
-        volume.claimed = foreign_claims(context, volume)
-        volume.next_generation = generation_above_records(context, volume)
-    status.counters = counters_above_records(context)
-    evidence = find_evidence(context)
-    context.apply(*staleness_events(status.outdated, evidence))
+        volume.lineage = corrected_lineage(draft, volume)
+        volume.claimed = foreign_claims(draft, volume)
+        volume.next_generation = generation_above_records(draft, volume)
+    status.counters = counters_above_records(draft)
+    evidence = find_evidence(draft)
+    draft.add(*staleness_events(status.outdated, evidence))
     was_outdated = status.outdated is not None
-    status.outdated = updated_staleness(context, evidence)
-    if was_outdated or status.outdated is not None:  # what was found meanwhile may show more numbers
-        status.counters = counters_above_all_seen(context)
+    status.outdated = updated_staleness(draft, evidence)
+    if was_outdated or status.outdated is not None:  # The evidence may show more numbers that are in use.
+        status.counters = counters_above_all_seen(draft)
         for volume in status.volumes:
-            volume.next_generation = generation_above_all_seen(context, volume)
-    if (rebuilt := rebuild_status(context)) is not None:
-        write_rebuilt_status(context, rebuilt)
+            volume.next_generation = generation_above_all_seen(draft, volume)
+    if (rebuilt := rebuild_status(draft)) is not None:
+        _write_rebuilt_status(draft, rebuilt)
+
+
+def reset_status(draft: Draft, why: str) -> None:
+    """Forget the nodes, the volumes, the service and all work in progress. `why` explains the cancelled work."""
+    status = draft.status
+    if status.attempt is not None:
+        attempt_lifecycle.abandon_attempt(draft, why)
+    if status.start is not None:
+        attempt_lifecycle.forget_start(draft, status.start, DecisionState.REFUSED, f"not done: {why}")
+    status.nodes, status.volumes = [], []
+    status.service, status.configuration, status.high_water_mark = ServiceStatus(), None, None
+    status.quorum, status.run_as_user = QuorumStatus(), None
+    status.prior_networks, status.fallback, status.current_revision = [], None, None
+    status.paused, status.join_failures, status.adopted = None, None, None
+    status.outdated = None
+
+
+def _write_rebuilt_status(draft: Draft, rebuilt: RebuiltStatus) -> None:
+    """Continue with the service that is running."""
+    status = draft.status
+    reset_status(draft, "the status was out of date, and its nodes serve by themselves")
+    status.service, status.recoveries = rebuilt.service, rebuilt.recoveries
+    status.volumes, status.nodes, status.high_water_mark = rebuilt.volumes, rebuilt.nodes, rebuilt.high_water_mark
+    status.counters, status.ignored = rebuilt.counters, rebuilt.ignored
+    draft.add(rebuilt.event)
+
+
+def write_adoption(draft: Draft, adoption: AdoptVolumes) -> None:
+    """Continue with the lost service whose ledger is on the adopted volumes."""
+    status, newest, adopted = draft.status, adoption.newest, adoption.adopted
+    if status.outdated is not None:
+        reset_status(draft, f"{adopted.decision} has what the volumes hold recovered, for the status was out of date")
+    service, key = status.service, newest.service_key
+    service.public_key, service.certificate = key, newest.service_certificate
+    service.recovery_count, service.opened_at = newest.recovery_count, draft.now
+    service.versions, service.first_public_key = newest.versions, adoption.first_public_key
+    service.adopted_from = list(adopted.network_uids)
+    status.recoveries = newest.recovery_count
+    status.configuration = newest.configuration or Configuration(seqno=0, nodes=[], service=key, seen_at=draft.now)
+    status.high_water_mark = adoption.high_water_mark or status.high_water_mark
+    status.volumes += adoption.volumes
+    status.adopted, status.counters = adopted, adoption.counters

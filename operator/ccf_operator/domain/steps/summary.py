@@ -1,20 +1,16 @@
-"""The last steps: what people read, and the conditions."""
+"""The last steps of a reconcile. They write the phase, the message, the next step and the conditions."""
 
 from __future__ import annotations
 
-from datetime import datetime
 from http import HTTPStatus
-from typing import TypedDict
 
-from ccf_operator.api.attempt_status import Attempt
 from ccf_operator.api.obstacle_status import ObstacleSource
-from ccf_operator.api.required_action import ActionKind, RequiredAction
-from ccf_operator.api.status import CCFStatus, Condition, Phase
-from ccf_operator.api.volume_status import UnusedClaims
-from ccf_operator.domain.changes import Update
+from ccf_operator.api.required_action import ActionKind
+from ccf_operator.api.status import Phase
 from ccf_operator.domain.cluster.deletions import Deletion
 from ccf_operator.domain.cluster.unused_claims import find_unused_claims
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.nodes.records import (
     receives_traffic,
 )
@@ -42,89 +38,45 @@ from ccf_operator.domain.steps.nodes import NodesOutcome
 from ccf_operator.model import labels
 
 
-class Summary(TypedDict):
-    """Where the network is, why, and what is to be done; an attempt tells what is in its way."""
-
-    phase: Phase
-    phase_since: datetime | None
-    reason: str
-    message: str
-    next_step: str
-    required_action: RequiredAction | None
-    attempt: Attempt | None
+def update_summary(draft: Draft, service: ServiceView, outcome: NodesOutcome, deletion: Deletion | None) -> None:
+    """Update the phase, reason and next step. They keep their last values while there is no new information."""
+    if stands_by_last_summary(draft):
+        _withdraw_node_change(draft)
+        return
+    summary = summarize(draft, service, outcome.recovering, outcome.decisions)
+    summary = add_fallback(draft, add_image_refusal(draft, summary))
+    write_summary(draft, add_deletion_advice(summary, deletion))
 
 
-class Conditions(TypedDict):
-    """Conditions and counts, which say in short what all the rest says."""
+def _withdraw_node_change(draft: Draft) -> None:
+    """Stop asking the members to trust or remove nodes.
 
-    conditions: list[Condition]
-    unused_claims: UnusedClaims | None
-    observed_generation: int | None
-    nodes_total: int
-    ready_nodes: str
-    ccf: CCFStatus | None
-    selector: str
-
-
-def summarize_for_people(
-    context: ReadOnlyContext, service: ServiceView, outcome: NodesOutcome, deletion: Deletion | None
-) -> Update[Summary] | None:
-    """Phase, reason and next step; those of the last pass stay where nothing can be said anew."""
-    if stands_by_last_summary(context):
-        return _without_node_change(context)
-    summary = summarize(context, service, outcome.recovering, outcome.decisions)
-    summary = add_fallback(context, add_image_refusal(context, summary))
-    return updated_summary(context, add_deletion_advice(summary, deletion))
-
-
-def _without_node_change(context: ReadOnlyContext) -> Update[Summary] | None:
-    """The last summary without the change of nodes that it may ask of members; None: it stays whole.
-
-    It counted on a primary that may have died. The next one would carry out a change that leaves no quorum without it.
+    The request counted on a primary that may have died. Without that node, the change could leave no quorum.
     """
-    status = context.status
+    status = draft.status
     asked = status.required_action
-    if asked is None or asked.kind not in (ActionKind.TRUST_OR_REMOVE_NODES, ActionKind.VOTE_ON_PROPOSAL):
-        return None
-    return Update(
-        Summary(
-            phase=status.phase,
-            phase_since=status.phase_since,
-            reason=status.reason,
-            message=status.message,
-            next_step="",
-            required_action=None,
-            attempt=status.attempt,
-        )
+    if asked is not None and asked.kind in (ActionKind.TRUST_OR_REMOVE_NODES, ActionKind.VOTE_ON_PROPOSAL):
+        status.next_step, status.required_action = "", None
+
+
+def write_summary(draft: Draft, summary: PhaseSummary) -> None:
+    """Write a summary to the status, and add the current obstacles to it and to the attempt."""
+    status = draft.status
+    step = (
+        _advise_on_answers(draft, summary.step)
+        or summary.step
+        or advise_on_obstacles(status.obstacles, draft.namespace)
     )
-
-
-def updated_summary(context: ReadOnlyContext, summary: PhaseSummary) -> Update[Summary]:
-    """Phase, next step and attempt with what is in the way."""
-    status, since, attempt = context.status, context.status.phase_since, context.status.attempt
-    events = []
-    if status.phase is not summary.phase or since is None:
-        since = context.now
+    if status.phase is not summary.phase or status.phase_since is None:
+        status.phase, status.phase_since = summary.phase, draft.now
         if summary.phase in (Phase.AWAITING_OPEN, Phase.RUNNING, Phase.DEGRADED, Phase.BLOCKED):
             warning = summary.phase in (Phase.DEGRADED, Phase.BLOCKED)
-            events.append(Event(summary.phase.value, f"{summary.reason}: {summary.message}", warning=warning))
-    step = (
-        _advise_on_answers(context, summary.step)
-        or summary.step
-        or advise_on_obstacles(status.obstacles, context.namespace)
-    )
-    if attempt is not None and status.outdated is None:
-        attempt = attempt_with_obstacles(attempt, status.obstacles)
-    shown = Summary(
-        phase=summary.phase,
-        phase_since=since,
-        reason=summary.reason.value,
-        message=add_obstacles(summary.message, status.obstacles),
-        next_step=step.words if step is not None else "",
-        required_action=step.required if step is not None else None,
-        attempt=attempt,
-    )
-    return Update(shown, events)
+            draft.add(Event(summary.phase.value, f"{summary.reason}: {summary.message}", warning=warning))
+    status.reason, status.message = summary.reason.value, add_obstacles(summary.message, status.obstacles)
+    status.next_step = step.words if step is not None else ""
+    status.required_action = step.required if step is not None else None
+    if status.attempt is not None and status.outdated is None:
+        status.attempt = attempt_with_obstacles(status.attempt, status.obstacles)
 
 
 def _advise_on_answers(context: ReadOnlyContext, step: NextStep | None) -> NextStep | None:
@@ -142,17 +94,14 @@ def _advise_on_answers(context: ReadOnlyContext, step: NextStep | None) -> NextS
     return advise_on_obstacles(about, context.namespace) if failing.issuperset(required.targets) else None
 
 
-def update_conditions(context: ReadOnlyContext, deletion: Deletion | None) -> Update[Conditions]:
-    """Derive conditions and counts from all else that the status says."""
-    serving = sum(receives_traffic(context, record) for record in context.status.nodes)
-    return Update(
-        Conditions(
-            conditions=updated_conditions(context, deletion),
-            unused_claims=find_unused_claims(context),
-            observed_generation=context.generation,
-            nodes_total=sum(record.stop is None for record in context.live_nodes()),
-            ready_nodes=f"{serving}/{context.spec.nodes}",
-            ccf=summarize_ccf(context),
-            selector=labels.selector_of(context.name),
-        )
-    )
+def update_conditions(draft: Draft, deletion: Deletion | None) -> None:
+    """Derive the conditions and counts from the rest of the status."""
+    status = draft.status
+    serving = sum(receives_traffic(draft, record) for record in status.nodes)
+    status.conditions = updated_conditions(draft, deletion)
+    status.unused_claims = find_unused_claims(draft)
+    status.observed_generation = draft.generation
+    status.nodes_total = sum(record.stop is None for record in draft.live_nodes())
+    status.ready_nodes = f"{serving}/{draft.spec.nodes}"
+    status.ccf = summarize_ccf(draft)
+    status.selector = labels.selector_of(draft.name)

@@ -8,7 +8,7 @@ import pytest
 
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.cluster.claims import claim_changes
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import RecreateClaim, ScanVolume
 from ccf_operator.domain.observation import ContainerView, PersistentVolumeView, PodView, Terminated
 from ccf_operator.domain.steps.records import update_claims
@@ -37,12 +37,12 @@ def read(shown: object, **fields: Any) -> PodView:
 
 def after_pass(
     of: VolumeRecord | None = None, found: PersistentVolumeView | None = VOLUME, *pods: PodView, **observed: Any
-) -> Context:
+) -> Draft:
     observed = {"claims": {"v-a": NEW}, "persistent_volumes": {"pv-v-a": found} if found else {}, **observed}
     written = observed.pop("status", status(record("a", ended=end()), volumes=[of or known()]))
     ctx = context(written, pods={p.name: p for p in pods}, **observed)
     update_claims(ctx)
-    ctx.apply(*claim_changes(ctx))
+    ctx.add(*claim_changes(ctx))
     return ctx
 
 

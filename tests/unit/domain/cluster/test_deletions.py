@@ -18,7 +18,7 @@ from ccf_operator.domain.cluster.deletions import (
     find_deletion,
     in_the_way,
 )
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.observation import ClaimView, PersistentVolumeView
 from ccf_operator.domain.presentation.next_step import for_members
 from ccf_operator.domain.presentation.phase_summary import add_deletion_advice
@@ -55,7 +55,7 @@ def running(**fields: Any) -> NetworkStatus:
 
 def context_with(
     found: ClaimView | None, pv: PersistentVolumeView | None = RETAIN, of: Any = None, **fields: Any
-) -> Context:
+) -> Draft:
     claims = {"v-a": found} if found is not None else {}
     return context(of or running(), claims=claims, persistent_volumes={"pv-v-a": pv} if pv else {}, **fields)
 

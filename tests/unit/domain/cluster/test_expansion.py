@@ -7,7 +7,7 @@ import pytest
 from ccf_operator.api.obstacle_status import ObstacleSource
 from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.domain.cluster.expansion import expansion_changes, pending_expansions
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import ExpandClaim
 from ccf_operator.domain.observation import RefusedEffect
 from ccf_operator.domain.presentation.volume_summary import summarize_expansion
@@ -18,7 +18,7 @@ from unit.domain.given import START, attempt, claim, context, end, record, spec,
 GROWS = ExpandClaim("v-a", "uid-v-a", "20Gi")
 
 
-def network(size: str = "20Gi", *, ended: bool = False, service: ServiceStatus | None = None, **of: Any) -> Context:
+def network(size: str = "20Gi", *, ended: bool = False, service: ServiceStatus | None = None, **of: Any) -> Draft:
     """A node whose claim has 10Gi, unless the claim says otherwise, where the spec asks for `size`."""
     known = {"requested": "10Gi", "capacity": "10Gi", **of}
     node = record("a", ended=end() if ended else None)
@@ -102,7 +102,5 @@ def test_people_read_how_far_it_has_come(of: dict[str, Any], status: bool, reaso
 @pytest.mark.parametrize(("capacity", "grown"), [("20Gi", True), ("10Gi", False)])
 def test_a_volume_that_has_grown_is_what_the_spec_asks_for(capacity: str, grown: bool) -> None:
     ctx = network(capacity=capacity)
-    records = update_node_and_claim_records(ctx, outdated=None)
-    assert records is not None
-    ctx.record(records)
+    update_node_and_claim_records(ctx)
     assert (ctx.status.volumes[0].storage == storage_digest(ctx.spec)) is grown

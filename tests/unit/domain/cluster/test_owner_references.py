@@ -7,8 +7,8 @@ import pytest
 from ccf_operator.api.restore_status import Adopted
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.cluster.owner_references import known_network_uids, missing_owner_references
+from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import CreateNode, DeletePod, Effect, SetOwnerReference
-from ccf_operator.domain.pipeline import decide
 from ccf_operator.model import labels
 from unit.domain.given import START, UID, claim, configuration, context, observation, pod, record, status
 

@@ -19,7 +19,7 @@ from ccf_operator.api.operator_member_status import OperatorMemberStatus
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.governance.actions import ActionName
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.governance.certificates import (
     Expiring,
     certificate_ends,
@@ -65,7 +65,7 @@ def open_until(service_ends: datetime, *nodes: tuple[str, datetime], **fields: A
     return status(*records, service=service(certificate=certificate(service_ends)), **{**known, **fields})
 
 
-def actions(ctx: Context) -> list[str]:
+def actions(ctx: Draft) -> list[str]:
     return [one.action for one in expiring_certificates(ctx)]
 
 

@@ -12,7 +12,7 @@ from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.messages import member_id
 from ccf_operator.ccf.governance.state import GovernanceState, MemberState, ProposalState
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.governance.members import SHOWN, governance_target, updated_governance
 from ccf_operator.domain.observation import MemberFiles, Observation, OperatorMemberView, ShareReport
 from ccf_operator.domain.quorum.service import view_service
@@ -72,7 +72,7 @@ def observe(of: NetworkStatus, **observed: Any) -> Observation:
 
 def kept(of: NetworkStatus, **observed: Any) -> GovernanceStatus | None:
     """What is kept, where governance was read of the service as the nodes' answers in this pass show it."""
-    context = Context.of(_of_this_pass(observe(of, **observed)))
+    context = Draft.of(_of_this_pass(observe(of, **observed)))
     view = view_service(context, context.status.service.public_key, context.status.nodes)
     winner = context.status.attempt.winner if context.status.attempt is not None else None
     again = view_service(context, winner.public_key, context.status.nodes) if winner is not None else None

@@ -22,7 +22,7 @@ from ccf_operator.ccf.governance.gov_api import (
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.ccf.governance.state import GovernanceState, MemberState, ProposalState
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import AcknowledgeState, Propose, SignAsMember, Withdraw
 from ccf_operator.domain.governance.operator_member import member_standing
 from ccf_operator.domain.governance.proposals import member_with_refusal, sign_what_is_due, updated_operator_member
@@ -62,10 +62,11 @@ ROWS = {"a": "Trusted", "b": "Trusted", "c": "Trusted", "j": "Pending"}
 TRUSTED = transition_node_to_trusted(node_id("j"), "251231000000Z")
 
 
-def sign(ctx: Context, recovering: ServiceView | None, asked: MembershipChanges) -> None:
+def sign(ctx: Draft, recovering: ServiceView | None, asked: MembershipChanges) -> None:
     ctx.status.operator_member = member_with_refusal(ctx)
     ctx.status.operator_member = updated_operator_member(ctx)
-    ctx.status.operator_member = ctx.take(sign_what_is_due(ctx, view(ctx), recovering, asked))
+    ctx.status.operator_member, signed = sign_what_is_due(ctx, view(ctx), recovering, asked)
+    ctx.add(*signed)
 
 
 def member(**fields: Any) -> MemberState:
@@ -97,7 +98,7 @@ def context_with(
     verdict: Verdict = Verdict.DEGRADED,
     wanted: int = 3,
     **observed: Any,
-) -> Context:
+) -> Draft:
     """What a pass leads to, where the operator's member is there and active."""
     of = before or status(
         *nodes, configuration=known or configuration("a", "b", "c"), quorum=QuorumStatus(verdict=verdict)
@@ -109,11 +110,11 @@ def context_with(
     return ctx
 
 
-def signed(ctx: Context) -> list[SignAsMember]:
+def signed(ctx: Draft) -> list[SignAsMember]:
     return [effect for effect in ctx.effects if isinstance(effect, AcknowledgeState | Propose | Withdraw)]
 
 
-def proposed(ctx: Context) -> list[tuple[str, str]]:
+def proposed(ctx: Draft) -> list[tuple[str, str]]:
     """Names of actions with the nodes they are about."""
     made = [effect for effect in signed(ctx) if isinstance(effect, Propose)]
     assert len(made) <= 1
@@ -134,7 +135,7 @@ def test_a_lost_minority_is_replaced_in_one_proposal() -> None:
     assert (message.through, message.member_id) == ("a", MEMBER)
 
 
-def joining_through_silent_node(*proposals: ProposalState) -> Context:
+def joining_through_silent_node(*proposals: ProposalState) -> Draft:
     """Five nodes that are to be six. The machine of `e`, which led when `j` was made, does not answer."""
     nodes = [*ABC, record("d"), record("e"), record("j", join_target="e")]
     rows = {**dict.fromkeys("abcde", "Trusted"), "j": "Pending"}
@@ -180,7 +181,7 @@ SOON = given.START + timedelta(days=2)
 RENEWED = set_all_nodes_certificate_validity("251231000000Z", 365)
 
 
-def expiring(*proposals: ProposalState, nodes: Sequence[NodeRecord] = ABC) -> Context:
+def expiring(*proposals: ProposalState, nodes: Sequence[NodeRecord] = ABC) -> Draft:
     """A service whose nodes' certificates run out soon."""
     records = [record.model_copy(update={"certificate_expires_at": SOON}) for record in nodes]
     ended = any(record.ended for record in nodes)
@@ -268,7 +269,7 @@ def test_surplus_nodes_leave_one_at_a_time() -> None:
     assert not signed(context_with(five, said, known=known, wanted=5))
 
 
-def too_many(*silent: str, trusted: str = "abcd", leads: str = "a", **observed: Any) -> Context:
+def too_many(*silent: str, trusted: str = "abcd", leads: str = "a", **observed: Any) -> Draft:
     """A pass over a service of one node more than is wanted."""
     told = [name for name in trusted if name not in silent and name != leads]
     said = quorum(leads, *told, members=trusted, rows={n: "Trusted" for n in trusted})
@@ -456,7 +457,7 @@ def test_what_is_not_known_to_be_absent_is_not_proposed() -> None:
 # How often
 
 
-def after_a_crash(ctx: Context, seconds: float, governance: GovernanceState | None = None, **key: Any) -> Context:
+def after_a_crash(ctx: Draft, seconds: float, governance: GovernanceState | None = None, **key: Any) -> Draft:
     """A pass of another operator, which has nothing but the status that was written."""
     kept = NetworkStatus.model_validate_json(ctx.status.model_dump_json(by_alias=True))
     observed: dict[str, Any] = {"after": seconds, "operator_member": replace(KEY, **key)}
@@ -523,7 +524,7 @@ def test_what_ccf_refuses_is_told_in_its_words_and_left_to_the_members_until_it_
     assert usable(after_a_crash(taken, 21, consortium(is_open(*sent.actions))))  # type: ignore[union-attr]
 
 
-def usable(ctx: Context) -> bool:
+def usable(ctx: Draft) -> bool:
     return ctx.status.operator_member is not None and ctx.status.operator_member.usable
 
 
@@ -602,7 +603,7 @@ def recovering(
     state: str = "Recovering",
     expires_at: datetime | None = None,
     **fields: Any,
-) -> Context:
+) -> Draft:
     """A recovered network that waits for its members; `expires_at`: when the certificates of its nodes run out;
     `fields` are of the attempt."""
     known: dict[str, Any] = {"winner": chosen_node("a"), "phase": AttemptPhase.AWAITING_MEMBERS, **fields}

@@ -10,10 +10,10 @@ from ccf_operator.api.rollout_status import Revision, RolloutPhase, RolloutStatu
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import LedgerCheck
+from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import CreateSnapshot
 from ccf_operator.domain.governance.snapshots import is_snapshot_due, is_snapshot_wanted
 from ccf_operator.domain.nodes.new_records import new_node, new_volume
-from ccf_operator.domain.pipeline import decide
 from unit.domain.given import (
     OLD,
     START,

@@ -9,11 +9,10 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.contract.stage_report import ExitCode, Outcome, Report, termination_message
 from ccf_operator.domain.backups.sources import choose_node
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import BackfillVolume, CreateNode, DeletePod, Effect, LabelPod, SendHistory
 from ccf_operator.domain.membership.backfill import backfill_changes, backfill_events, updated_backfill
 from ccf_operator.domain.membership.joiner_planning import WantedJoiners
-from ccf_operator.domain.membership.joiner_records import plan_joiners
 from ccf_operator.domain.membership.ledger_history import sender_changes
 from ccf_operator.domain.membership.reconfiguration import Membership, NodeChange, next_change
 from ccf_operator.domain.membership.scaling import current_membership
@@ -23,6 +22,7 @@ from ccf_operator.domain.presentation.obstacle_sources import find_obstacles
 from ccf_operator.domain.presentation.volume_summary import advise_on_backfills, describe_backfills
 from ccf_operator.domain.recovery.data_loss import tolerated_volume_losses
 from ccf_operator.domain.restore.rebuild_status import records_from_pods
+from ccf_operator.domain.steps.joiners import plan_joiners
 from ccf_operator.domain.steps.scaling import ensure_nodes
 from ccf_operator.model import labels
 from unit.domain.given import (
@@ -120,7 +120,7 @@ def filler(name: str = FILL, **fields: Any) -> PodView:
     return pod(name, **{**known, **fields})
 
 
-def context_with(node: NodeRecord, *others: PodView, of: dict[str, Any] | None = None, **fields: Any) -> Context:
+def context_with(node: NodeRecord, *others: PodView, of: dict[str, Any] | None = None, **fields: Any) -> Draft:
     pods = {one.name: one for one in (pod("a"), pod("b"), pod("j"), *others)}
     known = {"pods": pods, "answers": quorum("a", "b", "j"), **fields}
     return context(status(A, B, node, **{"configuration": configuration("a", "b", "j"), **(of or {})}), **known)

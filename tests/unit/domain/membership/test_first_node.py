@@ -11,10 +11,11 @@ from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.api.spec import CCFNetworkSpec, Storage
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.domain.context import Context
-from ccf_operator.domain.membership.first_node import identified_service, plan_first_node, retry_first_node
+from ccf_operator.domain.draft import Draft
+from ccf_operator.domain.membership.first_node import identified_service
 from ccf_operator.domain.nodes.pod_progress import UNTIL_IT_RUNS
 from ccf_operator.domain.observation import ClaimView, ContainerView
+from ccf_operator.domain.steps.first_node import plan_first_node, retry_first_node
 from unit.domain.given import (
     NEW,
     OLD,
@@ -37,9 +38,9 @@ ABC = [record("a", command=Command.START), record("b"), record("c")]
 EMPTY = NetworkStatus()
 
 
-def begun(**observed: Any) -> Context:
+def begun(**observed: Any) -> Draft:
     ctx = context(EMPTY, **observed)
-    ctx.apply(*plan_first_node(ctx))
+    plan_first_node(ctx)
     return ctx
 
 
@@ -57,7 +58,7 @@ def starting(view_of_it: Any = None, **fields: Any) -> NetworkStatus:
 def tries(of: NetworkStatus, **observed: Any) -> list[NodeRecord]:
     known: dict[str, Any] = {"pods": {}}
     ctx = context(of, **{**known, **observed})
-    ctx.apply(*retry_first_node(ctx))
+    retry_first_node(ctx)
     return ctx.status.nodes
 
 

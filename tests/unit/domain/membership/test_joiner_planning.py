@@ -9,8 +9,8 @@ from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.api.status import JoinFailures
 from ccf_operator.api.volume_status import LedgerCheck, VolumeRecord
 from ccf_operator.domain.membership.joiner_planning import PLACING, WantedJoiners, free_volumes
-from ccf_operator.domain.membership.joiner_records import plan_joiners
 from ccf_operator.domain.spec_digests import storage_digest
+from ccf_operator.domain.steps.joiners import plan_joiners
 from unit.domain.given import (
     at,
     attempt,

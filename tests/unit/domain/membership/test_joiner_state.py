@@ -15,15 +15,15 @@ from ccf_operator.api.rollout_status import Revision, RolloutPhase, RolloutStatu
 from ccf_operator.api.service_status import Configuration, Verdict
 from ccf_operator.api.status import JoinFailures, NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.decide import decide
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.joiner_planning import may_plan_joiner, service_joiners
-from ccf_operator.domain.membership.joiner_records import stop_failed_joiners
 from ccf_operator.domain.membership.joiner_state import CONSEQUENCES, JoinerState, judge_joiner
 from ccf_operator.domain.nodes.pod_progress import UNTIL_IT_RUNS
 from ccf_operator.domain.observation import ContainerView, PodView
-from ccf_operator.domain.pipeline import decide
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.spec_digests import pod_spec_digest
+from ccf_operator.domain.steps.joiners import stop_failed_joiners
 from ccf_operator.domain.steps.scaling import ensure_nodes
 from unit.domain.given import (
     OLD,
@@ -58,7 +58,7 @@ def joiner(**fields: Any) -> NodeRecord:
     return record("j", **{"join_target": "a", **fields})
 
 
-def stopped(of: NodeRecord, *others: NodeRecord, trusted: str = "", **observed: Any) -> Context:
+def stopped(of: NodeRecord, *others: NodeRecord, trusted: str = "", **observed: Any) -> Draft:
     ctx = context(status(A, of, *others), **observed)
     stop_failed_joiners(ctx, ctx.status.nodes[1:2], LED, {node_id(name) for name in trusted})
     return ctx
@@ -160,7 +160,7 @@ def waiting(state: PodState, **fields: Any) -> NodeRecord:
     return joiner(state=state, state_since=at(0), node_id=None, **fields)
 
 
-def left_waiting(of: NodeRecord, *, after: float, view: PodView = UNSCHEDULED, **observed: Any) -> Context:
+def left_waiting(of: NodeRecord, *, after: float, view: PodView = UNSCHEDULED, **observed: Any) -> Draft:
     return stopped(of, pods={"a": pod("a"), "j": view}, after=after, **observed)
 
 
@@ -354,7 +354,7 @@ def heard(**fields: Any) -> dict[str, NodeAnswers]:
 
 def after_pass(
     *nodes: NodeRecord, said: Mapping[str, NodeAnswers] | None = None, known: Configuration | None = None, after: float
-) -> Context:
+) -> Draft:
     of = status(A, B, *nodes, configuration=known or configuration("a", "b", "j"))
     return context(of, answers=heard() if said is None else said, after=after)
 

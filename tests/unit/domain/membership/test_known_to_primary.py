@@ -11,8 +11,7 @@ from ccf_operator.api.node_status import Command, NodeRecord
 from ccf_operator.api.service_status import QuorumStatus, Verdict
 from ccf_operator.api.status import JoinFailures, NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.domain.context import Context
-from ccf_operator.domain.membership.joiner_records import update_joined
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.known_to_primary import (
     REPORTED_AFTER,
     STARTS_WITHIN,
@@ -21,9 +20,9 @@ from ccf_operator.domain.membership.known_to_primary import (
     is_rolled_back,
     is_unregistered,
     names_to_resolve,
-    update_unknown_joiner,
 )
 from ccf_operator.domain.observation import NamesView, Resolution
+from ccf_operator.domain.steps.joiners import update_joined, update_unknown_joiner
 from ccf_operator.domain.steps.service import update_serving
 from unit.domain.given import (
     answers,
@@ -208,13 +207,13 @@ def rows(*names: str, **fields: Any) -> dict[str, NodeAnswers]:
     return {**quorum("a", rows=known, **fields), "j": pending("j")}
 
 
-def after_pass(of: NetworkStatus, said: dict[str, NodeAnswers], after: float, **observed: Any) -> Context:
+def after_pass(of: NetworkStatus, said: dict[str, NodeAnswers], after: float, **observed: Any) -> Draft:
     ctx = context(of, after=after, answers=said, **observed)
     update_unknown_joiner(ctx, view(ctx), next(r for r in ctx.status.nodes if r.name == "j"))
     return ctx
 
 
-def of_it(ctx: Context) -> NodeRecord:
+def of_it(ctx: Draft) -> NodeRecord:
     return ctx.status.nodes[1]
 
 

@@ -8,7 +8,7 @@ import pytest
 from ccf_operator.api.node_status import Command, NodeRecord
 from ccf_operator.ccf.node_responses import Ack, NodeAnswers
 from ccf_operator.contract.stage_report import Outcome, Report, termination_message
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import DeleteRetiredNode
 from ccf_operator.domain.membership.reconfiguration import next_change
 from ccf_operator.domain.membership.scaling import MembershipChanges, current_membership
@@ -37,16 +37,16 @@ ABC = [record("a", command=Command.START), record("b"), record("c")]
 
 def wanted(
     of: list[NodeRecord], said: dict[str, NodeAnswers], *, nodes: int = 3, known: Any = None, **observed: Any
-) -> tuple[Context, MembershipChanges]:
+) -> tuple[Draft, MembershipChanges]:
     ctx = context(status(*of, configuration=known), answers=said, spec=spec(nodes=nodes), **observed)
     return ctx, ensure_nodes(ctx, view(ctx))
 
 
-def planned(ctx: Context) -> list[str]:
+def planned(ctx: Draft) -> list[str]:
     return [r.name for r in ctx.status.nodes if r.name.startswith("bank-")]
 
 
-def stops(ctx: Context) -> dict[str, str]:
+def stops(ctx: Draft) -> dict[str, str]:
     return {r.name: r.stop for r in ctx.status.nodes if r.stop is not None}
 
 

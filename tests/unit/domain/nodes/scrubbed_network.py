@@ -8,7 +8,7 @@ from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.contract.scrub_report import ScrubReport
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import Effect
 from ccf_operator.domain.nodes.scrubbing import scrub_changes
 from ccf_operator.domain.observation import ContainerView, PodView
@@ -52,7 +52,7 @@ def scrubber(**fields: Any) -> PodView:
 
 def context_with(
     of: NetworkStatus, *pods: PodView, after: float = 60, storage: dict[str, str] = HOURLY, going: str = ""
-) -> Context:
+) -> Draft:
     wanted = spec(storage=storage, snapshots={"txCount": 100})
     claims = {it.name: claim(it.name, deleting=it.name in going) for it in of.volumes}
     return context(of, now=at(after), pods={one.name: one for one in pods}, spec=wanted, claims=claims)

@@ -8,7 +8,7 @@ from ccf_operator.api.node_status import Command, Ended, EndEvidence, NeverRan, 
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.contract.stage_report import ExitCode
-from ccf_operator.domain.pipeline import decide
+from ccf_operator.domain.decide import decide
 from ccf_operator.domain.plan import Plan
 from unit.domain.given import (
     START,

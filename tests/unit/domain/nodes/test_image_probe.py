@@ -8,7 +8,7 @@ from ccf_operator.api.image_status import ImageProblem, ImageRecord
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.rollout_status import CurrentRevision
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import DeletePod, ProbeImage
 from ccf_operator.domain.nodes.image_probe import is_awaited, probe_changes
 from ccf_operator.domain.nodes.image_refusals import may_start_candidate, may_start_joiner
@@ -51,14 +51,12 @@ def probe(ccf: ContainerView = UNASKED, name: str = NAME, **fields: Any) -> PodV
 
 def after_pass(
     of: NetworkStatus, pod_view: PodView | None = None, output: ProbeOutput | None = None, **fields: Any
-) -> Context:
+) -> Draft:
     """What a pass has made of the record of images."""
     pods = {pod_view.name: pod_view} if pod_view is not None else {}
     probes = {pod_view.uid: output} if pod_view is not None and output is not None else {}
     ctx = context(of, **{"spec": ASKS, "pods": pods, "probes": probes, **fields})
-    records = update_image_records(ctx, outdated=None)
-    assert records is not None
-    ctx.record(records)
+    update_image_records(ctx)
     return ctx
 
 
@@ -231,7 +229,7 @@ def with_joiner() -> NetworkStatus:
     return status(*nodes, images=[known], service=service(versions=written))
 
 
-def showing(digest: str | None, of: NetworkStatus, after: float, answer: str | None = None, **fields: Any) -> Context:
+def showing(digest: str | None, of: NetworkStatus, after: float, answer: str | None = None, **fields: Any) -> Draft:
     """A pass in which the pod of b shows a digest, and a probe, with yet another, may have answered."""
     pods = {"a": pod("a", image_digest="sha256:of-a"), "b": pod("b", image_digest=digest)}
     if answer is None:
@@ -240,7 +238,7 @@ def showing(digest: str | None, of: NetworkStatus, after: float, answer: str | N
     return after_pass(of, ended, ProbeOutput(answer), pods={**pods, NAME: ended}, after=after, **fields)
 
 
-def moved_to(answer: str) -> Context:
+def moved_to(answer: str) -> Draft:
     return showing("sha256:new", showing("sha256:new", with_joiner(), 10).status, 12, answer)
 
 

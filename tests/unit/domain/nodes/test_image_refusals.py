@@ -10,11 +10,11 @@ from ccf_operator.api.rollout_status import CurrentRevision, Revision, RolloutSt
 from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.ccf.versions.upgrades import Refusal, Refused
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.decide import decide
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.nodes.image_refusals import candidate_refusal, first_node_refusal, joiner_refusal
 from ccf_operator.domain.nodes.new_records import new_node
-from ccf_operator.domain.pipeline import decide
-from ccf_operator.domain.restore.reset_status import reset_status
+from ccf_operator.domain.steps.status_repair import reset_status
 from unit.domain.given import (
     START,
     attempt,
@@ -132,7 +132,7 @@ def test_who_may_go_back_to_an_older_release(image: str, allowed: bool, current:
     assert (why(candidate_refusal(ctx)), why(joiner_refusal(ctx))) == (expected, expected)
 
 
-def upgraded(**fields: Any) -> Context:
+def upgraded(**fields: Any) -> Draft:
     """A network whose nodes are all of 7.0.3, and whose spec names the image of before."""
     node = record("a", image="old", ccf_version="7.0.3")
     return context(status(node, service=service(versions=written("7.0.1", "7.0.3")), **fields), **asking("7.0.1"))

@@ -7,9 +7,9 @@ from dataclasses import replace
 import pytest
 
 from ccf_operator.api.node_status import EndEvidence, NodeRecord
+from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import ApplyNetworkPolicy
 from ccf_operator.domain.nodes.join_interface import endpoints_to_close, port_to_join_through, wanted_network_policy
-from ccf_operator.domain.pipeline import decide
 from unit.domain.given import START, configuration, context, end, observation, pod, quorum, record, status
 
 NEW = record("new", join_port=8444)

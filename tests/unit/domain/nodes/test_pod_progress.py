@@ -12,9 +12,9 @@ from ccf_operator.domain.nodes.pod_progress import (
     has_waited_too_long,
     may_have_started,
     pod_state,
-    update_progress,
 )
 from ccf_operator.domain.observation import ContainerView, PodView, ReadProgress, Terminated
+from ccf_operator.domain.steps.node_records import update_progress
 from unit.domain.given import at, ended_container, pod, record
 
 NOT_YET = ContainerView()

@@ -9,7 +9,7 @@ from ccf_operator.api.node_status import Command, Ended, EndEvidence, NodeRecord
 from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import (
     CreateClaim,
     CreateNode,
@@ -57,18 +57,18 @@ A = record("a", command=Command.START)
 CHOSEN = chosen_node("r-a")
 
 
-def after_pass(of: NetworkStatus, after: float = 0, **observed: Any) -> Context:
+def after_pass(of: NetworkStatus, after: float = 0, **observed: Any) -> Draft:
     ctx = context(of, after=after, **observed)
     update_records(ctx)
     return ctx
 
 
-def only(ctx: Context) -> NodeRecord:
+def only(ctx: Draft) -> NodeRecord:
     [found] = ctx.status.nodes
     return found
 
 
-def asked(ctx: Context, *kinds: type[Effect]) -> list[Effect]:
+def asked(ctx: Draft, *kinds: type[Effect]) -> list[Effect]:
     return [effect for effect in pod_changes(ctx) if isinstance(effect, kinds)]
 
 
@@ -404,7 +404,7 @@ def test_a_configuration_that_is_deleted_before_it_is_mounted_is_made_again(
 # Labels
 
 
-def changed_labels(ctx: Context) -> dict[str, dict[str, str | None]]:
+def changed_labels(ctx: Draft) -> dict[str, dict[str, str | None]]:
     return {e.pod: dict(e.labels) for e in label_changes(ctx)}
 
 

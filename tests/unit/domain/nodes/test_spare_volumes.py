@@ -10,7 +10,7 @@ from ccf_operator.api.service_status import QuorumStatus
 from ccf_operator.api.status import Condition, NetworkStatus, Phase
 from ccf_operator.api.volume_status import ScrubFailure, StagedRoom
 from ccf_operator.contract.scrub_report import dump_report
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import ScrubSpareVolume, ScrubVolume
 from ccf_operator.domain.membership.ledger_history import least_snapshot_of_candidates
 from ccf_operator.domain.nodes.scrubbing import damaged_spare_volumes, scrub_changes
@@ -31,11 +31,11 @@ def with_spare(spare: dict[str, Any] | None = None, **fields: Any) -> NetworkSta
     return of
 
 
-def intact(ctx: Context) -> Condition:
+def intact(ctx: Draft) -> Condition:
     return next(it for it in updated_conditions(ctx, None) if it.type == "LedgersIntact")
 
 
-def having_found(of: NetworkStatus, **found: Any) -> Context:
+def having_found(of: NetworkStatus, **found: Any) -> Draft:
     said = Terminated(0, message=dump_report(report(**{"up_to": TxID(2, 480), **found})), finished_at=at(HOUR + 5))
     ctx = context_with(of, reader(phase="Succeeded", scanner=ContainerView(terminated=said)), after=HOUR + 6)
     update_ledger_checks(ctx)

@@ -7,6 +7,7 @@ import pytest
 from ccf_operator.api.node_status import Command, NodeRecord
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.status import NetworkStatus, Phase
+from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import DeletePod, ReleasePod
 from ccf_operator.domain.nodes.unreported import (
     advise_on_unreported,
@@ -15,7 +16,6 @@ from ccf_operator.domain.nodes.unreported import (
     unreported_state,
 )
 from ccf_operator.domain.observation import ContainerView, PodView, Terminated
-from ccf_operator.domain.pipeline import decide
 from unit.domain.given import (
     START,
     answers,

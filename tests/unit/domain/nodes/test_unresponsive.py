@@ -9,7 +9,7 @@ import pytest
 from ccf_operator.api.node_status import NodeRecord, SilenceCause
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import ConnectionFailure, NodeAnswers
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.nodes.unresponsive import (
     REPORTED_AFTER,
     describe_all_unresponsive,
@@ -29,13 +29,13 @@ MUTE = NodeAnswers(
 )
 
 
-def after_pass(of: NetworkStatus, said: NodeAnswers | None, after: float, **observed: Any) -> Context:
+def after_pass(of: NetworkStatus, said: NodeAnswers | None, after: float, **observed: Any) -> Draft:
     ctx = context(of, after=after, answers={} if said is None else {"a": said}, **observed)
     update_records(ctx)
     return ctx
 
 
-def one(ctx: Context) -> NodeRecord:
+def one(ctx: Draft) -> NodeRecord:
     return ctx.status.nodes[0]
 
 

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.volume_status import LedgerCheck
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.nodes.volume_use import transactions_left, volume_use
 from ccf_operator.domain.presentation.obstacle_sources import find_obstacles
 from ccf_operator.domain.presentation.volume_summary import summarize_filling
@@ -16,7 +16,7 @@ def check(free: int | None, **fields: Any) -> LedgerCheck:
     return LedgerCheck(at=START, generation=0, **{"free_bytes": free, "size_bytes": 1000, **fields})
 
 
-def network(one: LedgerCheck | None, capacity: str = "", **node: Any) -> Context:
+def network(one: LedgerCheck | None, capacity: str = "", **node: Any) -> Draft:
     nodes = [record("a", **{"serving": True, **node}), record("b", serving=True)]
     volumes = [volume("v-a", check=one), volume("v-b", check=check(900))]
     claims = {"v-a": claim("v-a", capacity=capacity), "v-b": claim("v-b")}

@@ -16,9 +16,9 @@ from ccf_operator.api.image_status import ImageRecord
 from ccf_operator.api.node_status import Command
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import AnswerDecision
 from ccf_operator.domain.observation import ContainerView, DecisionView, Observation, OperatorView
-from ccf_operator.domain.pipeline import decide
 from ccf_operator.domain.presentation.reasons import MEANINGS, Health
 from unit.domain.given import (
     NEW,

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.node_status import Command, NodeRecord
+from ccf_operator.domain.decide import decide
 from ccf_operator.domain.observation import NamesView, Resolution
-from ccf_operator.domain.pipeline import decide
 from ccf_operator.domain.presentation.network_advice import check_node_names
 from unit.domain.given import at, configuration, context, observation, pending, quorum, record, service, status
 

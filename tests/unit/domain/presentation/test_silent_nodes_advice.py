@@ -15,11 +15,11 @@ from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.service_status import QuorumStatus, Verdict
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import ConnectionFailure, NodeAnswers
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.decide import decide
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.nodes.liveness import evidence_of_life, is_reported_running
 from ccf_operator.domain.observation import ContainerView, DecisionView, MachineView, OperatorView, PodView
-from ccf_operator.domain.pipeline import decide
 from ccf_operator.domain.presentation.network_advice import check_operator_network
 from ccf_operator.domain.presentation.phase_summary import summarize
 from ccf_operator.domain.presentation.summary import PhaseSummary
@@ -351,7 +351,7 @@ def test_a_recovery_that_a_person_starts_is_not_refused_and_says_what_speaks_aga
 
 
 def test_where_to_look_has_whole_commands() -> None:
-    ctx: Context = context(silent_service(), operator=OperatorView("op-1", "ops", "m9"))
+    ctx: Draft = context(silent_service(), operator=OperatorView("op-1", "ops", "m9"))
     said = check_operator_network(ctx, ctx.status.nodes)
     for command in (
         "kubectl get networkpolicy -n default",

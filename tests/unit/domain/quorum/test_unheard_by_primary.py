@@ -12,7 +12,7 @@ from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.service_status import QuorumStatus, Verdict
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import Ack, NodeAnswers
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.presentation.phase_summary import summarize
 from ccf_operator.domain.presentation.summary import PhaseSummary
@@ -45,7 +45,7 @@ def heard(after_ms: int, **others: NodeAnswers) -> dict[str, NodeAnswers]:
     return {**said, "a": replace(leader, consensus=replace(leader.consensus, acks=acks))}
 
 
-def context_with(of: NetworkStatus, said: dict[str, NodeAnswers], **observed: Any) -> Context:
+def context_with(of: NetworkStatus, said: dict[str, NodeAnswers], **observed: Any) -> Draft:
     return context(of, answers=said, **observed)
 
 

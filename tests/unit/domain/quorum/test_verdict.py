@@ -6,7 +6,7 @@ from ccf_operator.api.node_status import Command, EndEvidence, Silence, SilenceC
 from ccf_operator.api.service_status import Participation, QuorumStatus, Verdict
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import PublishEvent
 from ccf_operator.domain.quorum.verdict import judge_quorum, judge_service_loss, verdict_events
 from unit.domain.given import answers, at, config, configuration, context, end, node_id, quorum, record, status, view
@@ -16,11 +16,11 @@ ALIVE = (record("a", command=Command.START), record("b"), record("c"))
 TWO_GONE = (record("a", ended=end()), record("b", ended=end(EndEvidence.OUT_OF_SERVICE)), record("c"))
 
 
-def after_pass(of: NetworkStatus, said: dict[str, NodeAnswers], after: float = 0) -> Context:
+def after_pass(of: NetworkStatus, said: dict[str, NodeAnswers], after: float = 0) -> Draft:
     ctx = context(of, answers=said, after=after)
     service_view = view(ctx)
     quorum = judge_quorum(ctx, service_view, judge_service_loss(ctx, service_view))
-    ctx.apply(*verdict_events(ctx.status.quorum, quorum))
+    ctx.add(*verdict_events(ctx.status.quorum, quorum))
     ctx.status.quorum = quorum
     return ctx
 

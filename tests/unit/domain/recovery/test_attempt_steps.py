@@ -8,11 +8,11 @@ import pytest
 from ccf_operator.api.attempt_status import Attempt, AttemptPhase, CandidateResult, Timeline
 from ccf_operator.api.node_status import Command
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.domain.pipeline import decide
+from ccf_operator.domain.decide import decide
 from ccf_operator.domain.quorum.loss import QuorumLoss
-from ccf_operator.domain.recovery.attempt_steps import reconcile_attempt
-from ccf_operator.domain.recovery.fencing import skip_if_silent
 from ccf_operator.domain.recovery.results import ABORTS
+from ccf_operator.domain.steps.attempt import reconcile_attempt
+from ccf_operator.domain.steps.fencing import skip_if_silent
 from unit.domain.given import (
     START,
     answers,
@@ -119,5 +119,5 @@ def test_a_volume_is_not_done_without_whose_node_may_yet_be_heard() -> None:
     for said, result in ((AWAITED, None), (replace(AWAITED, awaited=False), CandidateResult.UNREACHABLE)):
         ctx = context(status(running, attempt=of.model_copy(deep=True)), after=10, answers={"s": said})
         assert ctx.status.attempt is not None
-        ctx.apply(*skip_if_silent(ctx, ctx.status.attempt.candidates[0]))
+        skip_if_silent(ctx, ctx.status.attempt.candidates[0])
         assert ctx.status.attempt.candidates[0].result is result

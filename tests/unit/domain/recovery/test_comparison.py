@@ -9,13 +9,13 @@ import pytest
 from ccf_operator.api.attempt_status import Candidate, CandidateResult, CandidateStage
 from ccf_operator.api.node_status import Command, StageProgress, StopReason
 from ccf_operator.api.obstacle_status import ObstacleSource
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import CompareLedger, DeletePod
 from ccf_operator.domain.observation import ContainerView, PodView, ReadProgress, RefusedEffect, Terminated
-from ccf_operator.domain.recovery.candidates import gather_result
 from ccf_operator.domain.recovery.comparison import comparer_changes
 from ccf_operator.domain.recovery.fencing import history_for_candidate
 from ccf_operator.domain.recovery.ranking import surpassed_candidates
+from ccf_operator.domain.steps.candidates import gather_result
 from ccf_operator.model import labels
 from unit.domain.given import (
     NEW,
@@ -56,7 +56,7 @@ def replayed(
     stage: ContainerView = STAGED,
     stop: StopReason | None = None,
     **fields: Any,
-) -> Context:
+) -> Draft:
     """The candidate of the volume `v-a` says that it has made a service at `created`; None: it says nothing."""
     node = record("r-a", volume="v-a", generation=1, command=Command.RECOVER, attempt=1, state="Running", stop=stop)
     recovery: dict[str, Any] = {"key": NEW, "status": "Recovering", "state": "PartOfPublicNetwork", "recovery_count": 1}
@@ -66,7 +66,7 @@ def replayed(
     return context(known, pods=pods, answers=said, claims={"v-a": claim("v-a")}, **fields)
 
 
-def gathered(ctx: Context) -> Candidate:
+def gathered(ctx: Draft) -> Candidate:
     [found], [node] = ctx.attempt.candidates, ctx.status.nodes
     gather_result(ctx, found, node)
     return found

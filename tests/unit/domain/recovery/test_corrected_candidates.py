@@ -6,10 +6,10 @@ import pytest
 
 from ccf_operator.api.attempt_status import Candidate, CandidateResult, CandidateStage
 from ccf_operator.api.node_status import EndEvidence, PodState
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.observation import ContainerView
-from ccf_operator.domain.recovery.attempt_steps import retry_corrected_candidates
 from ccf_operator.domain.spec_digests import pod_spec_digest
+from ccf_operator.domain.steps.candidates import retry_corrected_candidates
 from ccf_operator.model.txid import TxID
 from unit.domain.given import at, attempt, candidate, context, end, pod, record, recovered, spec, status
 
@@ -17,7 +17,7 @@ BEFORE, NOW = pod_spec_digest(spec(image="mistyped")), pod_spec_digest(spec())
 STUCK = pod("r-a", ccf=ContainerView(), stage=ContainerView())
 
 
-def corrected(of: Candidate, view: Any = STUCK, **fields: Any) -> Context:
+def corrected(of: Candidate, view: Any = STUCK, **fields: Any) -> Draft:
     node = record("r-a", **{"volume": "v-a", "node_id": None, "spec_digest": BEFORE, "attempt": 1, **fields})
     known = status(node, attempt=attempt(of))
     ctx = context(known, pods={"r-a": view} if view is not None else {}, after=100)
@@ -26,7 +26,7 @@ def corrected(of: Candidate, view: Any = STUCK, **fields: Any) -> Context:
     return ctx
 
 
-def of_it(ctx: Context) -> Candidate:
+def of_it(ctx: Draft) -> Candidate:
     assert ctx.status.attempt is not None
     return ctx.status.attempt.candidates[0]
 

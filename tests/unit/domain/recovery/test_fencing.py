@@ -8,11 +8,11 @@ from ccf_operator.api.attempt_status import Attempt, CandidateResult, Timeline
 from ccf_operator.api.node_status import Command, EndEvidence, NodeRecord, StopReason
 from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.observation import ContainerView
 from ccf_operator.domain.quorum.loss import QuorumLoss
-from ccf_operator.domain.recovery.attempt_steps import fence_volumes
 from ccf_operator.domain.recovery.fencing import TRIES, revocably_fenced
+from ccf_operator.domain.steps.fencing import fence_volumes
 from ccf_operator.model import labels
 from unit.domain.given import (
     START,
@@ -44,7 +44,7 @@ def unfenced(name: str = "a", **fields: Any) -> Attempt:
 
 def fenced(
     *nodes: NodeRecord, of: Attempt | None = None, loss: QuorumLoss = PROVEN, after: float = 0, **observed: Any
-) -> Context:
+) -> Draft:
     """One pass of fencing volume v-a, on which these nodes are on record."""
     running = of if of is not None else unfenced()
     ctx = context(status(record("a", ended=end(), volume="v-a"), *nodes, attempt=running), after=after, **observed)
@@ -53,12 +53,12 @@ def fenced(
     return ctx
 
 
-def result_of(ctx: Context) -> CandidateResult | None:
+def result_of(ctx: Draft) -> CandidateResult | None:
     assert ctx.status.attempt is not None
     return ctx.status.attempt.candidates[0].result
 
 
-def planned(ctx: Context) -> NodeRecord | None:
+def planned(ctx: Draft) -> NodeRecord | None:
     assert ctx.status.attempt is not None
     name = ctx.status.attempt.candidates[0].node
     return ctx.status.node(name) if name is not None else None

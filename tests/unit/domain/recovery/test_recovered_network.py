@@ -17,13 +17,13 @@ from ccf_operator.api.attempt_status import (
 from ccf_operator.api.node_status import Command, Ended, EndEvidence, NodeRecord
 from ccf_operator.api.status import JoinFailures
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.observation import ContainerView
 from ccf_operator.domain.quorum.loss import QuorumLoss
-from ccf_operator.domain.recovery.attempt_steps import reconcile_recovered_network
 from ccf_operator.domain.recovery.fencing import history_for_candidate
-from ccf_operator.domain.recovery.lifecycle import abandon_attempt, begin_attempt
 from ccf_operator.domain.recovery.ranking import best_candidate
+from ccf_operator.domain.steps.attempt import reconcile_recovered_network
+from ccf_operator.domain.steps.attempt_lifecycle import abandon_attempt, begin_attempt
 from ccf_operator.model.txid import TxID
 from unit.domain.given import (
     NEW,
@@ -95,7 +95,7 @@ def after_pass(
     base: Any = None,
     loss: QuorumLoss = LOST,
     **observed: Any,
-) -> Context:
+) -> Draft:
     members = (old("a"), old("b"), old("c"))
     ctx = context(
         status(*members, *nodes, configuration=configuration("a", "b", "c"), attempt=of or running()),
@@ -107,26 +107,26 @@ def after_pass(
     return ctx
 
 
-def current(ctx: Context) -> Attempt:
+def current(ctx: Draft) -> Attempt:
     assert ctx.status.attempt is not None
     return ctx.status.attempt
 
 
-def node(ctx: Context, name: str) -> NodeRecord:
+def node(ctx: Draft, name: str) -> NodeRecord:
     found = ctx.status.node(name)
     assert found is not None
     return found
 
 
-def new_joiners(ctx: Context) -> list[NodeRecord]:
+def new_joiners(ctx: Draft) -> list[NodeRecord]:
     return [r for r in ctx.status.nodes if r.name.startswith("bank-")]
 
 
-def possibly_opened(ctx: Context) -> PriorNetwork | None:
+def possibly_opened(ctx: Draft) -> PriorNetwork | None:
     return ctx.status.prior_network(Opening.POSSIBLE)
 
 
-def past(ctx: Context) -> AttemptResult:
+def past(ctx: Draft) -> AttemptResult:
     assert ctx.status.attempt is None
     return ctx.status.history[0].result
 
@@ -413,7 +413,7 @@ def test_a_winner_that_waits_for_a_dead_joiner_for_ever_is_given_up() -> None:
     assert silent.status.attempt is not None
 
 
-def dead_end(recovery: Attempt | None = None, after: float = 0, **fields: Any) -> Context:
+def dead_end(recovery: Attempt | None = None, after: float = 0, **fields: Any) -> Draft:
     """Two joiners after the winner died between private recovery and the commit of the opening (CCF facts §8.8)."""
     network = configuration("r-a", "j1", "j2").model_copy(update={"service": NEW})
     known: dict[str, Any] = {"status": "WaitingForRecoveryShares", "view": 5, "commit": "5.40"}

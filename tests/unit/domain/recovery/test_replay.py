@@ -7,7 +7,7 @@ from datetime import timedelta
 import pytest
 
 from ccf_operator.api.attempt_status import Survey
-from ccf_operator.domain.recovery.replay import follow_replay, replay_limit
+from ccf_operator.domain.recovery.replay import last_sign_of_life, replay_limit
 from ccf_operator.model.txid import TxID
 from unit.domain.given import at, candidate, pending
 
@@ -30,5 +30,4 @@ def test_the_limit_grows_with_the_transactions_after_the_snapshot(last_signed, s
 )
 def test_a_sign_of_life_is_recorded_at_intervals_until_the_limit(answers, after, recorded):
     replaying = candidate("a", started_at=at(0), progress_at=at(0))
-    follow_replay(replaying, answers, DEADLINE, at(after))
-    assert replaying.progress_at == at(recorded)
+    assert last_sign_of_life(replaying, answers, DEADLINE, at(after)) == at(recorded)

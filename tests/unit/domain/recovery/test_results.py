@@ -11,15 +11,10 @@ from ccf_operator.api.attempt_status import Candidate, CandidateResult, Candidat
 from ccf_operator.api.node_status import Ended, EndEvidence, NeverRan
 from ccf_operator.api.spec import Recovery
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.domain.nodes.pod_progress import update_progress
 from ccf_operator.domain.observation import ContainerView, PodView, ReadProgress, Terminated
-from ccf_operator.domain.recovery.results import (
-    Deadlines,
-    Judgement,
-    blame_snapshot,
-    judge_candidate,
-    update_candidate,
-)
+from ccf_operator.domain.recovery.results import Deadlines, Judgement, blame_snapshot, judge_candidate
+from ccf_operator.domain.steps.candidates import update_candidate
+from ccf_operator.domain.steps.node_records import update_progress
 from ccf_operator.model.txid import TxID
 from unit.domain.given import NEW, OLD, answers, at, attempt, candidate, end, pod, record, stage_message, survey
 

@@ -5,8 +5,9 @@ import itertools
 import pytest
 
 from ccf_operator.api.attempt_status import AttemptPhase, AttemptResult
-from ccf_operator.domain.recovery import lifecycle
-from ccf_operator.domain.recovery.transitions import TRANSITIONS, UnknownTransition, check, move
+from ccf_operator.domain.recovery.transitions import TRANSITIONS, UnknownTransition, check
+from ccf_operator.domain.steps import attempt_lifecycle
+from ccf_operator.domain.steps.attempt_lifecycle import move
 from unit.domain.given import attempt, context, status
 
 FORBIDDEN = [
@@ -68,5 +69,5 @@ def test_ends_pass_through_the_table_too() -> None:
     of = attempt(phase=AttemptPhase.FENCING)
     ctx = context(status(attempt=of))
     with pytest.raises(UnknownTransition):
-        lifecycle.supersede_attempt(ctx, "for no reason that the table knows")
+        attempt_lifecycle.supersede_attempt(ctx, "for no reason that the table knows")
     assert ctx.status.attempt is not None

@@ -14,21 +14,21 @@ from ccf_operator.api.restore_status import Adopted
 from ccf_operator.api.service_status import HighWaterMark, ServiceStatus
 from ccf_operator.api.status import Counters, DecisionRecord, NetworkStatus
 from ccf_operator.contract.volume_annotation import VolumeAnnotation, write_annotation
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.decide import decide
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import DeleteConfigMap, DeletePod, ReleasePod
 from ccf_operator.domain.observation import ContainerView
-from ccf_operator.domain.pipeline import decide
 from ccf_operator.domain.recovery.tokens import numbered_token
-from ccf_operator.domain.restore.edited_status import (
+from ccf_operator.domain.restore.edited_status import corrected_lineage
+from ccf_operator.domain.steps.corrections import (
+    correct_adoption,
+    correct_configuration,
     correct_from_pod,
-    corrected_adoption,
-    corrected_configuration,
-    corrected_high_water_mark,
-    corrected_lineage,
-    corrected_node_ids,
-    corrected_start,
-    corrected_stops,
-    revoke_edited_termination,
+    correct_high_water_mark,
+    correct_node_ids,
+    correct_start,
+    correct_stops,
+    correct_terminations,
 )
 from ccf_operator.model.labels import VOLUME_ANNOTATION
 from ccf_operator.model.txid import TxID
@@ -64,7 +64,7 @@ from unit.domain.given import (
 KNOWN = ("a", "b", "c")
 
 
-def network(first: NodeRecord, after: float = 0, heard: bool = True, **fields: Any) -> Context:
+def network(first: NodeRecord, after: float = 0, heard: bool = True, **fields: Any) -> Draft:
     """A network that serves, the first of whose nodes has this record."""
     observed = {"pods": {name: pod(name) for name in KNOWN}, "answers": quorum(*KNOWN, commit="2.20") if heard else {}}
     known = {
@@ -73,15 +73,14 @@ def network(first: NodeRecord, after: float = 0, heard: bool = True, **fields: A
         if key in fields
     }
     of = status(first, record("b"), record("c"), **{"configuration": configuration(*KNOWN), **known})
-    return Context.of(observation(of, after=after, **{**observed, **fields}))
+    return Draft.of(observation(of, after=after, **{**observed, **fields}))
 
 
 @pytest.mark.parametrize("evidence", [EndEvidence.CONTAINER_TERMINATED, EndEvidence.NEVER_STARTED])
 @pytest.mark.parametrize("heard", [True, False])
 def test_a_node_has_not_ended_that_runs(evidence: EndEvidence, heard: bool) -> None:
     ctx = network(record("a", ended=end(evidence)), heard=heard)
-    for one in ctx.status.nodes:
-        ctx.apply(*revoke_edited_termination(ctx, one))
+    correct_terminations(ctx)
     assert ctx.status.nodes[0].ended is None
     assert [event.reason for event in ctx.status.pending_events] == ["EndTakenBack"]
 
@@ -109,8 +108,7 @@ def test_a_node_said_to_have_ended_that_serves_is_neither_released_nor_replaced(
 def test_a_word_that_was_taken_back_does_not_stand_against_the_machine(there: Any, of: Any, taken_back: bool) -> None:
     gone = record("a", machine=of, ended=end(EndEvidence.OUT_OF_SERVICE))
     ctx = network(gone, heard=False, machines={"m1": there})
-    for one in ctx.status.nodes:
-        ctx.apply(*revoke_edited_termination(ctx, one))
+    correct_terminations(ctx)
     assert (ctx.status.nodes[0].ended is None) is taken_back
 
 
@@ -125,8 +123,7 @@ def test_a_word_that_was_taken_back_does_not_stand_against_the_machine(there: An
 )
 def test_an_end_that_nothing_speaks_against_stays(ended: Any) -> None:
     ctx = network(record("a", ended=end()), heard=False, pods={"a": ended})
-    for one in ctx.status.nodes:
-        ctx.apply(*revoke_edited_termination(ctx, one))
+    correct_terminations(ctx)
     assert ctx.status.nodes[0].ended is not None
 
 
@@ -144,8 +141,7 @@ IN_RECOVERY = configuration("b", "c").model_copy(update={"service": NEW})
 def test_nor_is_one_of_the_service_that_is_being_recovered() -> None:
     part = attempt(candidate("b"), winner=chosen_node("r-b"), network=configuration("a", "b"), phase="AwaitingMembers")
     ctx = network(record("a", stop="because", attempt=1), heard=False, attempt=part)
-    for one, corrected in corrected_stops(ctx, view(ctx)):
-        one.stop = ctx.take(corrected)
+    correct_stops(ctx, view(ctx))
     assert ctx.status.nodes[0].stop is None
 
 
@@ -176,7 +172,7 @@ def test_a_ledger_ends_in_no_generation_that_was_never_given_away(
     )
     of = status(record("a"), volumes=[volume("v-a", known, next_generation=given)])
     claims = {"v-a": claim("v-a", annotations={VOLUME_ANNOTATION: write_annotation(annotation)})}
-    ctx = Context.of(observation(of, claims=claims))
+    ctx = Draft.of(observation(of, claims=claims))
     assert corrected_lineage(ctx, ctx.status.volumes[0]) == correct
 
 
@@ -187,7 +183,7 @@ def test_what_a_recovered_node_wrote_has_the_ancestors_that_its_claim_tells_of(
     annotation = VolumeAnnotation(lineage=[0, 1], next_generation=2, service_certificate=f"PEM {OLD}", service_key=OLD)
     of = status(record("a", generation=1, command=command), volumes=[volume("v-a", [1], next_generation=2)])
     claims = {"v-a": claim("v-a", annotations={VOLUME_ANNOTATION: write_annotation(annotation)})}
-    ctx = Context.of(observation(of, claims=claims))
+    ctx = Draft.of(observation(of, claims=claims))
     assert corrected_lineage(ctx, ctx.status.volumes[0]) == correct
 
 
@@ -209,7 +205,7 @@ def test_an_attempt_of_nothing_is_set_aside_and_what_runs_is_left_alone() -> Non
     assert not [e for e in plan.effects if isinstance(e, DeletePod | ReleasePod | DeleteConfigMap)]
 
 
-STAYS: dict[str, Context] = {
+STAYS: dict[str, Draft] = {
     "Kubernetes was asked already": network(record("a", stop="x"), pods={"a": pod("a", deleting=True)}),
     "the members have removed it": network(
         record("a", stop="Retired"),
@@ -232,8 +228,7 @@ STAYS: dict[str, Context] = {
 @pytest.mark.parametrize("why", STAYS)
 def test_a_stop_that_may_be_right_stays(why: str) -> None:
     ctx = STAYS[why]
-    for one, corrected in corrected_stops(ctx, view(ctx)):
-        one.stop = ctx.take(corrected)
+    correct_stops(ctx, view(ctx))
     assert ctx.status.nodes[0].stop is not None
 
 
@@ -245,7 +240,7 @@ def marked(tx_id: str, seen_at: float = -60) -> dict[str, Any]:
 @pytest.mark.parametrize("seen_at", [-60, 3600])
 def test_a_mark_that_nobody_has_reached_is_taken_back(tx_id: str, seen_at: float) -> None:
     ctx = network(record("a"), **marked(tx_id, seen_at))
-    ctx.status.high_water_mark = ctx.take(corrected_high_water_mark(ctx, view(ctx)))
+    correct_high_water_mark(ctx, view(ctx))
     mark = ctx.status.high_water_mark
     assert mark is not None
     assert mark.tx_id == TxID(2, 20)
@@ -267,7 +262,7 @@ def test_a_mark_that_may_be_right_stays(fields: dict[str, Any]) -> None:
     ctx = network(record("a"), **fields)
     before = ctx.status.high_water_mark
     assert before is not None
-    ctx.status.high_water_mark = ctx.take(corrected_high_water_mark(ctx, view(ctx)))
+    correct_high_water_mark(ctx, view(ctx))
     assert ctx.status.high_water_mark == before
     assert ctx.status.pending_events == []
 
@@ -275,7 +270,7 @@ def test_a_mark_that_may_be_right_stays(fields: dict[str, Any]) -> None:
 @pytest.mark.parametrize(("seqno", "after", "forgotten"), [(21, 60, True), (20, 60, False), (21, 5, False)])
 def test_a_configuration_beyond_all_that_was_committed_is_forgotten(seqno: int, after: float, forgotten: bool) -> None:
     ctx = network(record("a"), after, configuration=configuration(*KNOWN, seqno=seqno))
-    ctx.status.configuration = ctx.take(corrected_configuration(ctx, view(ctx)))
+    correct_configuration(ctx, view(ctx))
     assert (ctx.status.configuration is None) is forgotten
 
 
@@ -291,7 +286,7 @@ def test_a_primary_that_has_not_committed_in_its_view_says_nothing_against_it() 
     configs = (config(*KNOWN),)
     said = {name: answers(name, configs=configs, primary="a", view=3, commit="2.20") for name in KNOWN}
     ctx = network(record("a"), 60, configuration=configuration(*KNOWN, seqno=21), answers=said)
-    ctx.status.configuration = ctx.take(corrected_configuration(ctx, view(ctx)))
+    correct_configuration(ctx, view(ctx))
     assert ctx.status.configuration is not None
 
 
@@ -336,8 +331,8 @@ def test_no_node_is_ended_for_a_start_that_nobody_has_decided(decisions: list[De
 )
 def test_nor_once_more_for_one_that_is_over(over: dict[str, Any]) -> None:
     observed = network(record("a"), after=3600, start=BEGUN, decisions=[DECIDED]).observation
-    ctx = Context.of(replace(observed, status=observed.status.model_copy(update=over)))
-    ctx.status.start = ctx.take(corrected_start(ctx))
+    ctx = Draft.of(replace(observed, status=observed.status.model_copy(update=over)))
+    correct_start(ctx)
     assert ctx.status.start is None
     assert [event.reason for event in ctx.status.pending_events] == ["StartTakenBack"]
 
@@ -351,8 +346,8 @@ ADOPTED = Adopted(decision="adopt", at=START)
     ids=["a node of the service is on record", "none is", "a candidate is"],
 )
 def test_an_adoption_is_over_once_the_service_has_nodes(nodes: list[NodeRecord], goes_on: bool) -> None:
-    ctx = Context.of(observation(status(*nodes, adopted=ADOPTED)))
-    ctx.status.adopted = ctx.take(corrected_adoption(ctx))
+    ctx = Draft.of(observation(status(*nodes, adopted=ADOPTED)))
+    correct_adoption(ctx)
     assert (ctx.status.adopted is not None) is goes_on
 
 
@@ -393,6 +388,5 @@ def told_id(of: str, **fields: Any) -> dict[str, Any]:
 )
 def test_a_node_has_the_id_that_its_claim_knows_it_by(known: str, observed: dict[str, Any], correct: str) -> None:
     ctx = network(record("a", node_id=known), heard=False, **observed)
-    for one, corrected in corrected_node_ids(ctx):
-        one.node_id = ctx.take(corrected)
+    correct_node_ids(ctx)
     assert ctx.status.nodes[0].node_id == correct

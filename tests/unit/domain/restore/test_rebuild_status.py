@@ -10,9 +10,9 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.status import NetworkStatus, Phase
+from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import CreateClaim, CreateNode, DeleteConfigMap, DeletePod, ReleasePod
 from ccf_operator.domain.observation import Observation
-from ccf_operator.domain.pipeline import decide
 from ccf_operator.domain.restore.rebuild_status import records_from_pods
 from ccf_operator.model.labels import ROLE, VOLUME_ANNOTATION, Role
 from unit.simulation.ccf_model import OPEN

@@ -15,9 +15,9 @@ from ccf_operator.api.service_status import HighWaterMark, ServiceStatus
 from ccf_operator.api.status import Counters, NetworkStatus, Phase
 from ccf_operator.contract.volume_annotation import VolumeAnnotation, read_annotation, write_annotation
 from ccf_operator.domain import effects as fx
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.decide import decide
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.observation import ContainerView, DecisionView, Observation, Terminated
-from ccf_operator.domain.pipeline import decide
 from ccf_operator.domain.restore.stale_status import find_evidence
 from ccf_operator.domain.service_identity import IdentityView
 from ccf_operator.model import labels
@@ -255,7 +255,7 @@ def test_an_attempt_knows_whom_it_has_chosen_and_what_it_reads(candidates: list[
     """Its generations are the ledger of the service once that is open."""
     of = in_an_attempt("a", "b").model_copy(update={"configuration": configuration(*KNOWN)})
     of.attempt = attempt(*candidates, winner=chosen_node("r-a"), phase="Joining")
-    found = {one.where for one in find_evidence(Context.of(observation(of)))}
+    found = {one.where for one in find_evidence(Draft.of(observation(of)))}
     assert found == ({where} if where is not None else set())
 
 

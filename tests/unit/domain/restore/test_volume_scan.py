@@ -11,7 +11,7 @@ import pytest
 from ccf_operator.api.restore_status import OrphanedVolume
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.contract.volume_annotation import read_annotation
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import AnnotateClaim, DeletePod
 from ccf_operator.domain.observation import ClaimView, ContainerView, PodView, ReadProgress, Terminated
 from ccf_operator.domain.restore.volume_scan import UNPLACED, scan_changes, scan_failure, scan_progress
@@ -118,7 +118,7 @@ def test_a_reading_may_last_as_long_as_it_comes_further(wording) -> None:
     assert reason == wording
 
 
-def scanning(of: PodView, after: float, **fields: Any) -> Context:
+def scanning(of: PodView, after: float, **fields: Any) -> Draft:
     recovery = {"startDeadline": "3m", "candidateDeadline": "5m"}
     known: dict[str, Any] = {"spec": spec(recovery=recovery), "stage_image": "operator:1"}
     return context(NetworkStatus(), after=after, pods={of.name: of}, claims={CLAIM.name: CLAIM}, **{**known, **fields})

@@ -10,7 +10,7 @@ from ccf_operator.api.rollout_status import RolloutPhase, RolloutStatus
 from ccf_operator.api.service_status import HighWaterMark, QuorumStatus, Verdict
 from ccf_operator.api.status import JoinFailures
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.quorum.disruption_budgets import min_available
 from ccf_operator.domain.rollout.drained_machines import evictable_nodes
@@ -48,7 +48,7 @@ def drain(
     after: float = 0,
     evicted: str = "",
     **how: Any,
-) -> tuple[Context, MembershipChanges]:
+) -> tuple[Draft, MembershipChanges]:
     """What is decided while these machines are cordoned, and the pods of the nodes `evicted` are about to end."""
     known = status(
         *nodes,
@@ -75,11 +75,11 @@ def drain(
     return ctx, scale_and_replace_nodes(ctx, view(ctx))
 
 
-def planned(ctx: Context) -> int:
+def planned(ctx: Draft) -> int:
     return sum(one.name.startswith("bank-") for one in ctx.status.nodes)
 
 
-def rollout_of(ctx: Context) -> RolloutStatus:
+def rollout_of(ctx: Draft) -> RolloutStatus:
     assert ctx.status.rollout is not None
     return ctx.status.rollout
 
@@ -152,7 +152,7 @@ def test_a_node_that_gives_up_meanwhile_does_not_stop_it() -> None:
     assert (rollout_of(ctx).phase, rollout_of(ctx).failure) == (RolloutPhase.WAITING, None)
 
 
-def least(ctx: Context) -> int | None:
+def least(ctx: Draft) -> int | None:
     return min_available(ctx, evictable_nodes(ctx))
 
 

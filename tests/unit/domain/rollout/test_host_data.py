@@ -7,12 +7,12 @@ import pytest
 
 from ccf_operator.api.node_status import StopReason
 from ccf_operator.api.rollout_status import Revision, RolloutPhase, RolloutStatus
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.decide import decide
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import ReleasePod
 from ccf_operator.domain.membership.joiner_state import count_failure
 from ccf_operator.domain.nodes.records import pod_changes
 from ccf_operator.domain.observation import ProbeOutput
-from ccf_operator.domain.pipeline import decide
 from ccf_operator.domain.presentation.rollout_summary import advise_on_rollout
 from ccf_operator.domain.rollout.host_data import application_file, with_attested_code
 from ccf_operator.domain.spec_digests import pod_spec_digest
@@ -35,7 +35,7 @@ def test_the_application_is_the_program_or_what_that_loads(command: str, applica
     assert application_file(spec(command=command.split())) == application
 
 
-def refused(why: str, output: ProbeOutput | None, after: float = 0) -> Context:
+def refused(why: str, output: ProbeOutput | None, after: float = 0) -> Draft:
     """A pass that finds the pod of a joiner that was refused, in a rollout."""
     said, wanted = f"InvalidQuote: {why}", spec(attestation={"snpEndorsementsFile": "/endorsements"})
     made = Revision(image="ccf:7", command=wanted.command)
@@ -48,7 +48,7 @@ def refused(why: str, output: ProbeOutput | None, after: float = 0) -> Context:
     return context(known, spec=wanted, pods=pods, probes=probes, after=after)
 
 
-def told(ctx: Context) -> tuple[str, str | None]:
+def told(ctx: Draft) -> tuple[str, str | None]:
     """The next step, and its command."""
     step = advise_on_rollout(ctx)
     assert step is not None

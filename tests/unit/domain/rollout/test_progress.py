@@ -8,7 +8,7 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.rollout_status import Revision, RolloutFailure, RolloutPhase, RolloutStatus
 from ccf_operator.api.service_status import HighWaterMark, QuorumStatus, Verdict
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.domain.context import Context
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.rollout.fallback import find_fallback
 from ccf_operator.domain.rollout.progress import suspended_rollout
@@ -57,7 +57,7 @@ def roll_out(
     committed: str = "2.20",
     versions: tuple[str, str] | None = None,
     **how: Any,
-) -> tuple[Context, MembershipChanges]:
+) -> tuple[Draft, MembershipChanges]:
     written = {"oldest": versions[0], "newest": versions[1], "running": versions[0]} if versions else None
     known = status(
         *nodes,
@@ -72,11 +72,11 @@ def roll_out(
     return ctx, scale_and_replace_nodes(ctx, view(ctx))
 
 
-def planned(ctx: Context) -> list[str | None]:
+def planned(ctx: Draft) -> list[str | None]:
     return [one.image for one in ctx.status.nodes if one.name.startswith("bank-")]
 
 
-def phase_of(ctx: Context) -> RolloutPhase | None:
+def phase_of(ctx: Draft) -> RolloutPhase | None:
     return ctx.status.rollout.phase if ctx.status.rollout is not None else None
 
 

@@ -1,7 +1,7 @@
-"""Writes the beginning and the three ends of a disaster recovery: each changes many parts of the status at once.
+"""Steps that begin a recovery attempt, move it between phases, and end it as succeeded, abandoned or superseded.
 
-What a failed attempt has made is not used by the next one, with one exception: a recovered network that the members may
-have opened unseen (`status.priorNetworks`) is recovered itself.
+The next attempt uses nothing that a failed attempt created, with one exception. If the members may have opened a
+recovered network unobserved (`status.priorNetworks`), the next attempt recovers that network.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ from datetime import datetime
 
 from ccf_operator.api.attempt_status import (
     Attempt,
+    AttemptPhase,
     AttemptResult,
     AttemptSummary,
     Candidate,
@@ -20,15 +21,14 @@ from ccf_operator.api.attempt_status import (
 from ccf_operator.api.decision import Action, DecisionState
 from ccf_operator.api.node_status import Command, EndEvidence, NodeRecord, StopReason
 from ccf_operator.api.service_status import Configuration, QuorumStatus, ServiceStatus
-from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.states import ServiceState
-from ccf_operator.domain.changes import Mutable, Stop
-from ccf_operator.domain.context import Context, ReadOnlyContext
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.nodes.termination import describe_ccf_failure, may_have_run_unseen
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.recovery.next_attempt import new_attempt
 from ccf_operator.domain.recovery.recovered_network import snapshot_that_joiners_lack
-from ccf_operator.domain.recovery.transitions import check
+from ccf_operator.domain.recovery.transitions import AttemptState, check
 from ccf_operator.domain.rollout.fallback import fallback_events
 from ccf_operator.model.plurals import counted
 
@@ -36,43 +36,60 @@ HISTORY = 10
 """Past attempts kept in the status."""
 
 
-def begin_attempt(context: Context) -> Attempt:
-    """Write down a new attempt. It ends a pause."""
-    status, attempt = context.status, new_attempt(context)
-    if status.start is None:  # else that has taken the number
+def begin_attempt(draft: Draft) -> Attempt:
+    """Record a new attempt. This ends a pause."""
+    status, attempt = draft.status, new_attempt(draft)
+    if status.start is None:  # A manual start has already reserved the number.
         status.counters.next_attempt = attempt.number + 1
     status.attempt, status.start, status.paused = attempt, None, None
     status.service.status = None
     volumes = counted(len(attempt.candidates), "volume")
-    words = f"attempt {attempt.number}: the loss of quorum is proven; recovering from {volumes}"
-    context.apply(Event("RecoveryStarted", words, warning=True), *fallback_events(context, before=None))
+    message = f"attempt {attempt.number}: the loss of quorum is proven; recovering from {volumes}"
+    draft.add(Event("RecoveryStarted", message, warning=True), *fallback_events(draft, before=None))
     return attempt
 
 
-def record_prior_network(context: Context, opening: Opening) -> None:
-    """Write down a recovered network that is lost, and have the next attempts find out whether it had been opened."""
-    attempt, winner = context.attempt, context.winner
-    forget_prior_network(context.status, opening)
-    context.status.prior_networks.append(_lost_network(context, opening))
+def move(attempt: Attempt, to: AttemptPhase) -> None:
+    """Set an attempt's phase. Raise UnknownTransition if the table of transitions does not allow the change."""
+    if attempt.phase is not to:
+        check(attempt.phase, to)
+        attempt.phase = to
+
+
+def enter(attempt: Attempt, state: AttemptState) -> None:
+    """Set an attempt's phase, like `move`, and record what it waits for."""
+    move(attempt, state.phase)
+    attempt.reason, attempt.message = state.reason, state.message
+    if state.token is not None:
+        attempt.token = state.token
+    if state.possible_loss is not None:
+        attempt.possible_loss = state.possible_loss
+
+
+def record_prior_network(draft: Draft, opening: Opening) -> None:
+    """Record a recovered network that is lost, so that later attempts find out whether it was opened."""
+    attempt, winner = draft.attempt, draft.winner
+    forget_prior_network(draft, opening)
+    draft.status.prior_networks.append(_lost_network(draft, opening))
     if opening is Opening.POSSIBLE:
         return
-    for record in context.status.nodes:
-        volume = context.status.volume(record.volume)
+    for record in draft.status.nodes:
+        volume = draft.status.volume(record.volume)
         part = record.name == winner.node or record.command is Command.JOIN
         if volume is not None and record.attempt == attempt.number and part and _may_have_written(record):
             volume.possibly_opened = sorted({*volume.possibly_opened, record.generation})
 
 
 def _may_have_written(record: NodeRecord) -> bool:
-    """Whether a node has had a pod, and nothing proves that it never started."""
+    """Return whether a node had a pod and nothing proves that it never started."""
     ended = record.ended
     never_started = ended is not None and ended.evidence is EndEvidence.NEVER_STARTED and not may_have_run_unseen(ended)
     return record.pod_uid is not None and not never_started
 
 
-def forget_prior_network(status: Mutable[NetworkStatus], opening: Opening) -> None:
-    """Nothing depends on it any more whether the prior network of this kind, if there is one, had been opened."""
-    status.prior_networks = [it for it in status.prior_networks if it.opening is not opening]
+def forget_prior_network(draft: Draft, opening: Opening) -> None:
+    """Forget the prior network of this kind, because it no longer matters whether it was opened."""
+    draft.status.prior_networks = [it for it in draft.status.prior_networks if it.opening is not opening]
 
 
 def _lost_network(context: ReadOnlyContext, opening: Opening) -> PriorNetwork:
@@ -86,7 +103,7 @@ def _lost_network(context: ReadOnlyContext, opening: Opening) -> PriorNetwork:
     ]
     joiners = [record for record in started if record.command is Command.JOIN]
     part = [record for record in started if record.command is Command.JOIN or record.name == winner.node]
-    writers = {record.volume: record.node_id for record in part if record.node_id is not None}  # the last on each
+    writers = {record.volume: record.node_id for record in part if record.node_id is not None}  # The last on each.
     first = context.status.node(winner.node)
     nodes = [first.node_id] if first is not None and first.node_id is not None else []
     alone = Configuration(seqno=0, nodes=nodes, service=winner.public_key, seen_at=winner.chosen_at)
@@ -106,27 +123,25 @@ def _lost_network(context: ReadOnlyContext, opening: Opening) -> PriorNetwork:
     )
 
 
-def adopt_prior_network(context: Context) -> None:
-    """The prior network had been opened, its ledger shows: it is the last open service."""
-    status, found = context.status, context.status.prior_network(Opening.POSSIBLE)
+def adopt_prior_network(draft: Draft) -> None:
+    """Make the prior network the last open service, because its ledger shows that it was opened."""
+    status, found = draft.status, draft.status.prior_network(Opening.POSSIBLE)
     if found is None:
         return
-    _replace_service(status.service, found.public_key, found.certificate, found.recovery_count, context.now)
+    _replace_service(status.service, found.public_key, found.certificate, found.recovery_count, draft.now)
     status.configuration, status.high_water_mark = found.configuration, None
     for name, lineage in found.lineages.items():
         volume = status.volume(name)
         if volume is not None:
             volume.lineage, volume.service = list(lineage), found.public_key
-    forget_prior_network(status, Opening.POSSIBLE)
+    forget_prior_network(draft, Opening.POSSIBLE)
     status.recoveries += 1
-    context.apply(
+    draft.add(
         Event("RecoverySettled", f"the members had opened the network of attempt {found.attempt} before it was lost")
     )
 
 
-def _replace_service(
-    service: Mutable[ServiceStatus], key: str, certificate: str, recovery_count: int, now: datetime
-) -> None:
+def _replace_service(service: ServiceStatus, key: str, certificate: str, recovery_count: int, now: datetime) -> None:
     service.first_public_key = service.first_key
     service.previous_certificate, service.certificate = service.certificate, certificate
     service.public_key, service.recovery_count = key, recovery_count
@@ -135,26 +150,26 @@ def _replace_service(
     service.approved_loss = None
 
 
-def abandon_attempt(context: Context, why: str) -> None:
-    """End an attempt that is not needed, or not wanted, any more: everything it made is removed."""
-    attempt = context.attempt
-    _end(context, AttemptResult.ABANDONED, why)
-    context.apply(Event("RecoveryAbandoned", f"attempt {attempt.number}: {why}"))
+def abandon_attempt(draft: Draft, why: str) -> None:
+    """End an attempt that is no longer needed or wanted, and stop its nodes."""
+    attempt = draft.attempt
+    _end(draft, AttemptResult.ABANDONED, why)
+    draft.add(Event("RecoveryAbandoned", f"attempt {attempt.number}: {why}"))
 
 
-def supersede_attempt(context: Context, why: str) -> None:
-    """End an attempt that can lead nowhere; another follows."""
-    attempt = context.attempt
-    _end(context, AttemptResult.SUPERSEDED, why)
-    context.apply(Event("RecoverySuperseded", f"attempt {attempt.number}: {why}; a new attempt follows", warning=True))
+def supersede_attempt(draft: Draft, why: str) -> None:
+    """End an attempt that cannot succeed, so that another one begins."""
+    attempt = draft.attempt
+    _end(draft, AttemptResult.SUPERSEDED, why)
+    draft.add(Event("RecoverySuperseded", f"attempt {attempt.number}: {why}; a new attempt follows", warning=True))
 
 
-def complete_attempt(context: Context) -> None:
-    """The recovered service is open: it is the service now, and its volumes' ledgers are the ones that count."""
-    attempt, winner = context.attempt, context.winner
-    status = context.status
-    attempt.timeline.open_at = context.now
-    _replace_service(status.service, winner.public_key, winner.service_certificate, winner.recovery_count, context.now)
+def complete_attempt(draft: Draft) -> None:
+    """Replace the service with the recovered one, which is now open, and make its ledgers the current ones."""
+    attempt, winner = draft.attempt, draft.winner
+    status = draft.status
+    attempt.timeline.open_at = draft.now
+    _replace_service(status.service, winner.public_key, winner.service_certificate, winner.recovery_count, draft.now)
     status.service.previous_certificate = attempt.base_certificate
     status.service.create_tx_id, status.service.status = winner.create_tx_id, ServiceState.OPEN.value
     if attempt.approved_loss:
@@ -178,16 +193,17 @@ def complete_attempt(context: Context) -> None:
     for record in status.nodes:
         if record.attempt == attempt.number and record.stop is None:
             record.attempt = None
-    _end(context, AttemptResult.SUCCEEDED, f"recovered {winner.tx_id} from {winner.volume}")
-    context.apply(Event("RecoverySucceeded", f"attempt {attempt.number}: open again, recovered {winner.tx_id}"))
+    _end(draft, AttemptResult.SUCCEEDED, f"recovered {winner.tx_id} from {winner.volume}")
+    draft.add(Event("RecoverySucceeded", f"attempt {attempt.number}: open again, recovered {winner.tx_id}"))
 
 
-def _end(context: Context, result: AttemptResult, message: str) -> None:
-    """Move the attempt into the history; the nodes that are still its own, none after a success, are stopped."""
-    attempt = context.attempt
+def _end(draft: Draft, result: AttemptResult, message: str) -> None:
+    """Move the attempt to the history and stop its nodes. After a success, no node belongs to it any more."""
+    attempt = draft.attempt
     check(attempt.phase, result)
-    left = (record for record in context.status.nodes if record.attempt == attempt.number and record.stop is None)
-    context.apply(*(Stop(record, StopReason(result.value), ends_serving=True) for record in left))
+    for record in draft.status.nodes:
+        if record.attempt == attempt.number and record.stop is None:
+            draft.stop_node(record, StopReason(result.value), stop_serving=True)
     winner = attempt.winner
     summary = AttemptSummary(
         number=attempt.number,
@@ -195,19 +211,19 @@ def _end(context: Context, result: AttemptResult, message: str) -> None:
         message=message,
         winner_volume=winner.volume if winner is not None else None,
         tx_id=winner.tx_id if winner is not None else None,
-        failed_snapshot=_failed_snapshot_of_winner(context) or snapshot_that_joiners_lack(context),
-        candidates={c.volume: _in_words(c) for c in attempt.candidates},
+        failed_snapshot=_failed_snapshot_of_winner(draft) or snapshot_that_joiners_lack(draft),
+        candidates={c.volume: _describe_result(c) for c in attempt.candidates},
         approval=attempt.approval,
         start=attempt.start,
         timeline=attempt.timeline,
-        ended_at=context.now,
+        ended_at=draft.now,
     )
-    context.status.history = [summary, *context.status.history][:HISTORY]
-    context.status.attempt = None
+    draft.status.history = [summary, *draft.status.history][:HISTORY]
+    draft.status.attempt = None
 
 
 def _failed_snapshot_of_winner(context: ReadOnlyContext) -> int | None:
-    """Seqno of the snapshot that a winner had started from which gave up; that one was killed says nothing of it."""
+    """Return the seqno of the winner's snapshot if CCF failed on that node. A killed node does not count."""
     attempt = context.attempt
     record = context.status.node(attempt.winner.node) if attempt.winner is not None else None
     if record is None or record.ended is None or describe_ccf_failure(record.ended) is None:
@@ -215,16 +231,16 @@ def _failed_snapshot_of_winner(context: ReadOnlyContext) -> int | None:
     return next((one.snapshot for one in attempt.candidates if one.node == record.name), None)
 
 
-def _in_words(candidate: Candidate) -> str:
+def _describe_result(candidate: Candidate) -> str:
     result = candidate.result.value if candidate.result is not None else "no result"
     if candidate.tx_id is not None:
         return f"{result} {candidate.tx_id}"
     return f"{result}: {candidate.detail}" if candidate.detail else result
 
 
-def forget_start(context: Context, start: Start, state: DecisionState, message: str) -> None:
-    """Begin nothing of what a person has started; the answer to their decision says so from now on."""
-    context.status.start = None
-    mine = (r for r in context.status.decisions if (r.name, r.action) == (start.decision, Action.START))
+def forget_start(draft: Draft, start: Start, state: DecisionState, message: str) -> None:
+    """Cancel a manually started recovery, and change the answer to the decision that started it."""
+    draft.status.start = None
+    mine = (r for r in draft.status.decisions if (r.name, r.action) == (start.decision, Action.START))
     if (record := next(mine, None)) is not None:
-        record.state, record.message, record.at = state, message, context.now
+        record.state, record.message, record.at = state, message, draft.now

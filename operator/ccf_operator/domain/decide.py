@@ -1,0 +1,103 @@
+"""The decision of one reconcile: from an observation to the next status and the effects that follow from it.
+
+`decide` lists the steps in order. Each step changes the same draft of the status, so it sees the results of the steps
+before it. The comments explain why the order matters.
+"""
+
+from __future__ import annotations
+
+from ccf_operator.domain.cluster.deletions import Deletion, find_deletion
+from ccf_operator.domain.draft import Draft
+from ccf_operator.domain.observation import Observation
+from ccf_operator.domain.plan import Plan
+from ccf_operator.domain.quorum.service import view_recorded_service
+from ccf_operator.domain.quorum.verdict import judge_service_loss
+from ccf_operator.domain.requeue import BUSY, requeue_after
+from ccf_operator.domain.steps import (
+    decisions,
+    first_node,
+    governance,
+    kubernetes_objects,
+    network_deletion,
+    nodes,
+    obstacles,
+    records,
+    service,
+    status_repair,
+    summary,
+)
+
+
+def decide(observation: Observation) -> Plan:
+    """Return the status to write and the effects to apply after that write.
+
+    The observation contains the stored status. The decision depends on nothing else, and it does not change the
+    observation.
+    """
+    draft = Draft.of(observation)
+
+    # Events of earlier reconciles are published before the new ones.
+    records.publish_pending_events(draft)
+
+    # No decision may rely on a status that is older than the volumes, PVCs or running pods.
+    is_outdated = False
+    if not observation.deleting:
+        status_repair.repair_status(draft)
+        is_outdated = draft.status.outdated is not None
+    if not is_outdated:
+        # Every quorum verdict counts terminated nodes, so terminations are recorded first.
+        records.update_node_and_claim_records(draft)
+        # The nodes have just reported their versions. A new node needs them to get the right image.
+        records.update_image_records(draft)
+
+    # Obstacles are also reported for a deleted network and for an outdated status.
+    deletion = find_deletion(draft)
+    obstacles.update_obstacles(draft, deletion)
+    if observation.deleting:
+        network_deletion.terminate_network(draft, deletion)
+        return _finish(draft, deletion)
+
+    # An administrator's decision can forbid the steps below, or answer the question about orphaned volumes.
+    decisions.apply_decisions(draft)
+    decisions.scan_orphaned_volumes(draft)
+    if is_outdated:
+        # Stop even if a decision has just replaced the status, because the records were not updated above.
+        decisions.report_outdated_status(draft, deletion)
+        return _finish(draft, deletion)
+
+    # If a decision has just adopted orphaned volumes, no new service is created.
+    first_node.ensure_first_node(draft)
+
+    # The nodes and the identity of the service are settled now. All later steps share one view of it.
+    service.identify_service(draft)
+    view = view_recorded_service(draft)
+    # Quorum loss is judged once, against the configuration that the view has just updated.
+    service.update_service(draft, view)
+    loss = judge_service_loss(draft, view)
+    # A recovery attempt is measured against the high-water mark and the ledgers, so they are recorded before it begins.
+    service.update_quorum_records(draft, view, loss)
+    service.update_service_records(draft, view)
+
+    # Exactly one of these manages the nodes: a recovery attempt, a manually started recovery, or scaling.
+    outcome = nodes.reconcile_nodes(draft, view, loss)
+    # The proposals for the members follow from the plan for the nodes.
+    governance.reconcile_governance(draft, view, outcome)
+    # A recovery attempt may have just replaced the service.
+    kubernetes_objects.update_announcements(draft, view)
+
+    # Any step above may have added or stopped nodes.
+    kubernetes_objects.ensure_pods(draft)
+    # PodDisruptionBudgets and labels count the joiners that `ensure_pods` has just stopped.
+    kubernetes_objects.ensure_other_objects(draft)
+    # A record is dropped only after all effects that depend on it were requested.
+    kubernetes_objects.drop_unneeded_records(draft, view, outcome)
+
+    # The phase and the message describe the results of all other steps.
+    summary.update_summary(draft, view, outcome, deletion)
+    return _finish(draft, deletion)
+
+
+def _finish(draft: Draft, deletion: Deletion | None) -> Plan:
+    """Derive the conditions, which every reconcile does last, and return the plan."""
+    summary.update_conditions(draft, deletion)
+    return Plan(draft.status, tuple(draft.effects), BUSY if draft.observation.deleting else requeue_after(draft))

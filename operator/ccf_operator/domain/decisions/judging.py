@@ -1,0 +1,86 @@
+"""Rules that accept or refuse an administrator's decision, and that select the decisions to keep in the status.
+
+Each action has its own handler, which returns a ruling. `steps/decisions.py` carries out the ruling.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+
+from ccf_operator.api.decision import Action, DecisionState
+from ccf_operator.api.status import DecisionRecord
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.decisions.handlers import abort, approve, exclude, pin, resume
+from ccf_operator.domain.decisions.rulings import (
+    Ruling,
+)
+from ccf_operator.domain.decisions.start_recovery import start
+from ccf_operator.domain.observation import DecisionView
+from ccf_operator.domain.refused_decision import RefusedDecision
+from ccf_operator.domain.restore.orphaned_volumes import adopt_volumes, ignore_volumes
+from ccf_operator.domain.restore.stale_status import describe_evidence
+
+KEPT = 20
+"""How many answered decisions the status keeps. The decision objects stay until a user deletes them."""
+
+_JUDGES: Mapping[Action, Callable[[ReadOnlyContext, DecisionView], tuple[Ruling | None, str]]] = {
+    Action.APPROVE: approve,
+    Action.ABORT: abort,
+    Action.RESUME: resume,
+    Action.EXCLUDE: exclude,
+    Action.PIN: pin,
+    Action.ADOPT: adopt_volumes,
+    Action.IGNORE: ignore_volumes,
+    Action.START: start,
+}
+
+
+def is_answered(decision: DecisionView, record: DecisionRecord) -> bool:
+    """Return whether the decision object already shows the recorded answer."""
+    return (decision.state, decision.message) == (record.state.value, record.message)
+
+
+def judge_decision(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling | None, DecisionRecord]:
+    """Return the ruling on a decision, if there is anything to do, and the record of it."""
+    try:
+        refuse_from_outdated_status(context, decision)
+        state, (ruling, message) = DecisionState.APPLIED, _JUDGES[decision.spec.action](context, decision)
+    except RefusedDecision as refused:
+        state, ruling, message = DecisionState.REFUSED, None, str(refused)
+    return ruling, DecisionRecord(
+        name=decision.name,
+        uid=decision.uid,
+        action=decision.spec.action.value,
+        volume=decision.spec.volume,
+        manager=decision.manager,
+        reason=decision.spec.reason or "",
+        state=state,
+        message=message,
+        at=context.now,
+    )
+
+
+def refuse_from_outdated_status(context: ReadOnlyContext, decision: DecisionView) -> None:
+    """Raise RefusedDecision for a decision that is based on an outdated status."""
+    outdated = context.status.outdated
+    if outdated is not None and decision.spec.action not in (Action.ADOPT, Action.IGNORE):
+        raise RefusedDecision(
+            f"the status is out of date ({describe_evidence(outdated.evidence)}); no node was touched"
+        )
+
+
+def needed_decisions(context: ReadOnlyContext) -> list[DecisionRecord]:
+    """Return the newest recorded decisions, and the older ones that are still needed.
+
+    Without its record, an unanswered decision would be judged again. The record of a manual start permits stopping the
+    nodes until its attempt begins.
+    """
+    there = {decision.uid: decision for decision in context.observation.decisions}
+    started = context.status.start.decision if context.status.start is not None else None
+    return [
+        record
+        for number, record in enumerate(context.status.decisions)
+        if number < KEPT
+        or record.name == started
+        or ((decision := there.get(record.uid)) is not None and not is_answered(decision, record))
+    ]

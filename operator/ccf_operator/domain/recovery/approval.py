@@ -1,0 +1,92 @@
+"""When a recovery requires an administrator's approval.
+
+After all candidates have a result, the operator selects the best one automatically, except in these cases:
+
+1. Committed transactions may be missing from the best ledger. `data_loss.py` assesses that.
+2. `spec.recovery.mode` is `Manual`.
+3. A volume was written by a later release of the operator, and no decision has excluded it.
+4. The attempt recovers the network of an earlier attempt, no ledger shows that the members opened that network, and
+   data may be missing from those ledgers. Approval discards the network, with anything that its clients committed.
+
+An approval names a token, which covers one exact choice. If the choice or the possible loss changes, the operator
+requires a new approval.
+
+One more case can occur after the choice: the old service returns when the members may have accepted the recovered one.
+See `two_services.py`.
+"""
+
+from __future__ import annotations
+
+from ccf_operator.api.attempt_status import Approval, Attempt, AttemptPhase, Candidate, CandidateResult
+from ccf_operator.api.reasons import Reason
+from ccf_operator.api.spec import RecoveryMode
+from ccf_operator.domain.cluster.newer_formats import newer_formats
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.recovery.data_loss import assess_data_loss, assess_ledgers, committed_beside
+from ccf_operator.domain.recovery.loss_assessment import LossAssessment
+from ccf_operator.domain.recovery.tokens import choice_token, earlier_choice_token
+from ccf_operator.domain.recovery.transitions import AttemptState
+
+
+def is_required_to_select(context: ReadOnlyContext, assessment: LossAssessment) -> bool:
+    """Return whether selecting the best candidate requires approval (cases 1 to 3)."""
+    manual = context.spec.recovery.mode is RecoveryMode.MANUAL
+    return assessment.loss_possible or manual or bool(_newer_volumes(context))
+
+
+def is_required_to_discard(assessment: LossAssessment) -> bool:
+    """Return whether discarding a prior network that shows no opening requires approval (case 4)."""
+    return assessment.loss_possible
+
+
+def may_be_required(context: ReadOnlyContext) -> bool:
+    """Return whether the results so far leave it possible that the choice requires approval."""
+    automatic = context.spec.recovery.mode is RecoveryMode.AUTOMATIC and not _newer_volumes(context)
+    return not automatic or assess_data_loss(context).loss_possible
+
+
+def current_approval(uid: str, attempt: Attempt, assessment: LossAssessment) -> Approval | None:
+    """Return the attempt's approval if it covers this exact choice. Tokens of earlier releases also count."""
+    if attempt.approval is None:
+        return None
+    tokens = choice_token(uid, attempt, assessment), earlier_choice_token(uid, attempt)
+    return attempt.approval if attempt.approval.token in tokens else None
+
+
+def request_to_select(context: ReadOnlyContext, best: Candidate, assessment: LossAssessment) -> AttemptState:
+    """Return the state that shows what would be recovered, and exactly what may be missing."""
+    attempt = context.attempt
+    two_services = attempt.base_attempt is not None and committed_beside(context.status)
+    parts = [f"ready to recover {best.tx_id} from {best.volume}", *attempt.possible_loss, *_newer_volumes(context)]
+    if assessment.loss_possible and not two_services:
+        parts += _advice_on_trusted_disks(attempt)
+    if attempt.approval is not None:
+        parts.append(f"{attempt.approval.decision} has approved something else")
+    reason = Reason.TWO_SERVICES if two_services else Reason.APPROVAL_REQUIRED
+    token = choice_token(context.uid, attempt, assessment)
+    return AttemptState(AttemptPhase.AWAITING_APPROVAL, reason, "; ".join(parts), token)
+
+
+def request_to_discard(uid: str, attempt: Attempt, assessment: LossAssessment) -> AttemptState:
+    """Return the state that shows what may be lost with the prior network."""
+    message, token = "; ".join(attempt.possible_loss), choice_token(uid, attempt, assessment)
+    return AttemptState(AttemptPhase.AWAITING_APPROVAL, Reason.MAY_HAVE_OPENED, message, token)
+
+
+def _newer_volumes(context: ReadOnlyContext) -> list[str]:
+    """Describe each volume of a later release that no administrator has excluded.
+
+    The operator cannot tell whether such a volume holds a later service, whatever the other ledgers prove.
+    """
+    excluded = {one.volume for one in context.attempt.candidates if one.result is CandidateResult.EXCLUDED}
+    return [f"{name}: {message}" for name, message in newer_formats(context).items() if name not in excluded]
+
+
+def _advice_on_trusted_disks(attempt: Attempt) -> list[str]:
+    """Return advice for a loss that is possible only if disks drop writes when their Kubernetes nodes fail."""
+    if assess_ledgers(attempt, lambda _node: None).loss_possible:
+        return []
+    return [
+        "if these disks keep all they were given though their machines go down, set spec.recovery.trustMachineDisks to "
+        "true"
+    ]

@@ -1,0 +1,252 @@
+"""Steps that advance a recovery attempt: fence, recover, choose a winner, add joiners, and wait for the opening.
+
+The rules are in `recovery/`. Every decision is recorded in the attempt before it has an effect, so an operator that
+restarts at any point continues where the last one stopped.
+"""
+
+from __future__ import annotations
+
+from typing import assert_never
+
+from ccf_operator.api.attempt_status import AttemptPhase, CandidateResult, Opening, Winner
+from ccf_operator.api.node_status import StopReason
+from ccf_operator.api.reasons import Reason
+from ccf_operator.api.spec import RecoveryMode
+from ccf_operator.domain.draft import Draft
+from ccf_operator.domain.membership.trust_objections import is_target_gone
+from ccf_operator.domain.pending_events import Event
+from ccf_operator.domain.quorum.loss import Deadlock, QuorumLoss
+from ccf_operator.domain.quorum.service import (
+    ServiceView,
+    updated_configuration,
+    updated_high_water_mark,
+    updated_service,
+)
+from ccf_operator.domain.quorum.survivors import is_fencing_on_time
+from ccf_operator.domain.recovery.data_loss import assess_data_loss
+from ccf_operator.domain.recovery.fencing import revocably_fenced
+from ccf_operator.domain.recovery.loss_sentences import describe_assessment
+from ccf_operator.domain.recovery.ranking import find_forks
+from ccf_operator.domain.recovery.recovered_network import (
+    admitting_primary,
+    are_joiners_settled,
+    commit_at_dead_end,
+    confirm_dead_end,
+    find_hopeless,
+    joiners,
+    losers,
+    may_have_been_accepted,
+    missing_joiners,
+    named_nodes,
+    recovering_view,
+    service_status,
+    shows_acceptance,
+    state_while_loss_is_unproven,
+    trusted_nodes,
+)
+from ccf_operator.domain.recovery.results import Judgement
+from ccf_operator.domain.recovery.tokens import attempt_token
+from ccf_operator.domain.recovery.transitions import AttemptState
+from ccf_operator.domain.recovery.two_services import has_given_up_the_old
+from ccf_operator.domain.recovery.winner import (
+    ForgetPriorNetwork,
+    RecoverInstead,
+    choose,
+    is_awaiting_results,
+    the_others_suffice,
+)
+from ccf_operator.domain.steps import attempt_lifecycle
+from ccf_operator.domain.steps.attempt_lifecycle import enter, move
+from ccf_operator.domain.steps.candidates import (
+    gather_results,
+    record_result,
+    retry_corrected_candidates,
+    skip_if_refused,
+)
+from ccf_operator.domain.steps.fencing import fence_volumes, skip_if_silent
+from ccf_operator.domain.steps.joiners import plan_joiners, stop_failed_joiners, update_joined, update_unknown_joiner
+
+
+def reconcile_attempt(draft: Draft, observed: ServiceView, loss: QuorumLoss) -> ServiceView | None:
+    """Advance the attempt, and return the view of the recovering network once there is a winner.
+
+    `observed` and `loss` describe the old service in this reconcile.
+    """
+    attempt = draft.attempt
+    attempt.token = attempt_token(draft.uid, attempt)
+    if not loss.permits_fencing and not has_given_up_the_old(draft):
+        for record in revocably_fenced(draft):
+            record.stop = None
+    if attempt.winner is not None:
+        return reconcile_recovered_network(draft, observed, loss)
+    if observed.primary is not None:
+        attempt_lifecycle.abandon_attempt(draft, f"the quorum came back: {loss.why}")
+    elif draft.spec.recovery.mode is RecoveryMode.DISABLED and attempt.start is None:
+        attempt_lifecycle.abandon_attempt(draft, "recovery was disabled")
+    else:
+        retry_corrected_candidates(draft)
+        fence_volumes(draft, loss)
+        gather_results(draft)
+        _reconcile_candidates(draft, loss)
+        if attempt.winner is not None:
+            return reconcile_recovered_network(draft, observed, loss)
+    return None
+
+
+def _reconcile_candidates(draft: Draft, loss: QuorumLoss) -> None:
+    """Move to the next phase when every volume is fenced, and again when every candidate has a result."""
+    attempt = draft.attempt
+    if loss.proven and the_others_suffice(draft):
+        for candidate in attempt.candidates:
+            skip_if_silent(draft, candidate)
+        for candidate in attempt.candidates:
+            skip_if_refused(draft, candidate)
+    expected = loss.proven or (loss.deadlock is not Deadlock.NOT_SHOWN and is_fencing_on_time(draft))
+    doubt = (None, "") if expected else (Reason.LOSS_DOUBTED, f"nothing more is done while {loss.why}")
+    if any(c.node is None and c.result is None for c in attempt.candidates):
+        enter(attempt, AttemptState(AttemptPhase.FENCING, *doubt))
+        return
+    attempt.timeline.fenced_at = attempt.timeline.fenced_at or draft.now
+    if attempt.phase is AttemptPhase.FENCING:
+        move(attempt, AttemptPhase.RECOVERING)
+    if is_awaiting_results(draft):
+        enter(attempt, AttemptState(AttemptPhase.RECOVERING))
+        return
+    attempt.timeline.recovered_at = attempt.timeline.recovered_at or draft.now
+    if loss.proven:
+        _make_choice(draft)
+    else:
+        enter(attempt, AttemptState(AttemptPhase.RECOVERING, *doubt))
+
+
+def _make_choice(draft: Draft) -> None:
+    """Record the possible loss and any forks, then apply the result of `choose`."""
+    attempt, assessment = draft.attempt, assess_data_loss(draft)
+    attempt.possible_loss = describe_assessment(assessment)
+    if (forks := find_forks(attempt)) != attempt.forks:
+        attempt.forks = forks
+        draft.add(*(Event("Fork", f"attempt {attempt.number}: {fork}", warning=True) for fork in forks))
+    match choose(draft, assessment):
+        case Winner() as winner:
+            _record_winner(draft, winner)
+        case AttemptState(phase, reason, message) as state:
+            is_news = (phase, reason) != (attempt.phase, attempt.reason)
+            if phase is AttemptPhase.AWAITING_APPROVAL and reason is not None and is_news:
+                draft.add(Event(reason.value, f"attempt {attempt.number}: {message}", warning=True))
+            enter(attempt, state)
+        case RecoverInstead(opened, why):
+            opened.opening = Opening.POSSIBLE
+            attempt_lifecycle.supersede_attempt(draft, why)
+        case ForgetPriorNetwork(why):
+            attempt_lifecycle.forget_prior_network(draft, Opening.POSSIBLE)
+            attempt_lifecycle.supersede_attempt(draft, why)
+        case other:
+            assert_never(other)
+
+
+def _record_winner(draft: Draft, winner: Winner) -> None:
+    attempt = draft.attempt
+    if attempt.base_attempt is not None:
+        attempt_lifecycle.adopt_prior_network(draft)
+    for candidate in attempt.candidates:
+        if candidate.result is None:
+            assert candidate.survey is not None
+            surpassed = Judgement(CandidateResult.SURPASSED, tx_id=candidate.survey.last_signed)
+            record_result(draft, candidate, surpassed)
+    attempt.winner, attempt.approved_loss = winner, list(attempt.possible_loss)
+    enter(attempt, AttemptState(AttemptPhase.JOINING))
+    attempt.timeline.chosen_at = draft.now
+    draft.add(Event("WinnerChosen", f"attempt {attempt.number}: {winner.volume} with {winner.tx_id}"))
+
+
+def reconcile_recovered_network(draft: Draft, base: ServiceView, loss: QuorumLoss) -> ServiceView:
+    """Advance an attempt that has a winner, and return the view of the recovering network.
+
+    `base` and `loss` describe the old service in this reconcile.
+    """
+    status, attempt = draft.status, draft.attempt
+    observed = recovering_view(draft)
+    attempt.network = updated_configuration(attempt.network, draft, observed)
+    for record in joiners(draft):
+        update_unknown_joiner(draft, observed, record)
+    attempt.leaderless_since = None if observed.primary is not None else attempt.leaderless_since or draft.now
+    status.service.status = service_status(observed) or status.service.status
+    if shows_acceptance(observed):
+        attempt.timeline.accepted_at = attempt.timeline.accepted_at or draft.now
+    if base.primary is not None and not has_given_up_the_old(draft) and not may_have_been_accepted(draft):
+        attempt_lifecycle.abandon_attempt(draft, f"the quorum came back: {base.primary} leads")
+    elif observed.is_open() and loss.proven:
+        attempt_lifecycle.complete_attempt(draft)
+        status.service = updated_service(draft, observed)
+        status.high_water_mark = updated_high_water_mark(draft, observed)
+    elif not end_if_lost(draft, observed):
+        reconcile_joiners(draft, observed, base, loss)
+    return observed
+
+
+def end_if_lost(draft: Draft, observed: ServiceView) -> bool:
+    """End the attempt if its network can no longer be opened, and return whether it ended."""
+    found = find_hopeless(draft, observed)
+    if found is None:
+        _track_dead_end(draft, observed)
+        found = confirm_dead_end(draft, observed)
+    if found is None:
+        return False
+    if found.opening is not None:
+        attempt_lifecycle.record_prior_network(draft, found.opening)
+    attempt_lifecycle.supersede_attempt(draft, found.why)
+    return True
+
+
+def _track_dead_end(draft: Draft, observed: ServiceView) -> None:
+    """Record since when one primary has shown the state from which CCF cannot open the service."""
+    attempt, commit = draft.attempt, commit_at_dead_end(observed)
+    if commit is None:
+        attempt.stuck_since, attempt.stuck_at = None, None
+    elif attempt.stuck_at is None or attempt.stuck_at.view != commit.view:
+        attempt.stuck_since, attempt.stuck_at = draft.now, commit
+        message = f"attempt {attempt.number}: it awaits shares that it cannot take"
+        draft.add(Event("DeadEndSuspected", message, warning=True))
+
+
+def reconcile_joiners(draft: Draft, observed: ServiceView, base: ServiceView, loss: QuorumLoss) -> None:
+    """Stop the losers, add joiners, and then ask the members to accept. All of this requires a proven quorum loss."""
+    attempt, leader = draft.attempt, observed.leader
+    attempt.reason, attempt.message = None, ""
+    is_alone = all(record.ended is not None for record in losers(draft))
+    if not is_alone:  # A loser can return if the evidence about its Kubernetes node was wrong.
+        move(attempt, AttemptPhase.JOINING)
+        attempt.timeline.losers_gone_at = None
+    if not loss.proven:
+        enter(attempt, state_while_loss_is_unproven(draft, base, loss))
+        if has_given_up_the_old(draft):
+            _stop_old_nodes(draft)
+        return
+    for record in losers(draft):
+        draft.stop_node(record, StopReason.LOSER)
+    _stop_old_nodes(draft)
+    if leader is not None:
+        for record in trusted_nodes(draft, observed):
+            update_joined(draft, record, leader)
+        if leader.network is not None and (target := admitting_primary(draft, observed)) is not None:
+            stop_failed_joiners(draft, joiners(draft), observed, named_nodes(attempt))
+            plan_joiners(draft, missing_joiners(draft, target, leader.network))
+    else:
+        # A joiner that has not started can never join, and it would block the proof that this network is lost.
+        without_target = (record for record in joiners(draft) if is_target_gone(draft.status, record))
+        stop_failed_joiners(draft, without_target, observed, named_nodes(attempt))
+    if not is_alone:
+        return
+    attempt.timeline.losers_gone_at = attempt.timeline.losers_gone_at or draft.now
+    if attempt.phase is AttemptPhase.JOINING and leader is not None and are_joiners_settled(draft):
+        move(attempt, AttemptPhase.AWAITING_MEMBERS)
+        attempt.timeline.joined_at = draft.now
+        message = f"attempt {attempt.number}: the members must accept the recovered service"
+        draft.add(Event("AwaitingMembers", message))
+
+
+def _stop_old_nodes(draft: Draft) -> None:
+    """Stop the remaining nodes of the lost service. An unreachable node stops when its Kubernetes node returns."""
+    for record in draft.live_nodes():
+        if record.attempt is None and record.stop is None:
+            draft.stop_node(record, StopReason.FENCED, stop_serving=True)

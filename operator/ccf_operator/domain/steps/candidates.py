@@ -1,0 +1,205 @@
+"""Steps for candidates that have a node: they record each one's progress and result, and schedule retries.
+
+`recovery/results.py` judges the results. `recovery/candidates.py` decides when a candidate is skipped or retried.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime
+
+from ccf_operator.api.attempt_status import Candidate, CandidateResult, CandidateStage
+from ccf_operator.api.node_status import NodeRecord, StopReason
+from ccf_operator.ccf.node_responses import NodeAnswers
+from ccf_operator.domain.draft import Draft
+from ccf_operator.domain.nodes.active_writers import active_writers, describe_writer, found_active_writer
+from ccf_operator.domain.nodes.image_refusals import may_start_candidate
+from ccf_operator.domain.nodes.machines import machine_of_live_node
+from ccf_operator.domain.nodes.outdated_pods import has_outdated_spec
+from ccf_operator.domain.nodes.pod_progress import PROGRESS_INTERVAL, describe_state, has_waited_too_long
+from ccf_operator.domain.nodes.unreported import unreported_end
+from ccf_operator.domain.observation import PodView, RefusedEffect
+from ccf_operator.domain.pending_events import Event
+from ccf_operator.domain.recovery import candidates, replay, results
+from ccf_operator.domain.recovery.comparison import observe_comparison
+from ccf_operator.domain.recovery.fencing import not_its_claim
+from ccf_operator.domain.recovery.results import Deadlines, Judgement
+
+
+def retry_corrected_candidates(draft: Draft) -> None:
+    """Restart the candidates whose nodes never started or failed, if the spec was corrected since.
+
+    This does not count as a try. The ledger is unchanged, because each candidate writes to its own generation.
+    """
+    if not may_start_candidate(draft):
+        return
+    for candidate in draft.attempt.candidates:
+        record = draft.status.node(candidate.node or "")
+        if record is not None and has_outdated_spec(draft, record):
+            message = f"{record.name} had not started and the spec was corrected: it is made anew"
+            draft.add(Event("NodeReplaced", message))
+        elif not candidates.failed_with_earlier_spec(draft, candidate, record):
+            continue
+        if record is not None:
+            draft.stop_node(record, StopReason.REPLACED)
+        _detach_node(candidate)
+        candidate.tries = candidate.unstarted = 0
+        candidate.aborts, candidate.spec_digest, candidate.retry_at = None, None, draft.now
+        candidate.result, candidate.stage = CandidateResult.UNREACHABLE, CandidateStage.DONE
+        candidate.detail = "its node is made anew from the corrected spec"
+
+
+def gather_results(draft: Draft) -> None:
+    """Update each candidate whose result can still change."""
+    for candidate, record in candidates.running_candidates(draft):
+        if found_active_writer(record):
+            _yield_to_writers(draft, candidate, record)
+        else:
+            gather_result(draft, candidate, record)
+
+
+def _yield_to_writers(draft: Draft, candidate: Candidate, record: NodeRecord) -> None:
+    """Stop a candidate that found a writer on its volume, and revoke the termination of that writer.
+
+    The volume is fenced again after the writer terminates. If no recorded termination is in doubt, this is a normal
+    retry.
+    """
+    writers = active_writers(draft, record)
+    if not writers:
+        message = (record.ended.message if record.ended is not None else None) or ""
+        record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, f"its volume is written to: {message}"))
+        _retry_later(draft, candidate, record)
+        return
+    evidence = describe_writer(record)
+    for writer in writers:
+        writer.ended, writer.released, writer.alive_evidence = None, False, evidence
+        writer.machine = machine_of_live_node(writer.machine, draft.observation.machines)
+        draft.add(Event("NodeReturned", f"{writer.name}: {evidence}; it has not ended", warning=True))
+    record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, evidence))
+    candidate.retry_at = None
+    _detach_node(candidate)
+    draft.stop_node(record, StopReason.ENDED)
+
+
+def gather_result(draft: Draft, candidate: Candidate, record: NodeRecord) -> None:
+    """Record what a candidate's node shows, and stop the node if it cannot produce a result."""
+    if (why := candidates.why_never_placed(draft, candidate, record)) is not None:
+        record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, why))
+        _detach_node(candidate)
+        draft.stop_node(record, StopReason.ENDED)
+        return
+    found = candidates.with_silence(draft, record, _update_and_judge(draft, candidate, record))
+    if found is not None and (found.again or found.result is not candidate.result):
+        record_result(draft, candidate, found)
+        if found.again:
+            _retry_later(draft, candidate, record, immediately=found.aborted)
+    elif has_waited_too_long(record, draft.spec.recovery, draft.now):
+        # This says nothing about the ledger, so it is not a try. The next node gets twice the time, but the other
+        # candidates do not wait for it.
+        why = f"{record.name} did not start: {describe_state(record.state)}"
+        record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, why))
+        candidate.unstarted += 1
+        candidate.retry_at = draft.now
+        _detach_node(candidate)
+        draft.stop_node(record, StopReason.NOT_STARTED)
+
+
+def _update_and_judge(draft: Draft, candidate: Candidate, record: NodeRecord) -> Judgement | None:
+    """Record a candidate's progress, and return its result if it has one."""
+    if (why := not_its_claim(draft, candidate)) is not None:
+        return Judgement(CandidateResult.UNREACHABLE, why)  # A pod mounts whichever PVC has the name at that time.
+    if (why := unreported_end(draft, record)) is not None:
+        return Judgement(CandidateResult.UNREACHABLE, why, again=True)
+    recovery, answers, now = draft.spec.recovery, draft.answers(record), draft.now
+    deadlines = Deadlines(start=recovery.start_deadline, progress=recovery.candidate_deadline)
+    if candidate.result is CandidateResult.RECOVERED:
+        candidate.silent_since = None if answers is not None else candidate.silent_since or now
+        return results.judge_recovered_since(candidate, record.ended, deadlines, now)
+    pod = draft.pod(record)
+    update_candidate(candidate, record, pod, answers, now, candidates.refusal_of_node(draft, record))
+    comparison = observe_comparison(draft, candidate, record)
+    candidate.compared, candidate.compared_at = comparison.progress, comparison.finished_at
+    candidate.progress_at = replay.last_sign_of_life(candidate, answers, deadlines.progress, now)
+    overdue = replay.judge_replay(candidate, answers, deadlines.progress, now)
+    judged = overdue or results.judge_candidate(candidate, draft.attempt, record.ended, pod, answers, deadlines, now)
+    found = results.blame_snapshot(candidate, judged)
+    if found is not judged:
+        candidate.failed_snapshot = candidate.snapshot
+    if (again := results.blame_uncompared_files(judged, candidate, comparison.failure)) is not judged:
+        candidate.compares_first = True
+        return again
+    return found
+
+
+def update_candidate(
+    candidate: Candidate,
+    record: NodeRecord,
+    pod: PodView | None,
+    answers: NodeAnswers | None,
+    now: datetime,
+    refused: RefusedEffect | None = None,
+) -> None:
+    """Record a candidate's stage, survey and replay progress from its node `record`.
+
+    `refused` is set while the API server refuses to create the pod. The start deadline begins when that ends.
+    """
+    if candidate.stage is CandidateStage.REFUSED and refused is None:
+        candidate.created_at = now
+    is_refused = pod is None and refused is not None
+    candidate.stage = CandidateStage.REFUSED if is_refused else results.stage_of(candidate, record)
+    candidate.read = record.staged
+    candidate.aborts = results.count_aborts(candidate.aborts, record.ended)
+    report = results.stage_report(pod)
+    if report is not None and report.survey is not None:
+        candidate.survey, candidate.snapshot = results.survey_record(report.survey), report.snapshot
+    if candidate.stage is not CandidateStage.READING:
+        return
+    if candidate.started_at is None:
+        candidate.started_at = (pod.ccf.started_at if pod is not None else None) or now
+        candidate.progress_at = now
+    state = answers.state if answers is not None else None
+    if state is None or state.last_signed_seqno <= candidate.progress:
+        return
+    if candidate.progress == 0 or now - (candidate.progress_at or now) >= PROGRESS_INTERVAL:
+        candidate.progress, candidate.progress_at = state.last_signed_seqno, now
+
+
+def record_result(draft: Draft, candidate: Candidate, found: Judgement) -> None:
+    """Record a candidate's result and add an event for it."""
+    candidate.result, candidate.detail, candidate.stage = found.result, found.detail or None, CandidateStage.DONE
+    candidate.out_of_memory, candidate.missing_bytes = found.out_of_memory, found.missing_bytes
+    candidate.tx_id, candidate.create_tx_id = found.tx_id, found.create_tx_id
+    candidate.service_certificate, candidate.service_key = found.service_certificate, found.service_key
+    what = candidate.tx_id or candidate.detail or ""
+    message = f"attempt {draft.attempt.number}: {candidate.volume}: {found.result.value} {what}".rstrip()
+    failed = found.result not in (CandidateResult.RECOVERED, CandidateResult.SURPASSED)
+    draft.add(Event("CandidateResult", message, warning=failed))
+
+
+def skip_if_refused(draft: Draft, candidate: Candidate) -> None:
+    """Postpone a candidate whose pod the API server keeps refusing.
+
+    Call this only if the other candidates hold all committed data.
+    """
+    record = draft.status.node(candidate.node or "")
+    if record is None or (refused := candidates.lasting_refusal(draft, candidate, record)) is None:
+        return
+    why = f"its pod is refused ({refused.reason}), and the others hold all that was committed"
+    record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, why))
+    candidate.retry_at = draft.now + candidates.RETRY_AFTER
+    _detach_node(candidate)
+    draft.stop_node(record, StopReason.NOT_STARTED)
+
+
+def _retry_later(draft: Draft, candidate: Candidate, record: NodeRecord, *, immediately: bool = False) -> None:
+    """Stop a node that failed for a reason other than its ledger, and schedule the next try."""
+    candidate.tries += 1
+    candidate.retry_at = draft.now + candidates.retry_delay(candidate, immediately=immediately)
+    _detach_node(candidate)
+    draft.stop_node(record, StopReason.ENDED)
+
+
+def _detach_node(candidate: Candidate) -> None:
+    """Forget a candidate's node and its progress, so that another node can be planned."""
+    candidate.node = candidate.generation = None
+    candidate.started_at = candidate.progress_at = candidate.silent_since = candidate.read = None
+    candidate.progress = 0

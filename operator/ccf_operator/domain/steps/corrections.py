@@ -1,0 +1,87 @@
+"""Steps that undo single edits of the status. `restore/edited_status.py` has the rules that detect them.
+
+Each correction runs as soon as its evidence is available, and before any step that relies on the corrected field.
+"""
+
+from __future__ import annotations
+
+from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.domain.draft import Draft
+from ccf_operator.domain.observation import PodView
+from ccf_operator.domain.pending_events import Event
+from ccf_operator.domain.quorum.service import ServiceView
+from ccf_operator.domain.restore import edited_status
+
+
+def correct_from_pod(record: NodeRecord, pod: PodView) -> None:
+    """Take a node's generation and join port from its pod, whatever the status says.
+
+    A temporary downgrade of the operator drops the join port from the status.
+    """
+    if pod.generation is not None:
+        record.generation = pod.generation
+    if pod.join_port is not None:
+        record.join_port = pod.join_port
+
+
+def forget_empty_network(draft: Draft) -> None:
+    """Treat a recovering network without nodes as not seen yet. Otherwise, its loss could never be proven."""
+    attempt = draft.status.attempt
+    if attempt is not None and attempt.network is not None and not attempt.network.nodes:
+        attempt.network = None
+
+
+def correct_adoption(draft: Draft) -> None:
+    """Forget an adoption whose service has been reopened."""
+    if (why := edited_status.why_adoption_is_over(draft.status)) is not None:
+        draft.status.adopted = None
+        draft.add(Event("AdoptionTakenBack", why, warning=True))
+
+
+def correct_node_ids(draft: Draft) -> None:
+    """Replace node IDs that the service does not know."""
+    for record, node_id in edited_status.corrected_node_ids(draft):
+        before = f"not {record.node_id[:8]}" if record.node_id is not None else "which was not on record"
+        record.node_id = node_id
+        draft.add(Event("NodeIdCorrected", f"{record.name} is node {node_id[:8]}, {before}", warning=True))
+
+
+def correct_start(draft: Draft) -> None:
+    """Cancel a manual start of a recovery that no current decision supports."""
+    start = draft.status.start
+    if start is not None and (why := edited_status.why_not_to_start(draft, start)) is not None:
+        draft.status.start = None
+        draft.add(Event("StartTakenBack", f"{why}: no node is ended for it", warning=True))
+
+
+def correct_terminations(draft: Draft) -> None:
+    """Revoke the recorded termination of each node that is still running."""
+    for record in draft.status.nodes:
+        ended = record.ended
+        if ended is not None and (how := edited_status.sign_of_life(draft, record, ended)) is not None:
+            record.ended, record.released = None, False
+            draft.add(Event("EndTakenBack", f"{record.name} has not ended ({ended.evidence}): {how}", warning=True))
+
+
+def correct_stops(draft: Draft, service: ServiceView) -> None:
+    """Cancel the stop of each node that the service still needs."""
+    for record, reason in edited_status.mistaken_stops(draft, service):
+        record.stop = None
+        why = f"{record.name} was to end ({reason.value}), and is part of the service: it is left alone"
+        draft.add(Event("StopTakenBack", why, warning=True))
+
+
+def correct_high_water_mark(draft: Draft, service: ServiceView) -> None:
+    """Lower a high-water mark that the service cannot have reached."""
+    mark = draft.status.high_water_mark
+    if mark is not None and (commit := edited_status.commit_below_mark(draft, service, mark)) is not None:
+        draft.status.high_water_mark = mark.model_copy(update={"tx_id": commit, "seen_at": draft.now})
+        why = f"{mark.tx_id} was never committed: the primary and all nodes of the service say {commit}"
+        draft.add(Event("HighWaterMarkCorrected", why, warning=True))
+
+
+def correct_configuration(draft: Draft, service: ServiceView) -> None:
+    """Forget a configuration that cannot have been committed, so that the primary's answer replaces it."""
+    if (why := edited_status.why_configuration_is_wrong(draft, service)) is not None:
+        draft.status.configuration = None
+        draft.add(Event("ConfigurationCorrected", why, warning=True))

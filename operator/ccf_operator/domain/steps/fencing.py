@@ -1,0 +1,80 @@
+"""Steps that fence the volumes of a recovery attempt and start a candidate on each fenced volume.
+
+`recovery/fencing.py` has the rules: which nodes may be stopped, when a volume is fenced, and when to stop waiting.
+"""
+
+from __future__ import annotations
+
+from ccf_operator.api.attempt_status import Candidate, CandidateResult, CandidateStage, VolumeSnapshotState
+from ccf_operator.api.node_status import Command, StopReason
+from ccf_operator.domain.draft import Draft
+from ccf_operator.domain.nodes.image_refusals import may_start_candidate
+from ccf_operator.domain.nodes.new_records import new_node
+from ccf_operator.domain.pending_events import Event
+from ccf_operator.domain.quorum.loss import QuorumLoss
+from ccf_operator.domain.recovery import fencing
+from ccf_operator.domain.recovery.volume_snapshots import updated_volume_snapshot
+
+
+def fence_volumes(draft: Draft, loss: QuorumLoss) -> None:
+    """Stop the nodes on each candidate's volume, and start the candidates whose volumes are fenced."""
+    for candidate in fencing.candidates_to_fence(draft):
+        if (why := fencing.why_unusable(draft, candidate)) is not None:
+            _give_up(draft, candidate, why)  # Stopping its old node would gain nothing.
+            continue
+        _stop_volume_users(draft, candidate, loss)
+        if fencing.is_fenced(draft, candidate):
+            _start_candidate(draft, candidate)
+        elif (why := fencing.why_fencing_failed(draft, candidate, loss)) is not None:
+            _give_up(draft, candidate, why)
+    if loss.permits_fencing and not draft.observation.namespace_terminating:
+        for record in fencing.bystanders(draft):
+            draft.stop_node(record, StopReason.FENCED)
+
+
+def _stop_volume_users(draft: Draft, candidate: Candidate, loss: QuorumLoss) -> None:
+    for record in fencing.nodes_to_fence(draft, candidate, loss):
+        is_running = record.ended is None
+        draft.stop_node(record, StopReason.FENCED, stop_serving=is_running)
+        if is_running:
+            message = f"attempt {draft.attempt.number}: stopping {record.name} to free {candidate.volume}"
+            draft.add(Event("Fencing", message))
+
+
+def _start_candidate(draft: Draft, candidate: Candidate) -> None:
+    """Plan the node of a fenced candidate, after the VolumeSnapshot if the spec requests one."""
+    snapshot, requests = updated_volume_snapshot(draft, candidate)
+    candidate.volume_snapshot = snapshot
+    draft.add(*requests)
+    if snapshot is not None and snapshot.state is VolumeSnapshotState.PENDING:
+        # Clear a result from before the volume was fenced. No one should approve a loss that this volume can prevent.
+        candidate.result, candidate.detail, candidate.stage = None, None, CandidateStage.FENCING
+        return
+    volume = draft.status.volume(candidate.volume)
+    if volume is None or not may_start_candidate(draft):
+        return
+    record = new_node(draft, volume, Command.RECOVER, draft.node_spec)
+    record.attempt, record.service_certificate = draft.attempt.number, draft.attempt.base_certificate
+    record.history = fencing.history_for_candidate(draft, candidate)
+    candidate.node, candidate.generation, candidate.snapshot = record.name, record.generation, None
+    candidate.created_at, candidate.retry_at = draft.now, None
+    candidate.stage, candidate.read = CandidateStage.NOT_CREATED, None
+    candidate.compared = candidate.compared_at = None
+    candidate.spec_digest, record.tries = record.spec_digest, candidate.unstarted
+    if fencing.is_next_node_awaited(candidate):
+        candidate.result, candidate.detail = None, None
+    draft.add_node(record, volume)
+
+
+def skip_if_silent(draft: Draft, candidate: Candidate) -> None:
+    """Give up a volume that waiting cannot free. Call this only if the other candidates hold all committed data."""
+    if (why := fencing.why_never_free(draft, candidate)) is not None:
+        _give_up(draft, candidate, f"{why}, and the others hold all that was committed")
+
+
+def _give_up(draft: Draft, candidate: Candidate, why: str) -> None:
+    """Mark a candidate as unreachable. Only its first result causes an event."""
+    if candidate.result is None:
+        draft.add(Event("CandidateResult", f"{candidate.volume}: Unreachable: {why}", warning=True))
+    candidate.result, candidate.detail, candidate.stage = CandidateResult.UNREACHABLE, why, CandidateStage.DONE
+    candidate.retry_at = None

@@ -1,0 +1,92 @@
+"""Steps that add, track and stop joiners, both for an open service and for one that is being recovered."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Set
+
+from ccf_operator.api.node_status import Command, NodeRecord, PodState
+from ccf_operator.api.volume_status import VolumeRecord
+from ccf_operator.ccf.node_responses import NodeAnswers
+from ccf_operator.domain.draft import Draft
+from ccf_operator.domain.membership.joiner_planning import WantedJoiners, next_joiner
+from ccf_operator.domain.membership.joiner_state import CONSEQUENCES, JoinerState, count_failure, judge_joiner
+from ccf_operator.domain.membership.known_to_primary import (
+    describe_unregistered,
+    has_caught_up,
+    has_joined_in_vain,
+    is_unregistered,
+    unregistered_since,
+)
+from ccf_operator.domain.pending_events import Event
+from ccf_operator.domain.quorum.service import ServiceView
+
+
+def plan_joiners(draft: Draft, wanted: WantedJoiners) -> None:
+    """Add the wanted joiners one at a time, because each takes a name and a volume."""
+    for _ in range(wanted.count):
+        if (joiner := next_joiner(draft, wanted)) is None:
+            return
+        if joiner.retries_volume:
+            joiner.volume.set_aside = None
+        draft.add_node(joiner.node, joiner.volume)
+
+
+def update_unknown_joiner(draft: Draft, observed: ServiceView, record: NodeRecord) -> None:
+    """Record since when the primary has continuously not known a joiner.
+
+    An unresponsive joiner proves nothing, and neither does a service without an agreed primary.
+    """
+    if has_joined_in_vain(draft, observed, record):
+        record.rolled_back_since = record.rolled_back_since or draft.now
+        record.joined_at = None
+        record.note = (
+            f"it says that it has joined, but {observed.primary}, which leads the service, knows nothing of it: what "
+            "made it a part of the service was rolled back. If that stays so, it is stopped and another takes its place"
+        )
+    else:
+        record.rolled_back_since = None
+    record.unregistered_since = unregistered_since(draft, observed, record)
+    if record.note is None and is_unregistered(draft, record):
+        record.note = f"{record.name} {describe_unregistered(draft, record)}"
+
+
+def update_joined(draft: Draft, record: NodeRecord, leader: NodeAnswers) -> None:
+    """Record when a trusted node first catches up with its primary."""
+    if record.joined_at is None and has_caught_up(record, leader):
+        record.joined_at = draft.now
+        volume = draft.status.volume(record.volume)
+        if volume is not None:
+            volume.unstarted = 0
+        if record.command is Command.JOIN:
+            draft.status.join_failures = None
+
+
+def stop_failed_joiners(draft: Draft, joiners: Iterable[NodeRecord], observed: ServiceView, trusted: Set[str]) -> None:
+    """Stop the joiners that are not worth waiting for. See `judge_joiner` for the arguments."""
+    for record in joiners:
+        state, why = judge_joiner(draft, record, observed, trusted)
+        what = CONSEQUENCES[state]
+        if observed.primary is None:
+            if what.stop_without_primary is not None:
+                record.stop = what.stop_without_primary
+                draft.add(
+                    Event("JoinFailed", f"{record.name} had not started ({why}), and is not waited for", warning=True)
+                )
+        elif what.stop is not None:
+            record.stop = what.stop
+            if what.failure is not None:
+                failure = what.failure.format(volume=record.volume, why=why)
+                draft.status.join_failures = count_failure(draft, record, failure)
+                message = f"{record.name} did not join: {failure}; another takes its place"
+                draft.add(Event("JoinFailed", message, warning=True))
+            elif state in (JoinerState.OUTDATED, JoinerState.UNSCHEDULED):
+                draft.add(Event("NodeReplaced", f"{record.name} had not started and {why}: it is made anew"))
+            if what.sets_volume_aside and (volume := draft.status.volume(record.volume)) is not None:
+                _set_volume_aside(volume, record)
+
+
+def _set_volume_aside(volume: VolumeRecord, record: NodeRecord) -> None:
+    """Stop using a volume that cannot be scheduled or attached. Any other failure to start gets one retry."""
+    volume.unstarted += 1
+    if volume.unstarted > 1 or record.state in (PodState.UNSCHEDULED, PodState.ATTACHING):
+        volume.set_aside = f"{record.name} could not start on it"

@@ -1,0 +1,121 @@
+"""Steps that update the record of one node from its pod, its Kubernetes node and its own answers.
+
+The recorded terminations are the evidence for quorum loss and fencing. `nodes/termination.py` decides what proves one.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime
+
+from ccf_operator.api.node_status import NodeRecord, PodState
+from ccf_operator.api.spec import Recovery
+from ccf_operator.domain.draft import Draft
+from ccf_operator.domain.nodes.disruptions import describe_disruption, disruption_of
+from ccf_operator.domain.nodes.machines import machine_of_live_node, machine_of_pod
+from ccf_operator.domain.nodes.pod_progress import pod_state, update_read_progress
+from ccf_operator.domain.nodes.records import describe_removed_pod, end_of_never_created
+from ccf_operator.domain.nodes.termination import (
+    MACHINE_EVIDENCE,
+    describe_termination,
+    is_disproved,
+    may_have_run_unseen,
+    prove_node_termination,
+)
+from ccf_operator.domain.nodes.unreported import describe_unreported, unreported_state
+from ccf_operator.domain.nodes.unresponsive import describe_unresponsive, is_unresponsive, updated_silence
+from ccf_operator.domain.observation import PodView, ReadProgress
+from ccf_operator.domain.pending_events import Event
+
+
+def update_pod(draft: Draft, record: NodeRecord) -> None:
+    """Record a node's pod and Kubernetes node. This also clears the note, which later steps fill again."""
+    pod = draft.pod(record)
+    record.note = None
+    if pod is None:
+        if record.pod_uid is not None and record.ended is None:
+            record.note = describe_removed_pod(draft, record)
+        return
+    record.pod_uid = pod.uid
+    record.pod_ip = pod.ip or record.pod_ip
+    if pod.ccf.running and record.started_at is None:
+        record.started_at = draft.now
+    record.machine = machine_of_pod(record.machine, pod, draft.observation.machines)
+
+
+def update_identity(draft: Draft, record: NodeRecord) -> None:
+    """Record the node ID from the first contact, and the current certificate expiry and CCF version."""
+    answers = draft.observation.answers.get(record.name)
+    if answers is None or draft.pod(record) is None:
+        return
+    if answers.impostor:
+        if unreported_state(record, draft.pod(record)) is not None:
+            return  # Another pod may have its address by now.
+        record.note = f"whoever answers at its address is not the node that was first met there ({answers.problem})"
+        return
+    if answers.reached and answers.node_id is not None and record.node_id is None:
+        record.node_id = answers.node_id
+    if answers.certificate_expires_at is not None:
+        record.certificate_expires_at = answers.certificate_expires_at
+    if answers.version is not None:
+        record.ccf_version = answers.version
+
+
+def update_state(draft: Draft, record: NodeRecord) -> None:
+    """Record whether a node has terminated or is unresponsive, and how far its pod has started."""
+    record.ended = end_of_never_created(draft, record)
+    _update_termination(draft, record)
+    record.silence = updated_silence(draft, record)
+    if record.note is None and is_unresponsive(draft, record):
+        record.note = describe_unresponsive(record)
+    if record.ended is None:
+        read = draft.observation.read.get(record.name)
+        update_progress(record, draft.pod(record), read, draft.spec.recovery, draft.now)
+    record.note = record.note or describe_unreported(draft, record) or describe_disruption(draft, record)
+    record.released = record.ended is not None and draft.pod(record) is None
+
+
+def _update_termination(draft: Draft, record: NodeRecord) -> None:
+    """Record the proof that a node has terminated. Its own answer overrides evidence about its Kubernetes node."""
+    observation, pod = draft.observation, draft.pod(record)
+    answers = observation.answers.get(record.name)
+    responds = answers is not None and answers.reached and pod is not None
+    if responds and record.machine is not None and record.machine.uid is not None:
+        record.machine = machine_of_live_node(record.machine, observation.machines)
+    before = record.ended
+    if before is not None and responds and before.evidence in MACHINE_EVIDENCE:
+        record.ended = None
+        draft.add(Event("NodeReturned", f"{record.name} answers: {before.reason} was not so", warning=True))
+        return
+    if is_disproved(record):
+        record.ended = None
+    elif before is not None and not may_have_run_unseen(before):
+        return
+    ended = prove_node_termination(record, pod, observation.machines, draft.now, observation.watched_since)
+    is_indirect = ended is not None and ended.evidence in MACHINE_EVIDENCE
+    if not is_indirect:
+        record.alive_evidence = None  # The next evidence about its Kubernetes node counts again.
+    elif record.alive_evidence is not None:
+        record.note = record.alive_evidence
+        return
+    if ended is None or (responds and is_indirect) or (before is not None and ended.evidence is before.evidence):
+        return  # There is no new proof.
+    disruption = disruption_of(draft, record) or (before.disruption if before is not None else None)
+    ended = ended.model_copy(update={"disruption": disruption})
+    record.ended, record.serving = ended, False
+    message = f"{record.name} has ended ({describe_termination(ended)})"
+    draft.add(Event("NodeEnded", message, warning=record.stop is None))
+
+
+def update_progress(
+    record: NodeRecord, pod: PodView | None, read: ReadProgress | None, recovery: Recovery, now: datetime
+) -> None:
+    """Record the state of a node's pod, when that state began, and the progress of its `stage` container.
+
+    If the pod has disappeared, the node keeps its last state. `read` is None if `stage` did not answer.
+    """
+    if pod is None and record.pod_uid is not None:
+        return
+    state = pod_state(pod)
+    if state is not record.state or record.state_since is None:
+        record.state, record.state_since = state, now
+    record.staged = update_read_progress(record.staged, read, recovery, now) if state is PodState.STAGING else None

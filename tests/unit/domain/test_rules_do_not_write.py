@@ -1,0 +1,58 @@
+"""Only steps change a network's status. A rule may write only to an object that it has created or copied itself.
+
+`lint-imports` checks the other half: no rule can import `Draft` or a step.
+"""
+
+from __future__ import annotations
+
+import ast
+import re
+from pathlib import Path
+
+import pytest
+
+from ccf_operator import domain
+
+NEW_OBJECT = re.compile(r"(_?[A-Z]\w*|new_node|.*\.model_copy)\(")
+MUTATING_METHODS = {"append", "clear", "extend", "insert", "pop", "remove", "sort", "update"}
+
+
+def foreign_writes(source):
+    """Yield each write to a field of an object that the function did not create."""
+    for function in (node for node in ast.walk(ast.parse(source)) if isinstance(node, ast.FunctionDef)):
+        nodes = list(ast.walk(function))
+        created = (node for node in nodes if isinstance(node, ast.Assign) and NEW_OBJECT.match(ast.unparse(node.value)))
+        own = {"self", *(ast.unparse(node.targets[0]) for node in created)}
+        for node in nodes:
+            match node:
+                case (
+                    ast.Attribute(value=owner, ctx=ast.Store() | ast.Del())
+                    | ast.Subscript(value=ast.Attribute(value=owner), ctx=ast.Store() | ast.Del())
+                ):
+                    pass
+                case ast.Attribute(value=ast.Attribute(value=owner), attr=method) if method in MUTATING_METHODS:
+                    pass
+                case _:
+                    continue
+            if ast.unparse(owner) not in own:
+                yield f"{function.name}: {ast.unparse(node)}"
+
+
+def test_no_rule_writes_to_what_it_was_given():
+    writers = {"steps", "draft.py", "backups"}  # `backups` decides the status of other kinds, on its own copies.
+    rules = (path for path in Path(domain.__path__[0]).rglob("*.py") if not writers & {*path.parts[-2:]})
+    assert [write for path in rules for write in foreign_writes(path.read_text())] == []
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        "record.stop = None",
+        "context.status.nodes.append(record)",
+        "del context.status.volumes[0]",
+        "for node in context.status.nodes: node.stop = None",
+        "copy = record.model_copy(); copy.ended.at = context.now",
+    ],
+)
+def test_a_write_is_found(body):
+    assert list(foreign_writes(f"def rule(context, record):\n    {body}"))

@@ -1,7 +1,7 @@
 # The project's commands. `make demo` and `make test` need a Debian or Ubuntu machine with Python 3.11, Go and root.
 SHELL := bash
 .DELETE_ON_ERROR:
-.PHONY: help test test-slow lint types unit simulation golden tooling contract integration e2e e2e-all bench bench-ledger bench-reader bench-rollout bench-backup soak fuzz demo demo-clean cluster cluster-down plugin release crd docs clean
+.PHONY: help test test-slow lint types unit component simulation golden tooling contract integration e2e e2e-all bench bench-ledger bench-reader bench-rollout bench-backup soak fuzz demo demo-clean cluster cluster-down plugin release crd docs clean
 
 PYTHON ?= python3
 VENV := .venv
@@ -29,7 +29,7 @@ LEVELS = TEST_SECONDS=900 $(BIN)/python tests/levels.py
 test: ## The quick suite: lint, types, unit tests, a short simulation, and the main tests of the other levels
 	@$(MAKE) --no-print-directory lint types
 	-@e2e/cluster/cluster binaries
-	@$(LEVELS) quick unit simulation contract integration e2e
+	@$(LEVELS) quick unit component simulation contract integration e2e
 
 test-slow: $(STAMP) ## The slow suite: a longer simulation, and the tests that `make test` leaves out
 	-@e2e/cluster/cluster binaries
@@ -47,7 +47,11 @@ types: $(STAMP) ## Check the types of the source
 SIMULATED = tests/unit/simulation $(shell grep -rl --include='test_*.py' unit.domain.world tests/unit/domain)
 
 unit: $(STAMP) ## The pure tests, without the simulation
-	$(PYTEST) --numprocesses=logical --dist=worksteal tests/unit $(addprefix --ignore=,$(SIMULATED))
+	$(PYTEST) --numprocesses=logical --dist=worksteal tests/unit $(addprefix --ignore=,$(SIMULATED)) -m "not component"
+
+component: $(STAMP) ## The tests in tests/unit that start processes or servers, or that read large inputs
+	$(PYTEST) --numprocesses=logical --dist=worksteal -m component \
+		$$(grep -rl --include='test_*.py' pytest.mark.component tests/unit)
 
 # The slow suite repeats the random histories, which Hypothesis marks, with more examples.
 SIMULATIONS_quick := not exhaustive

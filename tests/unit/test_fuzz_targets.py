@@ -8,6 +8,8 @@ import pytest
 
 from fuzz.targets import TARGETS
 
+pytestmark = pytest.mark.component
+
 
 def mutated(data: bytes, chance: random.Random) -> bytes:
     at = chance.randrange(len(data))

@@ -5,6 +5,10 @@ from __future__ import annotations
 import subprocess
 import sys
 
+import pytest
+
+pytestmark = pytest.mark.component
+
 
 def test_the_operator_imports_no_object_store() -> None:
     program = "import sys, ccf_operator.controller.application, ccf_operator.stage.__main__; print(*sys.modules)"

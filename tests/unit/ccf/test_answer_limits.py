@@ -22,6 +22,8 @@ from members import generate_operator_member
 from unit.ccf.recorded_node import from_table, serve
 from unit.cli import phases
 
+pytestmark = pytest.mark.component
+
 SERVICE = generate_operator_member("service").certificate_pem
 ACTIONS = "/gov/members/proposals/1/actions"
 

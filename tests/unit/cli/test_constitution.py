@@ -16,6 +16,8 @@ from pages import ROOT, blocks
 from unit.cli import phases
 from unit.cli.kubectl_stub import Stub, stub
 
+pytestmark = pytest.mark.component
+
 FILES = [
     ROOT / "tests/fixtures/ccf/constitution" / f"{name}.js" for name in ("validate", "apply", "resolve", "actions")
 ]

@@ -16,6 +16,8 @@ from members import generate_operator_member
 from unit.cli import phases
 from unit.cli.phases import observe
 
+pytestmark = pytest.mark.component
+
 SERVICE = generate_operator_member("service").certificate_pem
 GOOD, DOUBT, BAD = ServiceFinding.GOOD, ServiceFinding.DOUBT, ServiceFinding.BAD
 VIEWS = [2] * 50 + [6] * 50 + [8] * 10

@@ -29,6 +29,8 @@ from unit.cli import phases
 from unit.cli.phases import observe
 from unit.domain import given
 
+pytestmark = pytest.mark.component
+
 OURS, FORK, BEFORE = (generate_operator_member(name).certificate_pem for name in ("ours", "fork", "before"))
 RIGHT = gov_api.transition_service_to_open(OURS, BEFORE)
 WRONG = gov_api.transition_service_to_open(FORK, BEFORE)

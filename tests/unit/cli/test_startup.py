@@ -12,6 +12,8 @@ from ccf_operator.cli.app import COMMANDS, run
 from ccf_operator.cli.errors import Exit
 from unit.cli import documented
 
+pytestmark = pytest.mark.component
+
 SCRIPT = """
 import sys
 from ccf_operator.cli import main

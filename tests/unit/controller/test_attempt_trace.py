@@ -65,6 +65,7 @@ async def test_the_line_about_a_pass_that_failed_names_its_trace(collector: Coll
     assert named in [span.trace_id.hex() for span in collector.spans if span.name == "reconcile"]
 
 
+@pytest.mark.component
 def test_nothing_of_opentelemetry_is_imported_while_it_is_off() -> None:
     script = (
         "import sys, ccf_operator.controller.application\n"

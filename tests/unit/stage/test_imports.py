@@ -5,6 +5,10 @@ from __future__ import annotations
 import subprocess
 import sys
 
+import pytest
+
+pytestmark = pytest.mark.component
+
 
 def test_what_reads_ledgers_is_imported_only_where_it_is_needed() -> None:
     program = "import sys, ccf_operator.stage.__main__; print(*sys.modules)"

@@ -11,6 +11,8 @@ import pytest
 
 from unit.stage.volumes import LEDGERS, fingerprints, plan_json, put_ledger
 
+pytestmark = pytest.mark.component
+
 OPERATOR = Path(__file__).parents[3] / "operator"
 
 

@@ -6,6 +6,8 @@ import sys
 
 import pytest
 
+pytestmark = pytest.mark.component
+
 PROGRAM = """
 import atexit, os, runpy
 atexit.register(lambda: print(os.nice(0)))

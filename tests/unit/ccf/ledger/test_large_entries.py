@@ -14,6 +14,8 @@ from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.stage.checkpoint_file import NAME
 from unit.ccf.written_service import NODES, WrittenService
 
+pytestmark = pytest.mark.component
+
 HUGE = 1_100_000_000
 BLOCK = 1 << 18
 SURVEY = """

@@ -113,6 +113,7 @@ def test_only_files_of_the_ledger_are_looked_at(tmp_path: Path) -> None:
 
 @settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(data=st.data())
+@pytest.mark.component
 def test_no_flipped_bit_in_a_committed_file_goes_unnoticed(tmp_path: Path, data: st.DataObject) -> None:
     ledger = tmp_path / "ledger"
     shutil.rmtree(ledger, ignore_errors=True)
@@ -128,6 +129,7 @@ def test_no_flipped_bit_in_a_committed_file_goes_unnoticed(tmp_path: Path, data:
 
 @settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(data=st.data())
+@pytest.mark.component
 def test_a_tail_cut_anywhere_keeps_the_last_whole_signature(tmp_path: Path, data: st.DataObject) -> None:
     ledger = tmp_path / "ledger"
     shutil.rmtree(ledger, ignore_errors=True)
@@ -141,6 +143,7 @@ def test_a_tail_cut_anywhere_keeps_the_last_whole_signature(tmp_path: Path, data
 
 @settings(max_examples=30, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(sizes=st.lists(st.sampled_from([0, 50, 40_000, 131_072, 262_144 - 100, 262_144, 700_000]), max_size=12))
+@pytest.mark.component
 def test_entries_of_any_length_are_part_of_what_is_signed(tmp_path: Path, sizes: list[int]) -> None:
     shutil.rmtree(tmp_path / "ledger", ignore_errors=True)
     service = WrittenService(tmp_path / "ledger")

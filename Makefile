@@ -1,7 +1,7 @@
 # The project's commands. `make demo` and `make test` need a Debian or Ubuntu machine with Python 3.11, Go and root.
 SHELL := bash
 .DELETE_ON_ERROR:
-.PHONY: help test test-slow lint types unit component simulation golden tooling contract integration e2e e2e-all bench bench-ledger bench-reader bench-rollout bench-backup soak fuzz demo demo-clean cluster cluster-down plugin release crd docs clean
+.PHONY: help test test-slow binaries images lint types unit component simulation golden tooling contract integration e2e e2e-all bench bench-ledger bench-reader bench-rollout bench-backup soak fuzz demo demo-clean cluster cluster-down plugin release crd docs clean
 
 PYTHON ?= python3
 VENV := .venv
@@ -27,13 +27,24 @@ help: ## Say what there is
 LEVELS = TEST_SECONDS=900 $(BIN)/python tests/levels.py
 
 test: ## The quick suite: lint, types, unit tests, a short simulation, and the main tests of the other levels
-	@$(MAKE) --no-print-directory lint types
-	-@e2e/cluster/cluster binaries
+	@$(MAKE) --no-print-directory --jobs=3 binaries images lint types
 	@$(LEVELS) quick unit component simulation contract integration e2e
 
 test-slow: $(STAMP) ## The slow suite: a longer simulation, and the tests that `make test` leaves out
-	-@e2e/cluster/cluster binaries
+	@$(MAKE) --no-print-directory --jobs=2 binaries images
 	@HISTORIES=$(or $(HISTORIES),50) $(LEVELS) slow simulation tooling contract integration e2e
+
+# Installing packages, checking types and building images each use one CPU, so the suites run them concurrently with
+# the Go builds. A failed build is ignored here: the level that needs it builds it again and reports the error.
+binaries:
+	-@e2e/cluster/cluster binaries
+
+# This waits for the virtual environment because both may run apt-get.
+images: $(STAMP)
+ifneq ($(CLUSTER),existing)
+	-@e2e/cluster/cluster image build ccf-operator:e2e . --file Dockerfile
+	-@e2e/cluster/cluster image build ccf-simulator:e2e . --file tests/simulator/Dockerfile
+endif
 
 lint: $(STAMP) ## Style, and that each layer uses only those below it
 	$(BIN)/ruff check .

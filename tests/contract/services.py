@@ -52,6 +52,15 @@ async def newest_snapshot(node: RunningNode, after: int = 0) -> tuple[int, Path]
     return snapshots_of(node)[-1]
 
 
+async def another_snapshot(sandbox: Sandbox, node: RunningNode) -> tuple[int, Path]:
+    """One that is made now, with its evidence committed."""
+    before = node.node.store.current.seqno
+    await sandbox.propose(node, gov_api.trigger_snapshot())
+    made = await newest_snapshot(node, after=before)
+    await write(sandbox, node, 1)
+    return made
+
+
 def give_snapshots(sandbox: Sandbox, name: str, *files: Path) -> None:
     """Copy snapshots to a node that has not started yet."""
     directory = sandbox.root / name / "snapshots"

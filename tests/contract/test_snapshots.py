@@ -14,7 +14,7 @@ from ccf_operator.ccf.ledger.snapshots import complete_snapshots, is_proven
 from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.stage.fetch_snapshot import SnapshotFetcher
 from contract.sandbox import RunningNode, Sandbox, until
-from contract.services import EVERY_50, give_snapshots, newest_snapshot, open_service, write
+from contract.services import EVERY_50, another_snapshot, give_snapshots, newest_snapshot, open_service, write
 from simulator.exits import ABORT, NodeExit
 from simulator.versions import Build
 
@@ -223,9 +223,12 @@ async def test_a_snapshot_is_fetched_where_that_is_allowed_and_the_ledger_proves
             "enabled_operator_features": ["SnapshotRead"],
         },
     }
-    service = await open_service(sandbox, 70, host=host, network={"rpc_interfaces": interfaces})
-    seqno, snapshot = await newest_snapshot(service, after=50)
-    await write(sandbox, service, 1)
+    # With the default interval, the node takes a snapshot only when the service opens and when the members ask.
+    service = await sandbox.start(host=host, network={"rpc_interfaces": interfaces})
+    await sandbox.activate(service)
+    await sandbox.open(service)
+    await newest_snapshot(service)
+    seqno, snapshot = await another_snapshot(sandbox, service)
     ledger = shutil.copytree(service.ledger, sandbox.root / "copy")
     said: list[dict[str, Any]] = []
 

@@ -35,6 +35,7 @@ from ccf_operator.domain.service_identity import IdentityView
 from ccf_operator.domain.spec_digests import spec_of_node
 from ccf_operator.kube.errors import Forbidden
 from ccf_operator.model import labels, names
+from required_actions import node_ids_to_remove, nodes_to_trust
 from unit.simulation.ccf_model import (
     OPEN,
     OPENING,
@@ -459,13 +460,13 @@ class History:
         leader = self.leader()
         if leader is None or status_of(leader.log) != OPEN or not self.asks(ActionKind.TRUST_OR_REMOVE_NODES):
             return
-        asked = self.status.next_step  # only CCF's actions in it tell which targets to trust and which to remove
-        trusted = {
-            p.process.node_id
-            for p in self.processes()
-            if p.process and p.process.registered and f"transition_node_to_trusted {p.process.node_id}" in asked
-        }
-        removed = {node for node in leader.nodes() if f"remove_node {node}" in asked}
+        status = self.status.model_dump(
+            mode="json", by_alias=True, include={"required_action", "nodes", "configuration"}
+        )
+        asked = {record["nodeId"] for record in nodes_to_trust(status)}
+        trusted = asked & {p.process.node_id for p in self.processes() if p.process and p.process.registered}
+        # For a node without a known pod, an administrator is asked, and the target is the node's ID.
+        removed = {*node_ids_to_remove(status), *self.status.required_action.targets}
         nodes = (leader.nodes() | trusted) - removed
         if nodes != leader.nodes():  # to trust a node once more changes nothing
             self.ccf.change_nodes(leader, nodes)

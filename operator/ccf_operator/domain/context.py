@@ -18,7 +18,7 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
 from ccf_operator.contract.layout import CCF
-from ccf_operator.domain.effects import Effect, object_names
+from ccf_operator.domain.effects import Effect
 from ccf_operator.domain.image_versions import version_of_image
 from ccf_operator.domain.observation import ClaimView, Observation, PodView, RefusedEffect
 from ccf_operator.domain.spec_digests import revision_digest, with_image, with_settings
@@ -115,7 +115,7 @@ class ReadOnlyContext:
             (
                 one
                 for one in self.observation.refusals
-                if isinstance(one.effect, kinds) and of in object_names(one.effect)
+                if isinstance(one.effect, kinds) and one.effect.subject is not None and one.effect.subject.name == of
             ),
             None,
         )

@@ -516,8 +516,3 @@ Effect = (
     | RemoveFinalizer
     | PublishEvent
 )
-
-
-def object_names(effect: Effect) -> tuple[str, ...]:
-    """Return the name of the effect's subject, if it has one."""
-    return (effect.subject.name,) if effect.subject is not None else ()

@@ -22,8 +22,11 @@ from ccf_operator.ccf.unusable_answer import UnusableAnswer
 from ccf_operator.contract.volume_annotation import VolumeAnnotation, read_annotation
 from ccf_operator.domain.effects import Effect, NodeRequest, PublishEvent
 from ccf_operator.domain.service_identity import IdentityView
-from ccf_operator.model.labels import READERS, ROLE, SCANNERS, VOLUME, VOLUME_ANNOTATION, Role
+from ccf_operator.model.labels import READERS, ROLE, VOLUME, VOLUME_ANNOTATION, Role
 from ccf_operator.model.names import earlier_volume_scanner, volume_scanner
+
+FINAL_PHASES = frozenset({"Failed", "Succeeded"})
+"""The phases that a pod never leaves. They do not prove that its containers have exited."""
 
 
 @dataclass(frozen=True)
@@ -456,29 +459,9 @@ def scanner_name(observation: Observation, claim_uid: str) -> str:
     return earlier if earlier in observation.pods else volume_scanner(observation.name, claim_uid)
 
 
-def is_volume_scanner(pod: PodView) -> bool:
-    """Whether a pod reads an orphaned volume."""
-    return pod.labels.get(ROLE) in SCANNERS
-
-
-def is_history_sender(pod: PodView) -> bool:
-    """Whether a pod sends a joiner what its volume lacks of the ledger."""
-    return pod.labels.get(ROLE) == Role.SENDER.value
-
-
-def is_backfill(pod: PodView) -> bool:
-    """Whether a pod receives the ledger before the snapshot that a node has started from."""
-    return pod.labels.get(ROLE) == Role.BACKFILL.value
-
-
 def is_scrubber(pod: PodView) -> bool:
     """Whether a pod verifies the ledger on the volume of a node that runs."""
     return pod.labels.get(ROLE) == Role.SCRUBBER.value
-
-
-def is_comparer(pod: PodView) -> bool:
-    """Whether a pod compares, beside a candidate, the files of its ledger that were verified before."""
-    return pod.labels.get(ROLE) == Role.COMPARER.value
 
 
 def is_copier(pod: PodView) -> bool:

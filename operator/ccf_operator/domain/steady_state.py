@@ -16,14 +16,7 @@ from ccf_operator.api.service_status import HighWaterMark, Verdict
 from ccf_operator.ccf.node_responses import ConsensusDetails
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decide import decide
-from ccf_operator.domain.effects import (
-    ApplyIdentity,
-    ApplyNetworkPolicy,
-    ApplyServices,
-    ApplyTrustedBudget,
-    Effect,
-    RemoveRecoveryBudget,
-)
+from ccf_operator.domain.effects import Effect, RoutineEffect
 from ccf_operator.domain.governance.snapshots import can_be_asked_for_snapshot, makes_snapshots_within
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.requeue import STEADY, requeue_after
@@ -34,8 +27,6 @@ SHORT_SCRUB_INTERVAL = timedelta(minutes=5)
 """A network whose volumes are to be scrubbed more often than this is never let be."""
 RESYNC = timedelta(hours=1)
 """After how long a pass is made, though nothing has shown a change: none shows of the member's Secret."""
-
-_MAINTAINING = (ApplyServices, ApplyNetworkPolicy, ApplyTrustedBudget, RemoveRecoveryBudget, ApplyIdentity)
 
 
 @dataclass(frozen=True)
@@ -83,8 +74,8 @@ def steady_network(context: ReadOnlyContext) -> SteadyNetwork | None:
 
 
 def only_maintains(effects: tuple[Effect, ...]) -> bool:
-    """Whether these are asked for in every pass, and no decision waits for them: no pass need look at their outcome."""
-    return all(isinstance(effect, _MAINTAINING) for effect in effects)
+    """Return whether all effects are routine, so that no reconcile needs to check their outcome."""
+    return all(isinstance(effect, RoutineEffect) for effect in effects)
 
 
 class LastPass:

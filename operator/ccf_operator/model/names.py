@@ -8,6 +8,7 @@ same name never meets a name of its predecessor, and CCF never sees an address t
 from __future__ import annotations
 
 import hashlib
+import re
 from dataclasses import dataclass
 
 CLIENT_PORT = 8080
@@ -100,6 +101,11 @@ def scrubber(node: str) -> str:
 def spare_scrubber(volume: str, generation: int) -> str:
     """The pod that verifies the ledger which ends in this generation, on a volume without a node."""
     return f"{volume}-gen-{generation}-scrub"
+
+
+def is_spare_scrubber(name: str) -> bool:
+    """Return whether `spare_scrubber` produced this name."""
+    return re.search(r"-gen-\d+-scrub$", name) is not None
 
 
 def image_probe(network: str, digest: str) -> str:

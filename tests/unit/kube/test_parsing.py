@@ -6,7 +6,8 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.rollout_status import Revision
-from ccf_operator.domain.observation import ContainerView, EventView, NotReady, is_volume_scanner, only_reads
+from ccf_operator.domain.helper_pods.policy import Kind, kind_of
+from ccf_operator.domain.observation import ContainerView, EventView, NotReady, only_reads
 from ccf_operator.kube.parsing import event_view, machine_view, moment, pod_view
 from ccf_operator.model.labels import ROLE
 from ccf_operator.model.node_command import Command
@@ -41,7 +42,7 @@ def test_a_pod_that_reads_a_volume_is_known_by_its_earlier_name_too(name: str) -
     found = raw(containerStatuses=[{"name": name, "state": {"terminated": {"exitCode": 0, "message": "{}"}}}])
     found["metadata"]["labels"] = {ROLE: name}
     view = pod_view(found)
-    assert (is_volume_scanner(view), only_reads(view), view.others) == (True, True, {})
+    assert (kind_of(view) is Kind.SCANNER, only_reads(view), view.others) == (True, True, {})
     assert view.scanner.terminated is not None
     assert view.scanner.terminated.message == "{}"
 

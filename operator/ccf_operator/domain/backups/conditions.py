@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-from datetime import datetime, timedelta
+from datetime import datetime
 
 from ccf_operator.api.backup import BackupCondition, BackupReason, CCFBackupStatus
 from ccf_operator.api.status import Condition
 from ccf_operator.contract.backup_report import BackupReport, Failure
+from ccf_operator.domain.helper_pods.policy import BACKUP_BACKOFF
 from ccf_operator.domain.transition_times import transition_time
-from ccf_operator.model.backoff import Backoff
 
 FAILURES = 6
 """Tries that may fail before a backup has."""
-RETRY_BACKOFF = Backoff(timedelta(seconds=30), timedelta(hours=6))
-"""The delay after a failed try to copy or to verify a backup."""
 _FINAL = (BackupReason.FAILED, BackupReason.VOLUMES_NOT_SHARED)
 """Neither the access mode of a network nor the destination of a backup can change."""
 
@@ -32,7 +30,7 @@ def is_finished(status: CCFBackupStatus) -> bool:
 
 def may_try(status: CCFBackupStatus, now: datetime) -> bool:
     """Whether the pause after the last failure is over."""
-    return status.failed_at is None or now - status.failed_at >= RETRY_BACKOFF.delay(status.failures)
+    return status.failed_at is None or now - status.failed_at >= BACKUP_BACKOFF.delay(status.failures)
 
 
 def set_incomplete(status: CCFBackupStatus, reason: BackupReason | Failure, message: str, now: datetime) -> None:

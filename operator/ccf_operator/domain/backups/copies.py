@@ -13,37 +13,46 @@ from ccf_operator.domain.backups.conditions import (
     set_incomplete,
     set_verified,
 )
-from ccf_operator.domain.backups.plan import BackupPlan, BackupView, StartCopier
+from ccf_operator.domain.backups.plan import BackupPlan, BackupView, StartCopier, plan_backup_pod
 from ccf_operator.domain.backups.pod_reports import report_of
 from ccf_operator.domain.backups.sources import begin_try, find_obstacle, is_known_as_damaged
+from ccf_operator.domain.helper_pods.lifecycle import WantedPod
+from ccf_operator.domain.helper_pods.policy import Kind
 from ccf_operator.domain.nodes.termination import MACHINE_EVIDENCE
 from ccf_operator.domain.observation import PodView
+from ccf_operator.model import names
 
 DAMAGE_READ_WITHIN = timedelta(minutes=1)
 """How long a pod stays at most that has found damage on a node's volume, for a pass of the network to read that."""
 
 
 def decide_copy(view: BackupView) -> BackupPlan:
-    """What becomes of a copy that is not finished."""
+    """Advance a copy that is not finished."""
     status = view.status.model_copy(deep=True)
-    pod = next((one for one in view.pods if not one.deleting), None)
-    if pod is None:
-        node = begin_try(status, view)
-        return BackupPlan(status, create=StartCopier(node) if node is not None else None)
-    if (report := report_of(pod, view.now)) is not None:
+    wanted: WantedPod[StartCopier] | None = None
+    if (pod := next((one for one in view.pods if not one.deleting), None)) is not None:
+        wanted = WantedPod(pod.name) if _record_progress(status, view, pod) else None
+    elif (node := begin_try(status, view)) is not None:
+        wanted = WantedPod(names.copier(view.uid, status.attempts), StartCopier(node))
+    return plan_backup_pod(view, status, wanted)
+
+
+def _record_progress(status: CCFBackupStatus, view: BackupView, pod: PodView) -> bool:
+    """Record the state of the copier in `status`, and return whether the pod is still needed."""
+    if (report := report_of(Kind.COPIER, pod, view.now)) is not None:
         if report.damage is not None and _awaits_network(view, pod):
-            return BackupPlan(status)
+            return True
         _record_report(status, report, view.now)
-        return BackupPlan(status, delete=(pod,))
+        return False
     if (obstacle := find_obstacle(view)) is not None:
         set_incomplete(status, *obstacle, view.now)
-        return BackupPlan(status, delete=(pod,))
+        return False
     if _has_lost_its_machine(view):
         record_failure(status, f"the machine of {status.node} is gone", view.now)
-        return BackupPlan(status, delete=(pod,))
+        return False
     if pod.scanner.running:
         set_incomplete(status, BackupReason.COPYING, f"beside {status.node}", view.now)
-    return BackupPlan(status)
+    return True
 
 
 def _has_lost_its_machine(view: BackupView) -> bool:

@@ -9,6 +9,7 @@ from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.domain.helper_pods.lifecycle import WantedPod, plan_pods
 from ccf_operator.domain.observation import PodView, VolumeSnapshotView
 
 
@@ -62,3 +63,9 @@ class BackupPlan:
     status: CCFBackupStatus
     delete: tuple[PodView, ...] = ()
     create: BackupEffect | None = None
+
+
+def plan_backup_pod(view: BackupView, status: CCFBackupStatus, wanted: WantedPod[BackupEffect] | None) -> BackupPlan:
+    """Return the plan that writes `status` and leaves the backup with only the wanted pod."""
+    delete, create = plan_pods([wanted] if wanted is not None else [], view.pods, view.now)
+    return BackupPlan(status, delete, next(iter(create), None))

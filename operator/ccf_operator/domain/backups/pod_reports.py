@@ -1,26 +1,23 @@
-"""What has come of a pod that makes or verifies a backup."""
+"""Turns the outcome of a copier or a verifier into a report, even if the pod wrote none."""
 
 from __future__ import annotations
 
-from datetime import datetime, timedelta
+from datetime import datetime
 
 from ccf_operator.contract.backup_report import BackupReport, parse_report
-from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES
+from ccf_operator.domain.helper_pods.outcome import Cause, classify, describe_exit
+from ccf_operator.domain.helper_pods.policy import Kind
 from ccf_operator.domain.observation import PodView
 
-START_DEADLINE = timedelta(minutes=10)
-"""How long a pod may wait for its machine, its image, its volume or its Secret."""
 
-
-def report_of(pod: PodView, now: datetime) -> BackupReport | None:
-    """What it has said, or why it says nothing; None as long as it is waited for."""
-    container = pod.scanner
-    if (ended := container.terminated) is not None:
-        unreadable = BackupReport(problem=ended.message[-300:] or f"exit code {ended.exit_code}")
-        return parse_report(ended.message) or unreadable
-    if pod.phase in FINAL_PHASES:
-        return BackupReport(problem=pod.message or "its pod has failed")
-    if not container.running and now - pod.created_at > START_DEADLINE:
-        why = pod.unschedulable or container.waiting_message or container.waiting_reason or "no kubelet says why"
+def report_of(kind: Kind, pod: PodView, now: datetime) -> BackupReport | None:
+    """Return the pod's report, or a report of why it has none. Return None while the pod can still finish."""
+    outcome = classify(kind, pod, now)
+    if outcome.exit is not None:
+        return parse_report(outcome.exit.message) or BackupReport(problem=describe_exit(outcome.exit, 300))
+    if outcome.cause is Cause.DELETED:
+        return BackupReport(problem="its pod was deleted")
+    if outcome.missed_deadline:
+        why = pod.unschedulable or pod.scanner.waiting_message or pod.scanner.waiting_reason or "no kubelet says why"
         return BackupReport(problem=f"its pod did not start: {why}")
-    return None
+    return BackupReport(problem=pod.message or "its pod has failed") if outcome.is_over else None

@@ -6,10 +6,12 @@ from datetime import datetime
 
 from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus, Verification
 from ccf_operator.contract.backup_report import BackupReport
-from ccf_operator.domain.backups.conditions import RETRY_BACKOFF, record_content, set_verified
-from ccf_operator.domain.backups.plan import BackupPlan, BackupView, StartVerifier
+from ccf_operator.domain.backups.conditions import record_content, set_verified
+from ccf_operator.domain.backups.plan import BackupPlan, BackupView, StartVerifier, plan_backup_pod
 from ccf_operator.domain.backups.pod_reports import report_of
 from ccf_operator.domain.backups.sources import SERVING
+from ccf_operator.domain.helper_pods.lifecycle import WantedPod
+from ccf_operator.domain.helper_pods.policy import BACKUP_BACKOFF, Kind
 from ccf_operator.model import names
 
 
@@ -30,7 +32,7 @@ def verification_due_at(
     if status.completed_at is None or spec.verify is Verification.NONE:
         return None
     if last.failures and last.ended_at is not None:
-        return last.ended_at + RETRY_BACKOFF.delay(last.failures)
+        return last.ended_at + BACKUP_BACKOFF.delay(last.failures)
     return (status.verified_at or status.completed_at) + spec.verify_interval if spec.verify_interval else None
 
 
@@ -44,16 +46,11 @@ def decide_verification(view: BackupView) -> BackupPlan:
         verification.pod, verification.request = names.verifier(view.uid, verification.attempts), view.verify_request
     pod = next((one for one in view.pods if one.name == verification.pod), None)
     if verification.pod is not None:
-        report = report_of(pod, view.now) if pod is not None else _report_without_pod(view)
-        if report is None and pod is not None and pod.deleting:
-            report = BackupReport(problem="its pod was deleted")  # on a machine that is lost it never ends
+        report = report_of(Kind.VERIFIER, pod, view.now) if pod is not None else _report_without_pod(view)
         if report is not None:
             record_verification(status, report, view.now)
-    return BackupPlan(
-        status,
-        delete=tuple(one for one in view.pods if one.name != verification.pod and not one.deleting),
-        create=StartVerifier(verification.pod) if verification.pod is not None and pod is None else None,
-    )
+    name = verification.pod
+    return plan_backup_pod(view, status, WantedPod(name, StartVerifier(name)) if name is not None else None)
 
 
 def record_verification(status: CCFBackupStatus, report: BackupReport, now: datetime) -> None:

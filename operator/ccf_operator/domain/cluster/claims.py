@@ -35,7 +35,7 @@ def retained_since(context: ReadOnlyContext, volume: VolumeRecord) -> datetime |
 
 
 def claim_changes(context: ReadOnlyContext) -> Iterator[Effect]:
-    """Claims that are gone come again where their volumes are there, and those that were put back are read."""
+    """Recreate the deleted PVCs whose PersistentVolumes still exist."""
     if context.observation.namespace_terminating:
         return
     for volume in context.status.volumes:
@@ -53,15 +53,16 @@ def claim_changes(context: ReadOnlyContext) -> Iterator[Effect]:
             size=found.capacity,
             access_modes=found.access_modes,
         )
+
+
+def claim_scanners(context: ReadOnlyContext) -> dict[str, ScanVolume | None]:
+    """Return the scanners of recreated PVCs by name, each with its effect if the scanner may be created now."""
+    may_create = context.status.outdated is None and not context.observation.namespace_terminating
+    scanners = {}
     for volume, claim in claims_put_back(context):
-        is_scanned = scanner_name(context.observation, claim.uid) in context.observation.pods
-        if not is_scanned and _why_not_read(context, volume, claim) is None:
-            yield ScanVolume(volume=claim.name, claim_uid=claim.uid)
-
-
-def claim_scanners(context: ReadOnlyContext) -> set[str]:
-    """Names of the pods that read claims which were put back."""
-    return {scanner_name(context.observation, claim.uid) for _, claim in claims_put_back(context)}
+        is_ready = may_create and _why_not_read(context, volume, claim) is None
+        scanners[scanner_name(context.observation, claim.uid)] = ScanVolume(claim.name, claim.uid) if is_ready else None
+    return scanners
 
 
 def claims_put_back(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, ClaimView]]:

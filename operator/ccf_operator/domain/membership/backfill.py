@@ -7,24 +7,22 @@ recovered from it, and its node proves no transaction (CCF facts §14.3): it get
 from __future__ import annotations
 
 from collections.abc import Iterator
-from datetime import timedelta
 
 from ccf_operator.api.node_status import Backfill, NodeRecord
 from ccf_operator.contract.stage_report import ExitCode, parse_report
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.effects import BackfillVolume, DeletePod, Effect
-from ccf_operator.domain.nodes.pod_progress import has_missed_start_deadline, has_stalled, update_reader_progress
+from ccf_operator.domain.effects import BackfillVolume, Effect
+from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_changes
+from ccf_operator.domain.helper_pods.outcome import Cause, State, classify, describe_exit
+from ccf_operator.domain.helper_pods.policy import BACKFILL_BACKOFF, Kind
+from ccf_operator.domain.nodes.pod_progress import has_stalled, update_reader_progress
 from ccf_operator.domain.nodes.scrubbing import damaged_volumes
-from ccf_operator.domain.observation import PodView, is_backfill
+from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.model import names
-from ccf_operator.model.backoff import Backoff
 
 WHOLE_BESIDE = 2
 """How many other nodes must have the whole ledger: one may be retired for the joiner, and the other is its source."""
-
-BACKFILL_BACKOFF = Backoff(timedelta(seconds=5), timedelta(minutes=5))
-"""The delay between a failure and the next pod."""
 
 
 def may_backfill(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
@@ -44,8 +42,9 @@ def updated_backfill(context: ReadOnlyContext, record: NodeRecord) -> Backfill |
     known, pod = record.backfill, receiving_pod(context, record)
     if known is None or pod is None:
         return known
-    ended = pod.scanner.terminated
-    if ended is not None and ended.exit_code == 0:
+    outcome = classify(Kind.BACKFILL, pod, context.now, context.spec.recovery)
+    ended = outcome.exit
+    if outcome.state is State.SUCCEEDED:
         return None
     if ended is not None and ended.exit_code == ExitCode.NO_ROOM:
         report = parse_report(ended.message)
@@ -57,10 +56,10 @@ def updated_backfill(context: ReadOnlyContext, record: NodeRecord) -> Backfill |
             missing_bytes=report.missing_bytes if report is not None else None,
         )
     if ended is not None:
-        why = ended.message[-300:] or f"exit code {ended.exit_code}"
-    elif pod.phase == "Failed":
+        why = describe_exit(ended, 300)
+    elif outcome.cause is Cause.REJECTED:
         why = "its pod was rejected or evicted"
-    elif has_missed_start_deadline(pod, context.spec.recovery, context.now):
+    elif outcome.missed_deadline:
         why = "its pod did not start"
     else:
         said = context.observation.read.get(pod.name)
@@ -82,19 +81,14 @@ def backfill_events(record: NodeRecord, now: Backfill | None) -> Iterator[Event]
 
 
 def backfill_changes(context: ReadOnlyContext) -> Iterator[Effect]:
-    """A pod beside each node whose volume is to be filled. It goes when it has ended, or a recovery needs the disks."""
-    wanted = {
-        names.backfill(record.name, record.backfill.failures): (record, record.backfill)
-        for record in context.live_nodes()
-        if record.backfill is not None and _can_be_filled(context, record)
-    }
-    for name, (record, known) in wanted.items():
-        pause = BACKFILL_BACKOFF.delay(known.failures)
-        if name not in context.observation.pods and (known.failed_at is None or context.now - known.failed_at >= pause):
-            yield BackfillVolume(node=record.name, pod=name)
-    for pod in context.observation.pods.values():
-        if is_backfill(pod) and pod.owner_uid == context.uid and pod.name not in wanted and not pod.deleting:
-            yield DeletePod(pod=pod.name, uid=pod.uid)
+    """Run a backfill pod alongside each node whose volume is incomplete, unless a recovery needs the disks."""
+    wanted = []
+    for record in context.live_nodes():
+        if (known := record.backfill) is not None and _can_be_filled(context, record):
+            name = names.backfill(record.name, known.failures)
+            is_due = known.failed_at is None or context.now - known.failed_at >= BACKFILL_BACKOFF.delay(known.failures)
+            wanted.append(WantedPod(name, BackfillVolume(node=record.name, pod=name) if is_due else None))
+    return helper_pod_changes(context.observation, wanted, Kind.BACKFILL)
 
 
 def receiving_pod(context: ReadOnlyContext, record: NodeRecord) -> PodView | None:

@@ -19,12 +19,13 @@ from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.states import IN_A_SERVICE
 from ccf_operator.contract.stage_report import parse_report
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.effects import DeletePod, Effect, SendHistory
+from ccf_operator.domain.effects import Effect, SendHistory
+from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_changes, own_pods
+from ccf_operator.domain.helper_pods.policy import Kind
 from ccf_operator.domain.image_versions import least_snapshot_of_joiners
 from ccf_operator.domain.membership.backfill import backfill_source, receiving_pod, source_in_turn
-from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES
 from ccf_operator.domain.nodes.volume_use import known_ledger_bytes, last_measurement
-from ccf_operator.domain.observation import PodView, is_history_sender
+from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.quorum.service import is_pending
 from ccf_operator.domain.quorum.unheard_by_primary import UNHEARD_MS
 from ccf_operator.model import names
@@ -204,17 +205,14 @@ def _is_snapshot_known(context: ReadOnlyContext, planned: LedgerHistory) -> bool
 
 
 def sender_changes(context: ReadOnlyContext) -> Iterator[Effect]:
-    """A pod on the volume of another node for each joiner that lacks something; it goes when it has served, and another
-    follows if it has not."""
-    wanted = {names.history_sender(transfer.receiver): transfer for transfer in _transfers(context)}
-    for name, transfer in wanted.items():
-        if name not in context.observation.pods and transfer.receiver in context.observation.read:
-            yield transfer
-    for pod in context.observation.pods.values():
-        if not is_history_sender(pod) or pod.owner_uid != context.uid or pod.deleting:
-            continue
-        if pod.phase in FINAL_PHASES or not (pod.name in wanted or _outlives_its_node(context, pod)):
-            yield DeletePod(pod=pod.name, uid=pod.uid)
+    """Run a sender on another node's volume for each pod that is missing ledger files."""
+    observation = context.observation
+    senders = own_pods(observation, Kind.HISTORY_SENDER)
+    wanted: list[WantedPod[Effect]] = [WantedPod(pod.name) for pod in senders if _outlives_its_node(context, pod)]
+    for transfer in _transfers(context):
+        is_listening = transfer.receiver in observation.read
+        wanted.append(WantedPod(names.history_sender(transfer.receiver), transfer if is_listening else None))
+    return helper_pod_changes(observation, wanted, Kind.HISTORY_SENDER)
 
 
 def _outlives_its_node(context: ReadOnlyContext, sender: PodView) -> bool:

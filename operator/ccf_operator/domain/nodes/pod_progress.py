@@ -15,7 +15,7 @@ from ccf_operator.api.node_status import (
     StageProgress,
 )
 from ccf_operator.api.spec import Recovery
-from ccf_operator.domain.observation import ContainerView, PodView, ReadProgress
+from ccf_operator.domain.observation import FINAL_PHASES, ContainerView, PodView, ReadProgress
 
 UNHEARD = 6
 """`stage` that cannot be asked how far it has come gets so many times the longest of the deadlines."""
@@ -62,9 +62,6 @@ _UNINFORMATIVE_REASONS = frozenset({None, "", "PodInitializing", "ContainerCreat
 """Reasons that say no more than that a container does not run yet."""
 
 _RAN = frozenset({PodState.RUNNING, PodState.ENDED})
-
-FINAL_PHASES = frozenset({"Failed", "Succeeded"})
-"""Phases that a pod never leaves. Of one whose container is not reported they say no more than who has given it up."""
 
 
 def pod_state(pod: PodView | None) -> PodState:
@@ -145,16 +142,6 @@ def has_waited_too_long(record: NodeRecord, recovery: Recovery, now: datetime) -
         return reads_no_further(since, record.staged, recovery, now)
     doubled: timedelta = limit * 2 ** min(record.tries, 10)
     return now - since > min(doubled, max(limit, LONGEST))
-
-
-def start_deadline_of(pod: PodView, recovery: Recovery) -> datetime:
-    """By when a pod that reads or fills a volume must run."""
-    return pod.created_at + recovery.start_deadline
-
-
-def has_missed_start_deadline(pod: PodView, recovery: Recovery, now: datetime) -> bool:
-    """Whether a pod that reads or fills a volume does not run, and is not waited for any longer."""
-    return not pod.scanner.running and now > start_deadline_of(pod, recovery)
 
 
 def reads_no_further(since: datetime, read: StageProgress | None, recovery: Recovery, now: datetime) -> bool:

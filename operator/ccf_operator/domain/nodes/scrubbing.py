@@ -16,12 +16,13 @@ from ccf_operator.api.volume_status import LedgerCheck, ScrubFailure, VolumeReco
 from ccf_operator.contract import backup_report
 from ccf_operator.contract.scrub_report import MOST_REMOVED, ScrubReport, parse_report
 from ccf_operator.contract.stage_report import ExitCode
-from ccf_operator.domain.cluster.pod_release import claim_held_by
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.effects import DeletePod, Effect, ScrubSpareVolume, ScrubVolume
+from ccf_operator.domain.effects import Effect, ScrubSpareVolume, ScrubVolume
+from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_changes, own_pod, own_pods
+from ccf_operator.domain.helper_pods.outcome import Outcome, classify, describe_exit
+from ccf_operator.domain.helper_pods.policy import Kind, kind_of
 from ccf_operator.domain.image_versions import least_snapshot_of_joiners
 from ccf_operator.domain.nodes.clock_skew import clock_skew
-from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES, start_deadline_of
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.nodes.volume_use import (
     capacity_of,
@@ -30,11 +31,13 @@ from ccf_operator.domain.nodes.volume_use import (
     snapshot_spacing,
     transactions_left,
 )
-from ccf_operator.domain.observation import PodView, is_copier, is_scrubber
+from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.model import names
 from ccf_operator.model.quantities import to_bytes
 from ccf_operator.model.txid import TxID
+
+_KINDS = (Kind.SCRUBBER, Kind.SPARE_SCRUBBER)
 
 LEAST_INTERVAL = timedelta(minutes=10)
 """Least time between two scrubbings of a volume whose ledger grows."""
@@ -46,30 +49,24 @@ AFTER_A_PROBLEM = timedelta(hours=1)
 """The same where the last one could not read the volume, or brought it no snapshot: nodes of an earlier operator give
 none."""
 
-LEAST_BYTES_PER_HOUR = 10 << 30
-"""A scrubber that reads less counts as hanging; that is 3 MB/s. It has an hour besides, for the next begins anew."""
-
-UNSCHEDULED = timedelta(minutes=1)
-"""How long the scrubber of a spare volume may be without a machine: the volume may be bound to one that is lost."""
-
 
 def new_ledger_checks(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, LedgerCheck]]:
     """What scrubbers and copiers that have ended have found of volumes; each is to be written before the next."""
     beside_nodes = [(context.status.volume(it.volume), it.generation, pod) for it, pod in _scrubbers(context)]
-    pods = {pod.name: pod for pod in _own_scrubbers(context)}
+    pods = {pod.name: pod for pod in own_pods(context.observation, Kind.SPARE_SCRUBBER)}
     alone = [(it, it.lineage[-1], pods[name]) for it in spare_volumes(context) if (name := _spare_name(it)) in pods]
     for volume, generation, pod in [*beside_nodes, *alone]:
-        if volume is None or pod.deleting or not _is_over(context, pod):
+        if volume is None or pod.deleting or not (outcome := _outcome(context, pod)).is_over:
             continue
-        ended = pod.scanner.terminated
+        ended = outcome.exit
         finished_at = ended.finished_at if ended is not None else None
         skew = clock_skew(finished_at, pod.created_at, context.now) if finished_at is not None else None
-        at = pod.created_at if skew is not None else finished_at or _given_up_at(context, pod)
+        at = pod.created_at if skew is not None else finished_at or outcome.deadline or context.now
         if volume.check is not None and volume.check.at >= at:
             continue
         report = parse_report(ended.message) if ended is not None else None
         check = _updated_check(context, volume, generation, pod, report, at)
-        if _reads_spare_volume(context, pod):
+        if kind_of(pod) is Kind.SPARE_SCRUBBER:
             check = check.model_copy(update={"without_node": True})
         if finished_at is not None:
             check = check.model_copy(update={"clock_skew_seconds": skew})
@@ -100,45 +97,46 @@ def damage_events(before: Mapping[str, str], damaged: Mapping[str, str]) -> list
 
 def _damage_found_by_copiers(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, datetime, str]]:
     """In whose ledger, when the pod began, and what. A node planned since then writes another generation."""
-    for pod in filter(is_copier, context.observation.pods.values()):
+    for pod in own_pods(context.observation, Kind.COPIER):
         ended = pod.scanner.terminated
         report = backup_report.parse_report(ended.message) if ended is not None else None
-        if report is not None and report.damage is not None and pod.owner_uid == context.uid and not pod.deleting:
+        if report is not None and report.damage is not None and not pod.deleting:
             for record in context.live_nodes():
                 if record.volume == pod.volume and record.planned_at <= pod.created_at:
                     yield record, pod.created_at, report.damage
 
 
 def scrub_changes(context: ReadOnlyContext) -> Iterator[Effect]:
-    """A pod for the volume whose turn it is, one at a time; it goes once it has served, or is in the way."""
-    pods, spare = _own_scrubbers(context), spare_volumes(context) if _has_settled(context) else []
-    wanted = {names.scrubber(record.name) for record in context.live_nodes() if record.stop is None}
+    """Scrub one volume at a time. A scrubber is deleted when it finishes, or when the network needs the disks."""
+    observation, spare = context.observation, spare_volumes(context) if _has_settled(context) else []
     to_measure = {_spare_name(volume): volume for volume in _volumes_to_measure(context)}
-    wanted.update(map(_spare_name, spare), to_measure)
-    serving = [pod for pod in pods if pod.name in wanted and not pod.deleting and not _is_over(context, pod)]
+    eligible = {names.scrubber(record.name) for record in context.live_nodes() if record.stop is None}
+    eligible.update(map(_spare_name, spare), to_measure)
+    pods = (pod for pod in own_pods(observation, *_KINDS) if pod.name in eligible and not pod.deleting)
+    working = [pod.name for pod in pods if not _outcome(context, pod).is_over]
     may_read = is_at_rest(context) or _stays_degraded(context)
-    for pod in pods:
-        serves = pod in serving and (may_read or pod.name in to_measure)
-        holds = pod.machine is not None and claim_held_by(context.observation, pod) is not None
-        if serves or pod.deleting:
-            continue
-        if _reads_spare_volume(context, pod):
-            # A node may want the volume elsewhere, and this machine be dead. Nor does it keep a claim from going that
-            # would have gone without it.
-            yield DeletePod(pod=pod.name, uid=pod.uid, grace_seconds=0)
-        elif not holds:
-            yield DeletePod(pod=pod.name, uid=pod.uid)
+    wanted: list[WantedPod[Effect]] = [WantedPod(name) for name in working if may_read or name in to_measure]
     if to_measure:
-        for name in sorted(to_measure.keys() - context.observation.pods.keys()):
-            yield ScrubSpareVolume(to_measure[name].name, to_measure[name].lineage[-1])
-    elif not serving and may_read:
-        due: list[tuple[tuple[float, str], Effect]] = [(_last_check(context, it.node), it) for it in _due(context)]
-        for volume in spare:
-            if _is_spare_due(context, volume):
-                last = volume.check.at.timestamp() if volume.check is not None else 0.0
-                due.append(((last, volume.name), ScrubSpareVolume(volume.name, volume.lineage[-1])))
-        if due:
-            yield min(due, key=lambda it: it[0])[1]
+        wanted += (_spare_scrubber(to_measure[name]) for name in sorted(to_measure.keys() - observation.pods.keys()))
+    elif not working and may_read and (following := _next_scrubber(context, spare)) is not None:
+        wanted.append(following)
+    return helper_pod_changes(observation, wanted, *_KINDS)
+
+
+def _next_scrubber(context: ReadOnlyContext, spare: list[VolumeRecord]) -> WantedPod[Effect] | None:
+    """Return the scrubber for the volume with the oldest check, among the volumes that are due."""
+    due: list[tuple[tuple[float, str], WantedPod[Effect]]] = [
+        (_last_check(context, scrub.node), WantedPod(names.scrubber(scrub.node), scrub)) for scrub in _due(context)
+    ]
+    for volume in spare:
+        if _is_spare_due(context, volume):
+            last = volume.check.at.timestamp() if volume.check is not None else 0.0
+            due.append(((last, volume.name), _spare_scrubber(volume)))
+    return min(due, key=lambda it: it[0])[1] if due else None
+
+
+def _spare_scrubber(volume: VolumeRecord) -> WantedPod[Effect]:
+    return WantedPod(_spare_name(volume), ScrubSpareVolume(volume.name, volume.lineage[-1]))
 
 
 def _volumes_to_measure(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
@@ -211,15 +209,6 @@ def _is_spare_due(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
 
 def _spare_name(volume: VolumeRecord) -> str:
     return names.spare_scrubber(volume.name, volume.lineage[-1])
-
-
-def _reads_spare_volume(context: ReadOnlyContext, scrubber: PodView) -> bool:
-    """Whether it was made for a volume without a node; that may have one by now."""
-    return any(volume.lineage and _spare_name(volume) == scrubber.name for volume in context.status.volumes)
-
-
-def _own_scrubbers(context: ReadOnlyContext) -> list[PodView]:
-    return [pod for pod in context.observation.pods.values() if is_scrubber(pod) and pod.owner_uid == context.uid]
 
 
 def is_scrubbed(storage: Storage) -> bool:
@@ -380,27 +369,15 @@ def _stays_degraded(context: ReadOnlyContext) -> bool:
     return context.now - status.phase_since >= DEGRADED_FOR_LONG
 
 
-def _is_over(context: ReadOnlyContext, pod: PodView) -> bool:
-    """Whether a scrubber has ended, or is not waited for any longer."""
-    return pod.phase in FINAL_PHASES or context.now > _given_up_at(context, pod)
-
-
-def _given_up_at(context: ReadOnlyContext, pod: PodView) -> datetime:
-    """Until when a scrubber is waited for: to start, and once it runs, to have read the ledger."""
-    started_by = start_deadline_of(pod, context.spec.recovery)
-    if pod.machine is None and _reads_spare_volume(context, pod):
-        return min(started_by, pod.created_at + UNSCHEDULED)
-    if not pod.scanner.running:
-        return started_by
+def _outcome(context: ReadOnlyContext, pod: PodView) -> Outcome:
     size = known_ledger_bytes(context) or to_bytes(context.spec.storage.size) or 0
-    return started_by + timedelta(hours=1, seconds=3600 * size // LEAST_BYTES_PER_HOUR)
+    return classify(kind_of(pod) or Kind.SCRUBBER, pod, context.now, context.spec.recovery, size)
 
 
 def _scrubbers(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, PodView]]:
     """Those of nodes on record, each with its node."""
     for record in context.status.nodes:
-        pod = context.observation.pods.get(names.scrubber(record.name))
-        if pod is not None and is_scrubber(pod) and pod.owner_uid == context.uid:
+        if (pod := own_pod(context.observation, Kind.SCRUBBER, names.scrubber(record.name))) is not None:
             yield record, pod
 
 
@@ -427,7 +404,7 @@ def _updated_check(
     if report is None:
         ended = pod.scanner.terminated
         overdue = "its pod did not finish in time" if pod.scanner.running else "its pod did not start"
-        said = ended.message[-200:] or f"exit code {ended.exit_code}" if ended is not None else overdue
+        said = describe_exit(ended, 200) if ended is not None else overdue
         known = before or LedgerCheck(at=at, generation=generation)
         disk_fails = ended is not None and ended.exit_code == ExitCode.DISK_ERROR
         failure = ScrubFailure.DISK_ERROR if disk_fails else ScrubFailure.OTHER

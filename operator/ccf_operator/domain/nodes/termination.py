@@ -15,8 +15,8 @@ from datetime import datetime
 from ccf_operator.api.node_status import Ended, EndEvidence, Machine, NeverRan, NodeRecord, StopReason
 from ccf_operator.ccf.failure_log import failure_in
 from ccf_operator.contract.stage_report import ExitCode, parse_report
-from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES, UNTIL_IT_RUNS
-from ccf_operator.domain.observation import MachineView, PodView, Terminated
+from ccf_operator.domain.nodes.pod_progress import UNTIL_IT_RUNS
+from ccf_operator.domain.observation import FINAL_PHASES, MachineView, PodView, Terminated
 
 MESSAGE_LIMIT = 500
 

@@ -14,30 +14,29 @@ from datetime import datetime, timedelta
 from ccf_operator.api.attempt_status import Candidate, CandidateResult
 from ccf_operator.api.node_status import NodeRecord, StageProgress
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.effects import CompareLedger, DeletePod, Effect
-from ccf_operator.domain.nodes.pod_progress import has_missed_start_deadline, has_stalled, update_reader_progress
-from ccf_operator.domain.observation import PodView, is_comparer
+from ccf_operator.domain.effects import CompareLedger, Effect
+from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_changes, own_pod
+from ccf_operator.domain.helper_pods.outcome import Cause, Outcome, State, classify, describe_exit
+from ccf_operator.domain.helper_pods.policy import Kind
+from ccf_operator.domain.nodes.pod_progress import has_stalled, update_reader_progress
 from ccf_operator.model import names
 
-KEPT_OUT_FOR = timedelta(seconds=10)
-"""How long a comparer may be refused, or find no room on its machine."""
+REFUSED_FOR = timedelta(seconds=10)
+"""How long the API server may refuse to create a comparer."""
 
 _MAY_YET_RECOVER = frozenset({None, CandidateResult.TIMED_OUT, CandidateResult.UNREACHABLE})
 
 
 def comparer_changes(context: ReadOnlyContext) -> Iterator[Effect]:
-    """A pod beside each candidate that awaits one; it goes when it has served, or its candidate has gone."""
-    attempt, pods = context.status.attempt, context.observation.pods
+    """Run a comparer alongside each candidate that waits for one."""
+    attempt = context.status.attempt
     candidates = attempt.candidates if attempt is not None and attempt.winner is None else ()
-    wanted = {
-        names.comparer(record.name): record
+    wanted = [
+        WantedPod(names.comparer(record.name), CompareLedger(record.name))
         for candidate in candidates
         if (record := context.status.node(candidate.node or "")) is not None and _needs_pod(context, candidate, record)
-    }
-    yield from (CompareLedger(record.name) for record in wanted.values() if _comparer(context, record) is None)
-    for pod in pods.values():
-        if is_comparer(pod) and pod.owner_uid == context.uid and pod.name not in wanted and not pod.deleting:
-            yield DeletePod(pod=pod.name, uid=pod.uid)
+    ]
+    return helper_pod_changes(context.observation, wanted, Kind.COMPARER)
 
 
 @dataclass(frozen=True)
@@ -54,31 +53,29 @@ def observe_comparison(context: ReadOnlyContext, candidate: Candidate, record: N
     known = Comparison(candidate.compared, candidate.compared_at)
     if not _needs_pod(context, candidate, record):
         return known
-    pod, recovery = _comparer(context, record), context.spec.recovery
+    pod, recovery = own_pod(context.observation, Kind.COMPARER, names.comparer(record.name)), context.spec.recovery
     if pod is None:
         refused = context.refusal(CompareLedger, of=record.name)
-        if refused is not None and context.now - refused.since >= KEPT_OUT_FOR:
+        if refused is not None and context.now - refused.since >= REFUSED_FOR:
             return replace(known, failure=f"its comparer is refused ({refused.reason})")
         return known
-    ended = pod.scanner.terminated
-    if ended is not None and ended.exit_code == 0:
+    outcome = classify(Kind.COMPARER, pod, context.now, recovery)
+    if outcome.state is State.SUCCEEDED:
         return Comparison(None, context.now)
-    if (why := _why_failed(context, pod)) is not None:
-        return replace(known, failure=why)
+    if outcome.state is State.FAILED:
+        return replace(known, failure=_describe_failure(outcome))
     said = context.observation.read.get(pod.name)
     progress = update_reader_progress(known.progress, pod, said, recovery, context.now)
     stalled = has_stalled(progress, pod, said, recovery, context.now)
     return replace(known, progress=progress, failure="its comparer came no further" if stalled else None)
 
 
-def _why_failed(context: ReadOnlyContext, pod: PodView) -> str | None:
-    if (ended := pod.scanner.terminated) is not None:
-        return f"its comparer has failed: {ended.message[-200:] or f'exit code {ended.exit_code}'}"
-    if pod.phase == "Failed" or pod.deleting:
-        return "its comparer was rejected, evicted or deleted"
-    if pod.unschedulable is not None and context.now - pod.created_at >= KEPT_OUT_FOR:
+def _describe_failure(outcome: Outcome) -> str:
+    if outcome.exit is not None:
+        return f"its comparer has failed: {describe_exit(outcome.exit, 200)}"
+    if outcome.cause is Cause.UNSCHEDULABLE:
         return "its comparer finds no room on its machine"
-    return "its comparer did not start" if has_missed_start_deadline(pod, context.spec.recovery, context.now) else None
+    return "its comparer did not start" if outcome.missed_deadline else "its comparer was rejected, evicted or deleted"
 
 
 def _needs_pod(context: ReadOnlyContext, candidate: Candidate, record: NodeRecord) -> bool:
@@ -87,8 +84,3 @@ def _needs_pod(context: ReadOnlyContext, candidate: Candidate, record: NodeRecor
     is_staged = pod is not None and pod.stage.terminated is not None and pod.stage.terminated.exit_code == 0
     lives = record.ended is None and record.stop is None and record.machine is not None
     return is_staged and lives and candidate.awaits_comparison and candidate.result in _MAY_YET_RECOVER
-
-
-def _comparer(context: ReadOnlyContext, record: NodeRecord) -> PodView | None:
-    pod = context.observation.pods.get(names.comparer(record.name))
-    return pod if pod is not None and is_comparer(pod) and pod.owner_uid == context.uid else None

@@ -8,21 +8,19 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Set
 from dataclasses import dataclass
-from datetime import timedelta
 
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.contract.scan_report import ScanReport, parse_report
 from ccf_operator.contract.volume_annotation import write_annotation
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.effects import DeletePod, Effect, FillVolume, ShowVolume
-from ccf_operator.domain.nodes.pod_progress import has_missed_start_deadline
+from ccf_operator.domain.effects import Effect, FillVolume, ShowVolume
+from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_changes, own_pod
+from ccf_operator.domain.helper_pods.outcome import State, classify
+from ccf_operator.domain.helper_pods.policy import Kind
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.restore.orphaned_volumes import has_begun, orphaned_claims
 from ccf_operator.model import names
 from ccf_operator.model.identity import BadCertificate, key_fingerprint
-
-AGAIN_AFTER = timedelta(minutes=1)
-"""How long the pod of a restore that has failed is left before another tries."""
 
 
 def awaits_backup(context: ReadOnlyContext) -> bool:
@@ -38,24 +36,18 @@ def awaits_backup(context: ReadOnlyContext) -> bool:
 
 
 def restore_changes(context: ReadOnlyContext) -> Iterator[Effect]:
-    """A pod that fills a new volume; once it has, the volume is shown, and the pod goes."""
-    pod = _restorer(context)
-    if not awaits_backup(context):
-        if pod is not None and not pod.deleting:
-            yield DeletePod(pod=pod.name, uid=pod.uid)
-        return
-    if pod is None:
-        yield FillVolume(names.restored_volume(context.name, context.uid))
-        return
-    report = _report(pod)
-    if report is not None and report.annotation is not None:
-        yield ShowVolume(names.restored_volume(context.name, context.uid), write_annotation(report.annotation))
-        return
-    ended = pod.scanner.terminated
-    over = ended is not None and context.now - (ended.finished_at or pod.created_at) > AGAIN_AFTER
-    stuck = has_missed_start_deadline(pod, context.spec.recovery, context.now)
-    if (over or stuck) and not pod.deleting:
-        yield DeletePod(pod=pod.name, uid=pod.uid)
+    """Run the pod that restores the backup to a new volume, and label the volume when the pod succeeds."""
+    wanted = []
+    if awaits_backup(context):
+        pod, volume = _restorer(context), names.restored_volume(context.name, context.uid)
+        report = _report(pod) if pod is not None else None
+        annotation = report.annotation if report is not None else None
+        wanted.append(
+            WantedPod(names.restorer(context.name, context.uid), FillVolume(volume), keep=annotation is not None)
+        )
+        if annotation is not None:
+            yield ShowVolume(volume, write_annotation(annotation))
+    yield from helper_pod_changes(context.observation, wanted, Kind.RESTORER)
 
 
 def describe_restore(context: ReadOnlyContext) -> tuple[str, bool]:
@@ -63,13 +55,13 @@ def describe_restore(context: ReadOnlyContext) -> tuple[str, bool]:
     pod = _restorer(context)
     if pod is None:
         return "a volume is being made for the backup", False
-    report, ended = _report(pod), pod.scanner.terminated
+    report, outcome = _report(pod), classify(Kind.RESTORER, pod, context.now, context.spec.recovery)
     if report is not None and report.annotation is not None:
         return "the backup is on a volume, and whole", False
-    if ended is not None:
+    if (ended := outcome.exit) is not None:
         said = "; ".join(report.problems) if report is not None else ended.message[-300:] or f"exit {ended.exit_code}"
         return f"the backup could not be restored, and is tried again: {said}", True
-    if pod.scanner.running:
+    if outcome.state is State.RUNNING:
         return f"{pod.name} fetches the backup, and verifies it", False
     waits = pod.unschedulable or pod.scanner.waiting_message or pod.scanner.waiting_reason
     return f"{pod.name} is to fetch the backup{f': {waits}' if waits else ''}", False
@@ -109,8 +101,7 @@ def continues_ledger(network_uid: str, status: NetworkStatus, origin: LedgerOrig
 
 
 def _restorer(context: ReadOnlyContext) -> PodView | None:
-    pod = context.observation.pods.get(names.restorer(context.name, context.uid))
-    return pod if pod is not None and pod.owner_uid == context.uid else None
+    return own_pod(context.observation, Kind.RESTORER, names.restorer(context.name, context.uid))
 
 
 def _report(pod: PodView) -> ScanReport | None:

@@ -20,10 +20,9 @@ from ccf_operator.ccf.states import ServiceState, StartupState
 from ccf_operator.contract.stage_report import ExitCode, GenerationClaim, parse_report
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES
 from ccf_operator.domain.nodes.records import relevant_node_ids
 from ccf_operator.domain.nodes.termination import prove_pod_termination
-from ccf_operator.domain.observation import PodView, Terminated, annotation_on, only_reads
+from ccf_operator.domain.observation import FINAL_PHASES, PodView, Terminated, annotation_on, only_reads
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.loss import majority
 from ccf_operator.domain.quorum.service import ServiceView, view_recorded_service, view_service

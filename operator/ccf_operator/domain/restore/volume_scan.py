@@ -6,7 +6,7 @@ later service may have been opened since.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Set
+from collections.abc import Iterator, Mapping
 from datetime import datetime, timedelta
 
 from ccf_operator.api.node_status import StageProgress
@@ -15,16 +15,17 @@ from ccf_operator.contract.scan_report import ScanReport, parse_report
 from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.contract.volume_annotation import VolumeAnnotation, write_annotation
 from ccf_operator.domain.cluster.newer_formats import newer_annotation, newer_format
-from ccf_operator.domain.cluster.pod_release import claim_held_by
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.effects import AnnotateClaim, DeletePod, Effect, ScanVolume
+from ccf_operator.domain.effects import AnnotateClaim, Effect, ScanVolume
+from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_changes, own_pod
+from ccf_operator.domain.helper_pods.outcome import Outcome, State, classify
+from ccf_operator.domain.helper_pods.policy import Kind
 from ccf_operator.domain.nodes.pod_progress import reads_no_further, update_read_progress
 from ccf_operator.domain.nodes.termination import prove_pod_termination
 from ccf_operator.domain.observation import (
     ClaimView,
     PodView,
     annotation_on,
-    is_volume_scanner,
     only_reads,
     scanner_name,
 )
@@ -44,47 +45,34 @@ def pods_possibly_running(context: ReadOnlyContext) -> list[str]:
     )
 
 
-def scan_changes(context: ReadOnlyContext, claims: list[ClaimView], others: Set[str] = frozenset()) -> Iterator[Effect]:
-    """Each of these claims' volumes is read on which there is no last word; a scanner goes when it has served.
+def scan_changes(
+    context: ReadOnlyContext, claims: list[ClaimView], others: Mapping[str, ScanVolume | None] | None = None
+) -> Iterator[Effect]:
+    """Scan each of these PVCs that has no final annotation, and annotate it with the result.
 
-    `others` are scanners that are wanted for something else.
+    `others` are the scanners that another feature wants, by name. They are not retried.
     """
-    wanted = set(others)
+    wanted = [WantedPod(name, create, keep=True) for name, create in (others or {}).items()]
     for claim in claims:
-        known = annotation_on(claim)
         if is_scanned(claim) or claim.deleting or newer_annotation(claim) or pods_possibly_running(context):
             continue
         pod = _scanner(context, claim)
-        wanted.add(scanner_name(context.observation, claim.uid))
-        if pod is not None and _makes_way(context, pod):
-            yield DeletePod(pod=pod.name, uid=pod.uid)
-        elif pod is None:
-            yield ScanVolume(volume=claim.name, claim_uid=claim.uid)
-        elif (found := _last_word(known, pod)) is not None:
+        wanted.append(_wanted_scanner(context, claim, pod))
+        if pod is not None and (found := _last_word(annotation_on(claim), pod)) is not None:
             yield AnnotateClaim(volume=claim.name, uid=claim.uid, annotation=write_annotation(found))
-    for pod in context.observation.pods.values():
-        if is_volume_scanner(pod) and pod.owner_uid == context.uid and pod.name not in wanted and not pod.deleting:
-            if claim_held_by(context.observation, pod) is not None:
-                continue
-            yield DeletePod(pod=pod.name, uid=pod.uid)
+    yield from helper_pod_changes(context.observation, wanted, Kind.SCANNER)
 
 
-def _makes_way(context: ReadOnlyContext, scanner: PodView) -> bool:
-    """Whether another reads in its place: it has not started for too long, or the spec would make it otherwise by now,
-    or something else than the volume ended it a while ago."""
-    if scanner.deleting or scanner.scanner.running:
-        return False
-    recovery = context.spec.recovery
-    ended = scanner.scanner.terminated
-    now = scanner_digest(context.spec, context.observation.stage_image)
-    corrected = bool(context.observation.stage_image) and scanner.spec_digest not in (None, now)
-    if ended is not None and ended.exit_code == ExitCode.NEWER_FORMAT:
-        return corrected  # only another release can read the volume, and until then this pod is the evidence
-    if ended is None:
-        waits = scanner.unschedulable is not None
-        return corrected or (not waits and context.now - scanner.created_at > recovery.start_deadline)
-    late = context.now - (ended.finished_at or scanner.created_at) > recovery.start_deadline
-    return late and _report(scanner) is None
+def _wanted_scanner(context: ReadOnlyContext, claim: ClaimView, pod: PodView | None) -> WantedPod[ScanVolume]:
+    name, create = scanner_name(context.observation, claim.uid), ScanVolume(volume=claim.name, claim_uid=claim.uid)
+    if pod is None or pod.scanner.running:
+        return WantedPod(name, create)
+    image, ended = context.observation.stage_image, pod.scanner.terminated
+    spec_changed = bool(image) and pod.spec_digest not in (None, scanner_digest(context.spec, image))
+    # Only a different release can read a newer format. Until that release is installed, this pod is the evidence.
+    is_newer = ended is not None and ended.exit_code == ExitCode.NEWER_FORMAT
+    has_result = is_newer or _report(pod) is not None
+    return WantedPod(name, create, keep=has_result, outdated=spec_changed and (ended is None or is_newer))
 
 
 def scan_progress(context: ReadOnlyContext, claim: ClaimView, known: OrphanedVolume | None) -> StageProgress | None:
@@ -150,12 +138,14 @@ def scan_failure(
     if context.refusal(ScanVolume, AnnotateClaim, of=claim.name) is not None:
         return None  # nothing is late that could not be done
     since = since or now
-    if pod is not None and (ended := pod.scanner.terminated) is not None:
+    # These waits count from `since`, so that they span all the pods that replace each other.
+    outcome = classify(Kind.SCANNER, pod, now, recovery) if pod is not None else Outcome(State.PENDING)
+    if pod is not None and (ended := outcome.exit) is not None:
         if _last_word(annotation_on(claim), pod) is None:
             return _nothing_found(pod, ended.message)
         late = now - (ended.finished_at or since) > recovery.start_deadline
         return "what was read could not be written onto its claim" if late else None
-    if pod is not None and pod.scanner.running:
+    if pod is not None and outcome.state is State.RUNNING:
         late = reads_no_further(pod.scanner.started_at or since, read, recovery, now)
         said = f" for {recovery.candidate_deadline}" if read is not None else ", as far as is known"
         return f"it is being read, and comes no further{said}" if late else None
@@ -175,8 +165,7 @@ def _nothing_found(scanner: PodView, message: str) -> str:
 
 
 def _scanner(context: ReadOnlyContext, claim: ClaimView) -> PodView | None:
-    pod = context.observation.pods.get(scanner_name(context.observation, claim.uid))
-    return pod if pod is not None and pod.owner_uid == context.uid and is_volume_scanner(pod) else None
+    return own_pod(context.observation, Kind.SCANNER, scanner_name(context.observation, claim.uid))
 
 
 def _report(scanner: PodView) -> ScanReport | None:

@@ -11,8 +11,10 @@ from ccf_operator.domain.cluster.claims import claim_changes
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import RecreateClaim, ScanVolume
 from ccf_operator.domain.observation import ContainerView, PersistentVolumeView, PodView, Terminated
+from ccf_operator.domain.restore.orphaned_volumes import scans_of_orphaned_volumes
 from ccf_operator.domain.steps.records import update_claims
 from ccf_operator.model import names
+from ccf_operator.model.labels import ROLE, Role
 from unit.domain.given import UID, attempt, candidate, claim, context, end, pod, record, status, volume
 
 VOLUME = PersistentVolumeView(
@@ -32,7 +34,9 @@ def known(**fields: Any) -> VolumeRecord:
 def read(shown: object, **fields: Any) -> PodView:
     message = json.dumps({"annotation": None, "manifests": shown, "problems": []})
     ended = ContainerView(terminated=Terminated(0, message=message))
-    return pod(names.volume_scanner("bank", "uid-new"), **{"scanner": ended, **fields})
+    return pod(
+        names.volume_scanner("bank", "uid-new"), **{"labels": {ROLE: Role.SCANNER.value}, "scanner": ended, **fields}
+    )
 
 
 def after_pass(
@@ -42,7 +46,7 @@ def after_pass(
     written = observed.pop("status", status(record("a", ended=end()), volumes=[of or known()]))
     ctx = context(written, pods={p.name: p for p in pods}, **observed)
     update_claims(ctx)
-    ctx.add(*claim_changes(ctx))
+    ctx.add(*scans_of_orphaned_volumes(ctx), *claim_changes(ctx))
     return ctx
 
 

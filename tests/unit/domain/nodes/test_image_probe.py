@@ -149,7 +149,7 @@ def test_one_that_says_nothing_is_not_asked_again() -> None:
     "over", [probe(ended_container(137)), probe(phase="Failed", reason="Evicted"), probe(name="bank-version-of-before")]
 )
 def test_a_pod_that_cannot_tell_makes_way(over: PodView) -> None:
-    assert DeletePod(over.name, over.uid) in list(probe_changes(after_pass(unborn(asked()), over, after=10)))
+    assert DeletePod(over.name, over.uid) in list(probe_changes(after_pass(unborn(asked()), over, after=11)))
 
 
 @pytest.mark.parametrize(

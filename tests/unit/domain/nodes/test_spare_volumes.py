@@ -94,7 +94,9 @@ def test_it_is_in_nobodys_way(fields: dict[str, Any], going: str) -> None:
 
 
 def test_one_on_a_lost_machine_is_given_up_soon_and_nothing_else_suffers() -> None:
-    pending = reader(phase="Pending", machine=None, scanner=ContainerView())
+    pending = reader(
+        phase="Pending", machine=None, unschedulable="volume node affinity conflict", scanner=ContainerView()
+    )
     assert changes(with_spare(), pending, after=HOUR + 60) == []
     update_ledger_checks(ctx := context_with(with_spare(), pending, after=HOUR + 61))
     assert list(scrub_changes(ctx)) == [GONE]

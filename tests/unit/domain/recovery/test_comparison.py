@@ -101,7 +101,7 @@ STALLED = candidate("a", survey=UNCOMPARED, compared=StageProgress(done=5, total
         ([comparer(ended_container(137))], {}, "137"),
         ([comparer(ContainerView(), phase="Failed")], {}, ""),
         ([comparer(RUNS, deleting=True)], {}, ""),
-        ([comparer(ContainerView(), unschedulable="full")], {"after": 10}, ""),
+        ([comparer(ContainerView(), unschedulable="full")], {"after": 11}, ""),
         ([comparer(ContainerView())], {"after": 601}, ""),
         ([comparer(RUNS)], {"of": STALLED, "after": 601, "read": {COMPARER: ReadProgress(5, 1000)}}, ""),
         ([], {"refusals": (REFUSED,), "after": 10}, "Forbidden"),

@@ -1,0 +1,111 @@
+"""The classifier that decides whether a helper pod is pending, running, has succeeded or has failed, and why.
+
+It judges only what Kubernetes reports. The feature that owns the pod interprets the pod's report and its progress.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from enum import Enum, auto
+
+from ccf_operator.api.spec import Recovery
+from ccf_operator.domain.helper_pods.policy import MIN_BYTES_PER_HOUR, POLICIES, Kind, Policy, resolve
+from ccf_operator.domain.observation import FINAL_PHASES, ContainerView, PodView, Terminated
+
+_KILLED_EXIT_CODES = frozenset({137, 143})
+
+
+class State(Enum):
+    """The state of a helper pod."""
+
+    PENDING = auto()
+    RUNNING = auto()
+    SUCCEEDED = auto()
+    FAILED = auto()
+
+
+class Cause(Enum):
+    """Why a helper pod failed."""
+
+    EXITED = auto()
+    """The container exited with an error."""
+    KILLED = auto()
+    """SIGKILL or SIGTERM stopped the container."""
+    REJECTED = auto()
+    """The pod finished without an exit code, for example because the kubelet rejected or evicted it."""
+    DELETED = auto()
+    UNSCHEDULABLE = auto()
+    NOT_STARTED = auto()
+    TIMED_OUT = auto()
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """The classification of a helper pod."""
+
+    state: State
+    cause: Cause | None = None
+    """Set if the pod failed."""
+    exit: Terminated | None = None
+    """Set if the container exited. Its message contains the pod's report."""
+    deadline: datetime | None = None
+    """The deadline that applies to the pod as it is now."""
+
+    @property
+    def is_over(self) -> bool:
+        """Whether the operator has stopped waiting for the pod."""
+        return self.state in (State.SUCCEEDED, State.FAILED)
+
+    @property
+    def missed_deadline(self) -> bool:
+        """Whether the pod failed because it took too long."""
+        return self.cause in (Cause.UNSCHEDULABLE, Cause.NOT_STARTED, Cause.TIMED_OUT)
+
+
+def classify(
+    kind: Kind, pod: PodView, now: datetime, recovery: Recovery | None = None, ledger_bytes: int = 0
+) -> Outcome:
+    """Classify a helper pod by the policy of its kind. `ledger_bytes` extends a run deadline."""
+    policy = POLICIES[kind]
+    container = {"scanner": pod.scanner, "ccf": pod.ccf, None: ContainerView()}[policy.container]
+    running = container.running if policy.container is not None else pod.phase == "Running"
+    limit, overdue = _time_limit(policy, pod, running, recovery, ledger_bytes)
+    deadline = pod.created_at + limit if limit is not None else None
+    if (ended := container.terminated) is not None:
+        if ended.exit_code == 0:
+            return Outcome(State.SUCCEEDED, None, ended, deadline)
+        cause = Cause.KILLED if ended.exit_code in _KILLED_EXIT_CODES else Cause.EXITED
+    elif policy.container is None and pod.phase == "Succeeded":
+        return Outcome(State.SUCCEEDED, deadline=deadline)
+    elif pod.phase in FINAL_PHASES:
+        cause = Cause.REJECTED
+    elif pod.deleting and policy.fails_when_deleted:
+        cause = Cause.DELETED
+    elif deadline is not None and now > deadline:
+        cause = overdue
+    else:
+        return Outcome(State.RUNNING if running else State.PENDING, deadline=deadline)
+    return Outcome(State.FAILED, cause, ended, deadline)
+
+
+def describe_exit(ended: Terminated, max_length: int) -> str:
+    """Return the end of a container's termination message, or its exit code if there is no message."""
+    return ended.message[-max_length:] or f"exit code {ended.exit_code}"
+
+
+def _time_limit(
+    policy: Policy, pod: PodView, running: bool, recovery: Recovery | None, ledger_bytes: int
+) -> tuple[timedelta | None, Cause]:
+    """Return the maximum age of the pod in its current state, and the cause of failure if it is older."""
+    if policy.start_deadline is None:
+        return None, Cause.NOT_STARTED
+    start = resolve(policy.start_deadline, recovery)
+    if running:
+        reading = timedelta(seconds=3600 * ledger_bytes // MIN_BYTES_PER_HOUR)
+        return start + policy.run_deadline + reading if policy.run_deadline is not None else None, Cause.TIMED_OUT
+    if pod.unschedulable is not None and policy.waits_for_scheduler:
+        return None, Cause.UNSCHEDULABLE
+    if pod.unschedulable is not None and policy.unschedulable_deadline is not None:
+        return min(start, policy.unschedulable_deadline), Cause.UNSCHEDULABLE
+    return start, Cause.NOT_STARTED

@@ -1,0 +1,117 @@
+"""The kinds of helper pod, and the table of everything in which their lifecycles differ."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import timedelta
+from enum import Enum, auto
+from typing import Literal
+
+from ccf_operator.api.spec import Recovery
+from ccf_operator.domain.observation import PodView
+from ccf_operator.model import names
+from ccf_operator.model.backoff import Backoff
+from ccf_operator.model.labels import ROLE, SCANNERS, Role
+
+
+class Kind(Enum):
+    """A kind of helper pod."""
+
+    SCANNER = auto()
+    IMAGE_PROBE = auto()
+    RESTORER = auto()
+    HISTORY_SENDER = auto()
+    BACKFILL = auto()
+    COMPARER = auto()
+    SCRUBBER = auto()
+    SPARE_SCRUBBER = auto()
+    COPIER = auto()
+    VERIFIER = auto()
+
+
+class FromSpec(Enum):
+    """A duration that the network's spec sets."""
+
+    START_DEADLINE = auto()
+    """`spec.recovery.startDeadline`."""
+
+
+@dataclass(frozen=True)
+class Policy:
+    """How the operator treats one kind of helper pod. Deadlines count from the pod's creation, and None means none."""
+
+    container: Literal["scanner", "ccf"] | None = "scanner"
+    """The container that shows the result. With None, the pod's phase shows it."""
+    start_deadline: timedelta | FromSpec | None = FromSpec.START_DEADLINE
+    """How long the container may take to start."""
+    unschedulable_deadline: timedelta | None = None
+    """A shorter start deadline for a pod that the scheduler cannot place."""
+    waits_for_scheduler: bool = False
+    """Whether an unschedulable pod has no deadline, because a replacement would be unschedulable too."""
+    run_deadline: timedelta | None = None
+    """How long the container may run, in addition to the start deadline and the time to read the ledger."""
+    fails_when_deleted: bool = False
+    """Whether a deletion is a failure. On an unreachable Kubernetes node, a deleted pod never terminates."""
+    retry_after: timedelta | FromSpec | None = None
+    """How long a pod that finished without a result stays before it is replaced. With None, the lifecycle does not
+    replace it: the feature records the outcome in the status and stops wanting the pod."""
+    holds_pvc: bool = False
+    """Whether an unwanted pod stays if Kubernetes would otherwise delete a terminating PVC and its ledger."""
+    grace_seconds: int | None = None
+    """The grace period for deletion. With None, the pod's own applies."""
+
+
+POLICIES: Mapping[Kind, Policy] = {
+    Kind.SCANNER: Policy(waits_for_scheduler=True, retry_after=FromSpec.START_DEADLINE, holds_pvc=True),
+    # An image that takes long to pull can still answer.
+    Kind.IMAGE_PROBE: Policy(container="ccf", start_deadline=None, retry_after=timedelta(seconds=10)),
+    Kind.RESTORER: Policy(retry_after=timedelta(minutes=1)),
+    # The deadlines of the receiving pod cover the sender.
+    Kind.HISTORY_SENDER: Policy(container=None, start_deadline=None, retry_after=timedelta()),
+    Kind.BACKFILL: Policy(),
+    # A recovery waits for the comparer and can do without it.
+    Kind.COMPARER: Policy(unschedulable_deadline=timedelta(seconds=10), fails_when_deleted=True),
+    Kind.SCRUBBER: Policy(run_deadline=timedelta(hours=1), holds_pvc=True),
+    # The volume may be bound to a lost Kubernetes node, and a CCF node may need the volume at any time.
+    Kind.SPARE_SCRUBBER: Policy(
+        unschedulable_deadline=timedelta(minutes=1), run_deadline=timedelta(hours=1), grace_seconds=0
+    ),
+    Kind.COPIER: Policy(start_deadline=timedelta(minutes=10)),
+    Kind.VERIFIER: Policy(start_deadline=timedelta(minutes=10), fails_when_deleted=True),
+}
+
+BACKFILL_BACKOFF = Backoff(timedelta(seconds=5), timedelta(minutes=5))
+"""The delay before the next backfill pod, by the number of failures in the status."""
+
+BACKUP_BACKOFF = Backoff(timedelta(seconds=30), timedelta(hours=6))
+"""The delay before the next attempt to copy or verify a backup, by the number of failures in the status."""
+
+MIN_BYTES_PER_HOUR = 10 << 30
+"""The slowest read rate that a run deadline allows for, which is about 3 MB/s."""
+
+_KIND_BY_ROLE: Mapping[str, Kind] = {
+    **dict.fromkeys(SCANNERS, Kind.SCANNER),
+    Role.PROBE: Kind.IMAGE_PROBE,
+    Role.RESTORER: Kind.RESTORER,
+    Role.SENDER: Kind.HISTORY_SENDER,
+    Role.BACKFILL: Kind.BACKFILL,
+    Role.COMPARER: Kind.COMPARER,
+    Role.SCRUBBER: Kind.SCRUBBER,
+    Role.COPIER: Kind.COPIER,
+    Role.VERIFIER: Kind.VERIFIER,
+}
+
+
+def kind_of(pod: PodView) -> Kind | None:
+    """Return the kind of a helper pod, or None for any other pod."""
+    kind = _KIND_BY_ROLE.get(pod.labels.get(ROLE, ""))
+    return Kind.SPARE_SCRUBBER if kind is Kind.SCRUBBER and names.is_spare_scrubber(pod.name) else kind
+
+
+def resolve(duration: timedelta | FromSpec, recovery: Recovery | None) -> timedelta:
+    """Return a duration of a policy. `recovery` is required only if the policy refers to the spec."""
+    if isinstance(duration, timedelta):
+        return duration
+    assert recovery is not None, "this kind of pod takes a duration from the network's spec"
+    return recovery.start_deadline

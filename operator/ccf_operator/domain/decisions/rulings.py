@@ -1,7 +1,7 @@
 """What is to be done about a decision that is not refused.
 
 Whoever judges a decision only reads, and returns one of these with the answer to its author: so a decision that is
-refused has changed nothing. `apply` carries them out.
+refused has changed nothing. `steps/decisions.py` carries them out.
 """
 
 from __future__ import annotations

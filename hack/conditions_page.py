@@ -91,7 +91,7 @@ def _obstacles() -> Iterator[str]:
     )
     yield "| source | reason | what it means | what to do |\n|---|---|---|---|\n"
     for one in ADVICE:
-        yield f"| {one.source.value} | `{one.reason}` | {one.means} | {_with_capitals(one.do)} |\n"
+        yield f"| {one.source.value} | `{one.reason}` | {one.means} | {_with_capitals(str(one.step))} |\n"
 
 
 def _with_capitals(text: str) -> str:

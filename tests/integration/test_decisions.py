@@ -12,15 +12,14 @@ import pytest
 
 from ccf_operator.api.decision import Action
 from ccf_operator.api.decision_cel_rules import DECISION_RULES
-from ccf_operator.domain.presentation.commands import decision_command
 from ccf_operator.kube.gateway import Gateway, Outcome
 from ccf_operator.model import labels
+from ccf_operator.model.command_lines import NetworkCommands
 from integration.cel_messages import message_of
 from integration.control_plane import ControlPlane
 from integration.manifests import minimal
 from integration.objects import until
 from integration.operator_process import operator
-from unit.domain.given import observation, status
 
 Raw = dict[str, Any]
 Create = Callable[[Raw], Raw]
@@ -84,10 +83,9 @@ async def test_an_answer_goes_to_the_very_object_and_changes_nothing_else(
 def test_the_command_that_is_told_works_in_any_shell(
     control_plane: ControlPlane, namespace: str, action: Action, tmp_path: Path
 ) -> None:
-    observed = observation(status(), namespace=namespace)
     environment = {"PATH": f"{control_plane.binaries}:/bin:/usr/bin", "KUBECONFIG": str(control_plane.kubeconfig)}
     done = subprocess.run(
-        ["sh", "-c", decision_command(observed, action, "1-abc")],
+        ["sh", "-c", NetworkCommands("bank", namespace).decide(action, "1-abc")],
         env=environment,
         cwd=tmp_path,
         text=True,

@@ -13,7 +13,7 @@ from typing import Any
 
 from ccf_operator.controller.background_reader import BackgroundReader, Reading
 from ccf_operator.domain.observation import ClaimView, EventView, PodView
-from ccf_operator.domain.presentation.kubernetes_events import is_stuck, is_unbound
+from ccf_operator.domain.obstacles.kubernetes_events import is_stuck, is_unbound
 from ccf_operator.kube.errors import KubeError
 from ccf_operator.kube.parsing import event_view
 from ccf_operator.model.backoff import Backoff

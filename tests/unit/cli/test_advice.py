@@ -11,7 +11,8 @@ from ccf_operator.api.operator_member_status import AwaitedProposal, OperatorMem
 from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
 from ccf_operator.cli.advice import MEMBERS, SEE_SENTENCE, Advice, about_silent_machines, advise
 from ccf_operator.cli.network import Network
-from ccf_operator.domain.presentation.member_instructions import Plugin, how_to_open, how_to_submit_shares
+from ccf_operator.domain.presentation.member_instructions import how_to_open, how_to_submit_shares
+from ccf_operator.model.command_lines import NetworkCommands
 from unit.cli import phases
 from unit.cli.documented import parse
 from unit.cli.phases import observe
@@ -87,7 +88,7 @@ def test_the_commands_that_the_status_tells_are_commands(
 ) -> None:
     for variable in ("CERT", "KEY", "ENC_KEY"):
         monkeypatch.setenv(f"CCF_MEMBER_{variable}", "file.pem")
-    plugin = Plugin("bank", "prod")
+    plugin = NetworkCommands("bank", "prod")
     told = f"{how_to_open(plugin, governance, 'IDENTITY')}; {how_to_submit_shares(plugin, governance)}"
     commands = re.findall(r"kubectl ccf ([^,;()]*)", told)
     assert len(commands) >= 2

@@ -17,8 +17,8 @@ from ccf_operator.cli.terminal import plain
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import AnswerDecision
 from ccf_operator.domain.observation import DecisionView
-from ccf_operator.domain.presentation.commands import decision_command
 from ccf_operator.model import labels
+from ccf_operator.model.command_lines import NetworkCommands
 from ccf_operator.model.txid import TxID
 from unit.cli import phases
 from unit.cli.phases import WORLDS, ObservedNetwork, observe
@@ -255,7 +255,8 @@ def test_the_object_is_the_one_that_the_operator_tells_people_to_write() -> None
     world = phases.awaiting_approval()
     network = observe(world).network
     made = decisions.manifest(network, decisions.approve_decision(network, None))
-    told = decision_command(world.observe(), Action.APPROVE, made["spec"]["token"])
+    observed = world.observe()
+    told = NetworkCommands(observed.name, observed.namespace).decide(Action.APPROVE, made["spec"]["token"])
     made["metadata"].pop("namespace")
     assert str(made).replace("'", '"') in told
     assert made["kind"] == labels.DECISION_KIND

@@ -15,7 +15,9 @@ STUCK = {"ccf": ContainerView(), "stage": ContainerView(waiting_reason="ImagePul
 
 
 def down(*pods: PodView, **observed: Any) -> Draft:
-    ctx = context(status(record("a"), record("b", ended=end())), pods={p.name: p for p in pods}, **observed)
+    ctx = context(
+        status(record("a"), record("b", ended=end())), pods={p.name: p for p in pods}, deleting=True, **observed
+    )
     terminate_network(ctx, find_deletion(ctx))
     return ctx
 
@@ -59,14 +61,16 @@ def test_it_is_said_and_nothing_runs_on() -> None:
     ctx = down(pod("a"))
     assert ctx.status.phase is Phase.DELETING
     assert {r.name: r.stop for r in ctx.status.nodes} == {"a": "Deleted", "b": "Deleted"}
-    again = context(ctx.status, pods={"a": pod("a", deleting=True)}, after=60)
+    again = context(ctx.status, pods={"a": pod("a", deleting=True)}, after=60, deleting=True)
     terminate_network(again, find_deletion(again))
     assert again.status == ctx.status
     assert [event.reason for event in again.status.pending_events] == ["Deleting"]
 
 
 def test_in_the_middle_of_a_recovery_too() -> None:
-    ctx = context(status(record("r-a", attempt=1), attempt=attempt(candidate("a"))), pods={"r-a": pod("r-a")})
+    ctx = context(
+        status(record("r-a", attempt=1), attempt=attempt(candidate("a"))), pods={"r-a": pod("r-a")}, deleting=True
+    )
     terminate_network(ctx, find_deletion(ctx))
     assert to_pods(ctx) == [DeletePod("r-a", "uid-r-a")]
 

@@ -22,8 +22,8 @@ from ccf_operator.domain.effects import (
 )
 from ccf_operator.domain.nodes.records import pod_changes, receives_traffic
 from ccf_operator.domain.observation import RefusedEffect
+from ccf_operator.domain.obstacles.sources import PASSES, find_obstacles, refusal_events
 from ccf_operator.domain.plan import Plan
-from ccf_operator.domain.presentation.obstacle_sources import PASSES, find_obstacles, refusal_events
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.restore.volume_scan import scan_failure
 from ccf_operator.domain.steps.joiners import stop_failed_joiners

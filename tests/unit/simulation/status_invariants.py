@@ -8,7 +8,7 @@ from ccf_operator.api.required_action import ActionKind, Actor
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.effects import CreateNode
 from ccf_operator.domain.observation import Observation
-from ccf_operator.domain.presentation.obstacles import KEPT
+from ccf_operator.domain.obstacles.tracking import KEPT
 from ccf_operator.domain.presentation.reasons import MEANINGS
 from unit.simulation.kubernetes_model import Violation
 

@@ -19,6 +19,7 @@ from ccf_operator.domain.cluster.pod_release import RETAIN, hinders_recreation, 
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.observation import ClaimView, PersistentVolumeView, scanner_name
 from ccf_operator.domain.pending_events import Event
+from ccf_operator.model.command_lines import kubectl_command
 
 LOST = "Lost"
 """Kubernetes' phase of a claim whose PersistentVolume does not exist any more."""
@@ -251,7 +252,7 @@ def _machines_terminating(context: ReadOnlyContext, _: list[VolumeRecord]) -> De
         frozenset(on).union(*on.values()),
         f"being deleted: {'; '.join(said)}. A volume that is on the machine itself goes with it",
         "one after the other, as the members replace any node, replace the nodes there before they go; see what "
-        f"deletes and what still holds the machines: kubectl get node {' '.join(sorted(on))} -o yaml",
+        f"deletes and what still holds the machines: {kubectl_command('get', 'node', *sorted(on), '-o', 'yaml')}",
     )
 
 
@@ -270,10 +271,8 @@ def _rebind(context: ReadOnlyContext, volume: VolumeRecord) -> str:
 
 
 def _give_again(claim: str, volume: str) -> str:
-    return (
-        f"to give {claim} its volume again: kubectl patch pv {volume} --type json "
-        """-p '[{"op":"remove","path":"/spec/claimRef/uid"}]'"""
-    )
+    patch = '[{"op":"remove","path":"/spec/claimRef/uid"}]'
+    return f"to give {claim} its volume again: {kubectl_command('patch', 'pv', volume, '--type', 'json', '-p', patch)}"
 
 
 def volume_on_record(context: ReadOnlyContext, volume: VolumeRecord) -> PersistentVolumeView | None:
@@ -294,8 +293,8 @@ def _dying(context: ReadOnlyContext, claims: Iterable[ClaimView]) -> list[str]:
 def _retain(volumes: list[str], why: str) -> str:
     if not volumes:
         return ""
-    patch = f"""kubectl patch pv {" ".join(volumes)} -p '{{"spec":{{"persistentVolumeReclaimPolicy":"{RETAIN}"}}}}'"""
-    return f"{why}: {patch}"
+    patch = f'{{"spec":{{"persistentVolumeReclaimPolicy":"{RETAIN}"}}}}'
+    return f"{why}: {kubectl_command('patch', 'pv', *volumes, '-p', patch)}"
 
 
 def _bound_to(context: ReadOnlyContext, volume: VolumeRecord) -> str | None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 from ccf_operator.api.status import Phase
 from ccf_operator.api.volume_status import UnusedClaims
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.model.command_lines import kubectl_command
 
 
 def find_unused_claims(context: ReadOnlyContext) -> UnusedClaims | None:
@@ -25,4 +26,4 @@ def find_unused_claims(context: ReadOnlyContext) -> UnusedClaims | None:
             names.append(volume.name)
     if not names:
         return None
-    return UnusedClaims(names=names, command=f"kubectl -n {context.namespace} delete pvc {' '.join(names)}")
+    return UnusedClaims(names=names, command=kubectl_command("delete", "pvc", *names, namespace=context.namespace))

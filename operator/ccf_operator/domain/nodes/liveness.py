@@ -47,3 +47,8 @@ def _endpoints(context: ReadOnlyContext) -> tuple[int, int]:
 def is_selected_by_service(pod: PodView) -> bool:
     """Whether the Service that clients use selects a pod, and leads new clients to it once it is Ready."""
     return pod.labels.get(labels.TRAFFIC) == "true" and not pod.deleting
+
+
+def is_running_unheard(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether the kubelet reports a node as running, but the node did not answer in this reconcile."""
+    return context.answers(record) is None and is_reported_running(context, record)

@@ -1,6 +1,6 @@
 """Decides which unusable answers of a node are normal for its situation, and when the others become obstacles.
 
-The clients report every answer that they cannot use. `presentation.answer_tracking` keeps the unexpected ones in the
+The clients report every answer that they cannot use. `obstacles.answer_tracking` keeps the unexpected ones in the
 status.
 """
 

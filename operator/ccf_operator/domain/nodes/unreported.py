@@ -16,10 +16,6 @@ from ccf_operator.domain.nodes.termination import has_run, may_be_running
 from ccf_operator.domain.observation import PodView
 
 _MESSAGE_LIMIT = 200
-_DECLARE_ENDED = (
-    "kubectl taint node NAME node.kubernetes.io/out-of-service=nodeshutdown:NoSchedule, and take the taint off again "
-    "later"
-)
 
 
 def unreported_state(record: NodeRecord, pod: PodView | None) -> str | None:
@@ -89,30 +85,6 @@ def describe_unreported(context: ReadOnlyContext, record: NodeRecord) -> str | N
     return f"{state}; it may still run{said}{_rebooted(context, record)}"
 
 
-def advise_on_unreported(context: ReadOnlyContext, found: Sequence[NodeRecord]) -> str:
-    """What a person can do about such nodes, of which there is at least one."""
-    names = [record.name for record in found]
-    delete = f"kubectl -n {context.namespace} delete pod {' '.join(names)}"
-    return (
-        f"{_where_to_look(found)}. A kubelet that works ends and reports them: {delete} . "
-        f"Only where nothing of them runs, and no report comes: {_DECLARE_ENDED}"
-    )
-
-
-def advise_on_gone_pods(found: Sequence[NodeRecord]) -> str:
-    """The same where their pods went before their ends were seen, from machines that are well."""
-    return (
-        f"{_where_to_look(found)}. Their pods are gone, so no report comes. "
-        f"Only where nothing of them runs: {_DECLARE_ENDED}"
-    )
-
-
-def _where_to_look(found: Sequence[NodeRecord]) -> str:
-    names = ", ".join(record.name for record in found)
-    machines = ", ".join(sorted({record.machine.name for record in found if record.machine is not None}))
-    return f"{names} may still run: look on {machines or 'their machines'} (crictl ps --name ccf)"
-
-
 def excluded_from_service(context: ReadOnlyContext, records: Iterable[NodeRecord]) -> list[NodeRecord]:
     """Those of the nodes that run by their own word, and to which no Service leads, for their pods are over."""
     return [
@@ -127,21 +99,6 @@ def describe_excluded(context: ReadOnlyContext, found: Sequence[NodeRecord]) -> 
     return "; ".join(
         f"{record.name} answers, but {unreported_state(record, context.pod(record))}: Services leave it out"
         for record in found
-    )
-
-
-def advise_replacement(context: ReadOnlyContext, found: Sequence[NodeRecord], primary: str | None) -> str:
-    """How one of such nodes of a service that has its quorum is replaced, the primary last; empty if there is none."""
-    first = next(iter(sorted(found, key=lambda record: record.name == primary)), None)
-    if first is None:
-        return ""
-    known = context.status.configuration
-    alone = ""
-    if known is not None and len(known.nodes) < 3:
-        alone = "; the service has no quorum without it, so that a recovery follows"
-    return (
-        f"to have {first.name} replaced, if its kubelet does not end it by itself: "
-        f"kubectl -n {context.namespace} delete pod {first.name} ; another takes its place{alone}"
     )
 
 

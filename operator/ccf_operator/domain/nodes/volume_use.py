@@ -8,9 +8,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.volume_status import LedgerCheck, StagedRoom, VolumeRecord
 from ccf_operator.contract.stage_report import parse_report
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.model.quantities import readable_size
 
 FILLING = 5
 """A volume is filling when less than such a part of it is free."""
@@ -60,6 +62,17 @@ def is_measured_without_node(volume: VolumeRecord) -> bool:
     if check is None or check.failure is not None:
         return False
     return bool(check.without_node) and check.generation in volume.lineage[-1:]
+
+
+def has_started_since_measured(record: NodeRecord, volume: VolumeRecord | None) -> bool:
+    """Return whether the volume was measured before this node existed. Its init container has found enough space."""
+    check = volume.check if volume is not None else None
+    return check is not None and bool(check.without_node) and check.generation != record.generation
+
+
+def describe_use(use: VolumeUse) -> str:
+    """Describe how full a volume is."""
+    return f"{use.volume} is {use.used_percent}% full, with {readable_size(use.free)} free"
 
 
 def capacity_of(context: ReadOnlyContext, volume: VolumeRecord) -> str | None:

@@ -1,1 +1,5 @@
-"""What people read: phase, reason, conditions, obstacles, and the next step."""
+"""Turns state into the text that users read: messages, next steps, conditions and metrics.
+
+The phase and the reason come from `domain.phase`, and the obstacles from `domain.obstacles`. Nothing that decides may
+import this package.
+"""

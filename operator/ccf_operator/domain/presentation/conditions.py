@@ -32,9 +32,14 @@ from ccf_operator.domain.nodes.scrubbing import (
     spare_checks,
 )
 from ccf_operator.domain.presentation.image_summary import oldest_version
+from ccf_operator.domain.presentation.message import (
+    ConditionState,
+    Message,
+    Step,
+    commands_for,
+)
 from ccf_operator.domain.presentation.obstacles import add_obstacles
 from ccf_operator.domain.presentation.reasons import Health, health_of
-from ccf_operator.domain.presentation.summary import plugin_of
 from ccf_operator.domain.presentation.version_summary import VersionReason, summarize_version
 from ccf_operator.domain.presentation.volume_summary import (
     ExpansionReason,
@@ -47,6 +52,7 @@ from ccf_operator.domain.presentation.volume_summary import (
 from ccf_operator.domain.quorum.loss import majority
 from ccf_operator.domain.recovery.data_loss import incomplete_volumes
 from ccf_operator.domain.transition_times import transition_time
+from ccf_operator.model.command_lines import kubectl_command
 
 _ABOUT_SECRET = (MemberReason.SECRET_FORBIDDEN, MemberReason.SECRET_MISSING, MemberReason.SECRET_UNUSABLE)
 """Reasons that are about the Secret of the operator's member."""
@@ -178,52 +184,47 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
     ),
 )
 
-NONE = "None"
-"""The reason of a condition that is False because there is nothing of the kind."""
-
-
-@dataclass(frozen=True)
-class _Desired:
-    type: ConditionType
-    status: bool | None
-    reason: str
-    message: str = ""
+_INACTIVE = ConditionState(False, "None")
+"""The state of a condition that is False because nothing of its kind is happening."""
 
 
 def updated_conditions(context: ReadOnlyContext, deletion: Deletion | None) -> list[Condition]:
-    """The conditions; a transition time moves only when a condition's status changes."""
+    """Return the conditions. A transition time changes only when the status of its condition changes."""
     before = {condition.type: condition for condition in context.status.conditions}
+    states = {
+        **_progress(context),
+        ConditionType.QUORUM_HEALTHY: _quorum(context),
+        ConditionType.RECOVERABLE: _recoverable(context, deletion),
+        ConditionType.LEDGERS_INTACT: _ledgers(context),
+        ConditionType.RECOVERY_IN_PROGRESS: _recovery(context),
+        ConditionType.GOVERNANCE_REQUIRED: _governance(context),
+        ConditionType.SERVICE_IDENTITY_CHANGED: _identity(context),
+        ConditionType.CERTIFICATES_EXPIRING: _certificates(context),
+        ConditionType.VOLUME_FILLING: summarize_filling(context),
+        ConditionType.VOLUMES_EXPANDING: summarize_expansion(context),
+        ConditionType.VERSION_OUTDATED: summarize_version(oldest_version(context)),
+    }
+    found = [_condition(context, kind, before.get(kind), state) for kind, state in states.items()]
     member = _operator_member(context, before.get(ConditionType.OPERATOR_MEMBER_USABLE))
-    found = [_condition(context, before.get(wanted.type), wanted) for wanted in _desired(context, deletion)]
     return [*found, member] if member is not None else found
 
 
-def _condition(context: ReadOnlyContext, before: Condition | None, wanted: _Desired) -> Condition:
-    status = {True: "True", False: "False", None: "Unknown"}[wanted.status]
+def _condition(
+    context: ReadOnlyContext, kind: ConditionType, before: Condition | None, state: ConditionState
+) -> Condition:
+    status = {True: "True", False: "False", None: "Unknown"}[state.status]
     return Condition(
-        type=wanted.type.value,
+        type=kind.value,
         status=status,
-        reason=wanted.reason,
-        message=wanted.message,
+        reason=state.reason,
+        message=state.message,
         last_transition_time=transition_time(before, status, context.now),
         observed_generation=context.generation,
     )
 
 
-def _desired(context: ReadOnlyContext, deletion: Deletion | None) -> list[_Desired]:
-    return [
-        *_for_whoever_waits(context),
-        _quorum(context),
-        _recoverable(context, deletion),
-        _ledgers(context),
-        *_for_whoever_acts(context),
-        _Desired(ConditionType.VOLUME_FILLING, *summarize_filling(context)),
-        _Desired(ConditionType.VOLUMES_EXPANDING, *summarize_expansion(context)),
-        _Desired(ConditionType.VERSION_OUTDATED, *summarize_version(oldest_version(context))),
-    ]
-
-
-def _for_whoever_waits(context: ReadOnlyContext) -> list[_Desired]:
+def _progress(context: ReadOnlyContext) -> dict[ConditionType, ConditionState]:
+    """Return the conditions that `kubectl wait`, kstatus and Argo CD read."""
     status = context.status
     serving, wanted = sum(receives_traffic(context, record) for record in status.nodes), context.spec.nodes
     running = status.phase is Phase.RUNNING
@@ -233,17 +234,13 @@ def _for_whoever_waits(context: ReadOnlyContext) -> list[_Desired]:
     message = "; ".join(filter(None, (message, describe_backfills(context))))
     served = message if running else status.message
     health = _health(context, missing=missing)
-    done = f"{served}; {status.next_step}" if status.next_step else served
-    return [
-        _Desired(ConditionType.READY, running and not missing, reason, served),
-        _waits_for(ConditionType.RECONCILING, health in (Health.WORKS, Health.MEMBERS), reason, done),
-        _waits_for(ConditionType.STALLED, health is Health.PERSON, reason, done),
-        _waits_for(ConditionType.PROGRESSING, health is Health.WORKS, reason, done),
-    ]
-
-
-def _waits_for(kind: ConditionType, so: bool, reason: str, message: str) -> _Desired:
-    return _Desired(kind, True, reason, message) if so else _Desired(kind, False, NONE)
+    waiting = ConditionState(True, reason, f"{served}; {status.next_step}" if status.next_step else served)
+    return {
+        ConditionType.READY: ConditionState(running and not missing, reason, served),
+        ConditionType.RECONCILING: waiting if health in (Health.WORKS, Health.MEMBERS) else _INACTIVE,
+        ConditionType.STALLED: waiting if health is Health.PERSON else _INACTIVE,
+        ConditionType.PROGRESSING: waiting if health is Health.WORKS else _INACTIVE,
+    }
 
 
 def _health(context: ReadOnlyContext, *, missing: bool) -> Health:
@@ -261,45 +258,35 @@ def _members_are_asked(context: ReadOnlyContext) -> bool:
     return required is not None and required.actor is Actor.MEMBERS
 
 
-def _for_whoever_acts(context: ReadOnlyContext) -> list[_Desired]:
-    service = context.status.service
-    return [
-        _recovery(context),
-        _waits_for(
-            ConditionType.GOVERNANCE_REQUIRED,
-            _members_are_asked(context),
-            context.status.reason or context.status.phase.value,
-            context.status.next_step,
-        ),
-        _Desired(
-            ConditionType.SERVICE_IDENTITY_CHANGED,
-            True,
-            "Recovered",
-            "clients need the certificate in the service identity ConfigMap",
-        )
-        if service.previous_certificate is not None
-        else _Desired(ConditionType.SERVICE_IDENTITY_CHANGED, False, "Original"),
-        _certificates(context),
-    ]
+def _governance(context: ReadOnlyContext) -> ConditionState:
+    status = context.status
+    if not _members_are_asked(context):
+        return _INACTIVE
+    return ConditionState(True, status.reason or status.phase.value, status.next_step)
 
 
-def _recovery(context: ReadOnlyContext) -> _Desired:
+def _identity(context: ReadOnlyContext) -> ConditionState:
+    if context.status.service.previous_certificate is None:
+        return ConditionState(False, "Original")
+    return ConditionState(True, "Recovered", "clients need the certificate in the service identity ConfigMap")
+
+
+def _recovery(context: ReadOnlyContext) -> ConditionState:
     attempt, start = context.status.attempt, context.status.start
     if attempt is not None:
-        return _Desired(ConditionType.RECOVERY_IN_PROGRESS, True, attempt.phase.value, f"attempt {attempt.number}")
+        return ConditionState(True, attempt.phase.value, f"attempt {attempt.number}")
     if start is not None:
-        return _Desired(ConditionType.RECOVERY_IN_PROGRESS, True, Reason.ENDING_NODES.value, f"attempt {start.attempt}")
-    return _Desired(ConditionType.RECOVERY_IN_PROGRESS, False, NONE)
+        return ConditionState(True, Reason.ENDING_NODES.value, f"attempt {start.attempt}")
+    return _INACTIVE
 
 
-def _certificates(context: ReadOnlyContext) -> _Desired:
+def _certificates(context: ReadOnlyContext) -> ConditionState:
     found = expiring_certificates(context)
     if not found:
-        return _Desired(ConditionType.CERTIFICATES_EXPIRING, False, "Valid", "")
+        return ConditionState(False, "Valid", "")
     expired = any(one.at <= context.now for one in found)
-    command = "" if operator_renews(context.status) else f", each with {plugin_of(context).does('renew')}"
-    return _Desired(
-        ConditionType.CERTIFICATES_EXPIRING,
+    command = "" if operator_renews(context.status) else f", each with {commands_for(context).plugin('renew')}"
+    return ConditionState(
         True,
         "Expired" if expired else "RunOutSoon",
         describe_expiry(context, found) + command,
@@ -314,58 +301,57 @@ def _operator_member(context: ReadOnlyContext, before: Condition | None) -> Cond
     if how.reason is MemberReason.NOT_ASKED and before is not None and before.reason not in _ABOUT_SECRET:
         return before
     usable = {MemberReason.USABLE: True, MemberReason.NOT_ASKED: None}.get(how.reason, False)
-    wanted = _Desired(ConditionType.OPERATOR_MEMBER_USABLE, usable, how.reason.value, how.message)
-    return _condition(context, before, wanted)
+    wanted = ConditionState(usable, how.reason.value, how.message)
+    return _condition(context, ConditionType.OPERATOR_MEMBER_USABLE, before, wanted)
 
 
-def _quorum(context: ReadOnlyContext) -> _Desired:
+def _quorum(context: ReadOnlyContext) -> ConditionState:
     quorum = context.status.quorum
     status = {Verdict.HEALTHY: True, Verdict.DEGRADED: True, Verdict.LOST: False}.get(quorum.verdict)
-    return _Desired(ConditionType.QUORUM_HEALTHY, status, quorum.verdict.value, quorum.message)
+    return ConditionState(status, quorum.verdict.value, quorum.message)
 
 
-def _ledgers(context: ReadOnlyContext) -> _Desired:
+def _ledgers(context: ReadOnlyContext) -> ConditionState:
     damaged = damaged_volumes(context)
     if damaged:
         volume, what = min(damaged.items())
         node = next(record for record in context.live_nodes() if record.volume == volume)
         others = f" (and {len(damaged) - 1} more)" if len(damaged) > 1 else ""
-        return _Desired(
-            ConditionType.LEDGERS_INTACT, False, "Damaged", f"{volume}{others}: {what}. {_replace(context, node)}"
-        )
+        message = Message(f"{volume}{others}: {what}", (_replace(context, node),))
+        return ConditionState(False, "Damaged", str(message))
     if spare := damaged_spare_volumes(context):
         volume, what = min(spare.items())
         others = f" (and {len(spare) - 1} more)" if len(spare) > 1 else ""
-        said = f"{volume}{others}: {what}. No node runs on it. {_discard(context, volume)}"
-        return _Desired(ConditionType.LEDGERS_INTACT, False, "SpareVolumeDamaged", said)
+        message = Message(f"{volume}{others}: {what}. No node runs on it", (_discard(context, volume),))
+        return ConditionState(False, "SpareVolumeDamaged", str(message))
     if not is_scrubbed(context.spec.storage):
-        return _Desired(ConditionType.LEDGERS_INTACT, None, "NotScrubbed", describe_no_scrubbing(context.spec.storage))
+        return ConditionState(None, "NotScrubbed", describe_no_scrubbing(context.spec.storage))
     checks = {record.volume: present_check(context, record) for record in context.live_nodes() if record.serving}
     for volume, check in sorted(checks.items()):
         if check is not None and check.problem is not None:
-            return _Desired(ConditionType.LEDGERS_INTACT, None, "NotReadable", f"{volume}: {check.problem}")
+            return ConditionState(None, "NotReadable", f"{volume}: {check.problem}")
     if not checks or any(check is None or check.up_to is None for check in checks.values()):
-        return _Desired(ConditionType.LEDGERS_INTACT, None, "NotVerifiedYet")
+        return ConditionState(None, "NotVerifiedYet")
     unread = sorted(volume for volume, check in spare_checks(context).items() if check.problem is not None)
     said = f"no node runs on {', '.join(unread)}, which could not be read" if unread else ""
-    return _Desired(ConditionType.LEDGERS_INTACT, True, "Verified", said)
+    return ConditionState(True, "Verified", said)
 
 
-def _discard(context: ReadOnlyContext, volume: str) -> str:
+def _discard(context: ReadOnlyContext, volume: str) -> Step:
     """What to do about a spare volume with a damaged ledger: it goes only where the nodes' ledgers do without it."""
     checks = [present_check(context, record) for record in context.live_nodes()]
     known, claim = context.status.configuration, context.claim(volume)
     counts = known is None or any(record.node_id in known.nodes for record in context.nodes_on_volume(volume))
     are_whole = checks and all(it is not None and it.up_to is not None and it.problem is None for it in checks)
     if claim is None or counts or not are_whole or not is_at_rest(context):
-        return "Keep it until the network is well, and the ledgers of all nodes are verified"
-    command = f"kubectl -n {context.namespace} delete pvc {volume}"
+        return Step("Keep it until the network is well, and the ledgers of all nodes are verified")
+    command = commands_for(context).kubectl("delete", "pvc", volume)
     if claim.reclaim_policy != "Delete":  # the claim of a volume that stays would be made again
-        command = f"kubectl delete pv {claim.volume_name} --wait=false && {command}"
-    return f"The nodes have whole ledgers, so remove it: {command}"
+        command = f"{kubectl_command('delete', 'pv', str(claim.volume_name), '--wait=false')} && {command}"
+    return Step("The nodes have whole ledgers, so remove it", command)
 
 
-def _replace(context: ReadOnlyContext, node: NodeRecord) -> str:
+def _replace(context: ReadOnlyContext, node: NodeRecord) -> Step:
     """What to do about a node with a damaged ledger: it is ended only where the others can do without."""
     others = [record for record in context.live_nodes() if record.serving and record is not node]
     whole = [r for r in others if (it := present_check(context, r)) is not None and it.damage is None and it.up_to]
@@ -373,42 +359,38 @@ def _replace(context: ReadOnlyContext, node: NodeRecord) -> str:
     configurations = [known.nodes, *known.pending] if known is not None else []
     enough = configurations and all(len(ids & set(nodes)) >= majority(len(nodes)) for nodes in configurations)
     if enough and whole:
-        return f"Have it replaced by a node with a whole copy: kubectl -n {context.namespace} delete pod {node.name}"
-    return (
+        return Step("Have it replaced by a node with a whole copy", commands_for(context).delete_pods([node.name]))
+    return Step(
         "Do not end its node: the others cannot do without it, or are not known to have whole ledgers; add nodes first"
     )
 
 
-def _recoverable(context: ReadOnlyContext, deletion: Deletion | None) -> _Desired:
+def _recoverable(context: ReadOnlyContext, deletion: Deletion | None) -> ConditionState:
     status = context.status
     if deletion is not None:
-        return _Desired(ConditionType.RECOVERABLE, False, deletion.reason.value, deletion.message)
+        return ConditionState(False, deletion.reason.value, deletion.message)
     if status.service.opened_at is None:
-        return _Desired(ConditionType.RECOVERABLE, False, "NotOpenYet", "the service has never been open")
+        return ConditionState(False, "NotOpenYet", "the service has never been open")
     nodes = status.configuration.nodes if status.configuration is not None else []
     volumes = [r.volume for node in nodes if (r := context.by_node_id(node)) is not None]
     claims = {volume: context.claim(volume) for volume in volumes}
     lost = sorted(volume for volume, claim in claims.items() if claim is None)
     if lost or len(volumes) < len(nodes):
-        return _Desired(
-            ConditionType.RECOVERABLE,
+        return ConditionState(
             False,
             DeletionReason.VOLUMES_MISSING.value,
             f"no claim for {', '.join(lost) or 'unknown nodes'}",
         )
     if damaged := sorted(set(volumes) & damaged_volumes(context).keys()):
-        return _Desired(
-            ConditionType.RECOVERABLE, False, "LedgersDamaged", f"damaged, see LedgersIntact: {', '.join(damaged)}"
-        )
+        return ConditionState(False, "LedgersDamaged", f"damaged, see LedgersIntact: {', '.join(damaged)}")
     if incomplete := sorted(set(volumes) & incomplete_volumes(context)):
         said = describe_backfills(context) or f"{', '.join(incomplete)} lacks the beginning of the ledger"
-        return _Desired(ConditionType.RECOVERABLE, False, "LedgersIncomplete", said)
+        return ConditionState(False, "LedgersIncomplete", said)
     dying = sorted(volume for volume, claim in claims.items() if claim and claim.reclaim_policy == "Delete")
     if dying:
-        return _Desired(
-            ConditionType.RECOVERABLE,
+        return ConditionState(
             True,
             "VolumesDieWithClaims",
             f"the reclaim policy of {', '.join(dying)} is Delete: a deleted claim takes its ledger along",
         )
-    return _Desired(ConditionType.RECOVERABLE, True, "VolumesPresent", f"{len(volumes)} volumes hold the ledger")
+    return ConditionState(True, "VolumesPresent", f"{len(volumes)} volumes hold the ledger")

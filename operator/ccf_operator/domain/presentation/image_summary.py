@@ -2,24 +2,24 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-
-from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
-from ccf_operator.api.status import CCFStatus, Phase
+from ccf_operator.api.status import CCFStatus
 from ccf_operator.ccf.versions.releases import NEWEST
-from ccf_operator.ccf.versions.upgrades import Action, Refusal, Refused, Step
+from ccf_operator.ccf.versions.upgrades import Action, Refusal, Refused
+from ccf_operator.ccf.versions.upgrades import Step as UpgradeStep
 from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.image_versions import record_of
-from ccf_operator.domain.nodes.image_probe import describe_probe, is_awaited
+from ccf_operator.domain.nodes.image_probe import describe_probe
 from ccf_operator.domain.nodes.image_refusals import (
-    candidate_refusal,
-    first_node_refusal,
     joiner_refusal,
 )
-from ccf_operator.domain.presentation.next_step import NextStep, for_person
-from ccf_operator.domain.presentation.summary import PhaseSummary
+from ccf_operator.domain.presentation.message import (
+    Message,
+    Step,
+    commands_for,
+    for_person,
+)
 from ccf_operator.domain.rollout.fallback import describe_fallback
 
 _WORDS = {
@@ -44,48 +44,32 @@ def summarize_ccf(context: ReadOnlyContext) -> CCFStatus | None:
     return CCFStatus(version=str(version)) if version is not None else None
 
 
-def summarize_image(context: ReadOnlyContext) -> PhaseSummary | None:
-    """The summary of a network that does not go on before nodes of the spec's image are started; None: it does."""
-    status = context.status
-    if status.service.public_key is None:
-        if any(record.stop is None for record in context.live_nodes()):
-            return None
-        return _summary(context, Phase.CREATING, first_node_refusal(context))
-    attempt = status.attempt
-    if attempt is None or attempt.winner is not None or all(one.node or one.result for one in attempt.candidates):
-        return None
-    if context.fallback is not None:
-        return None
-    return _summary(context, Phase.RECOVERING, candidate_refusal(context))
+def probing_image(context: ReadOnlyContext) -> Message:
+    return Message(f"which version of CCF {context.spec.image} holds is being found out: {describe_probe(context)}")
 
 
-def add_image_refusal(context: ReadOnlyContext, summary: PhaseSummary) -> PhaseSummary:
-    """The summary of a network that goes on, with why no node of the spec's image joins it, if that is so."""
+def image_refused(context: ReadOnlyContext, refused: Refused) -> Message:
+    message = Message(f"no node is started: {describe_refusal(context, refused)}")
+    return message.with_advice(for_person(ActionKind.FIX_INPUTS, _step(context, refused.next)))
+
+
+def add_image_refusal(context: ReadOnlyContext, message: Message) -> Message:
+    """Add why no node of `spec.image` can join the service, if that is so."""
     status = context.status
-    goes_on = status.service.public_key is not None and (status.attempt is None or status.attempt.winner is not None)
-    refused = joiner_refusal(context) if goes_on else None
+    can_join = status.service.public_key is not None and (status.attempt is None or status.attempt.winner is not None)
+    refused = joiner_refusal(context) if can_join else None
     if refused is None:
-        return summary
+        return message
     who = f"only nodes of {context.fallback.image} join" if context.fallback is not None else "no node joins"
-    message = f"{summary.message}; {who}: {describe_refusal(context, refused)}"
-    return replace(summary, message=message, step=summary.step or _step(context, refused.next))
+    advice = for_person(ActionKind.FIX_INPUTS, _step(context, refused.next))
+    return message.with_details(f"{who}: {describe_refusal(context, refused)}").with_advice(advice)
 
 
-def add_fallback(context: ReadOnlyContext, summary: PhaseSummary) -> PhaseSummary:
-    """The summary of a recovery, with what its nodes are made of where that is not what the spec says."""
+def add_fallback(context: ReadOnlyContext, message: Message) -> Message:
+    """Add which image a recovery uses, if it is not the one in the spec."""
     if context.status.attempt is None or context.fallback is None:
-        return summary
-    return replace(summary, message=f"{summary.message}; {describe_fallback(context.fallback)}")
-
-
-def _summary(context: ReadOnlyContext, phase: Phase, refused: Refused | None) -> PhaseSummary | None:
-    if is_awaited(context):
-        words = f"which version of CCF {context.spec.image} holds is being found out: {describe_probe(context)}"
-        return PhaseSummary(phase, Reason.PROBING_IMAGE, words)
-    if refused is None:
-        return None
-    words = f"no node is started: {describe_refusal(context, refused)}"
-    return PhaseSummary(Phase.BLOCKED, Reason.IMAGE_REFUSED, words, _step(context, refused.next))
+        return message
+    return message.with_details(describe_fallback(context.fallback))
 
 
 def describe_refusal(context: ReadOnlyContext, refused: Refused) -> str:
@@ -104,26 +88,23 @@ def _goes_by_spec(context: ReadOnlyContext) -> bool:
     return context.spec.ccf_version is not None and context.spec.image not in context.newest_with_version()
 
 
-def _step(context: ReadOnlyContext, step: Step | None) -> NextStep:
+def _step(context: ReadOnlyContext, step: UpgradeStep | None) -> Step:
     if step is None:
-        return for_person("use another image in spec.image", ActionKind.FIX_INPUTS)
+        return Step("use another image in spec.image")
     if step.action is Action.NAME_VERSION:
-        patch = f"kubectl -n {context.namespace} patch ccf {context.name} --type merge -p"
-        return for_person(
-            f"set spec.ccfVersion to the version of CCF in the image; if that is {NEWEST}: "
-            f"""{patch} '{{"spec":{{"ccfVersion":"{NEWEST}"}}}}'""",
-            ActionKind.FIX_INPUTS,
+        return Step(
+            f"set spec.ccfVersion to the version of CCF in the image; if that is {NEWEST}",
+            commands_for(context).patch(f'{{"spec":{{"ccfVersion":"{NEWEST}"}}}}'),
         )
     if step.action is Action.MAKE_SNAPSHOT:
-        return for_person(
+        return Step(
             "wait for the next snapshot, or have members propose trigger_snapshot twice, one after the other (the "
             "second closes the file that proves the first; a member of the operator proposes them by itself); until "
-            "then, nodes of the image before can join",
-            ActionKind.FIX_INPUTS,
+            "then, nodes of the image before can join"
         )
     words = f"use an image of CCF {step.version}, or a later one of its major version"
     if step.action is Action.ALLOW_DOWNGRADE:
         words += "; to go back on purpose, set spec.rollout.allowDowngrade"
     if _goes_by_spec(context):
         words = f"if spec.ccfVersion is not the version in spec.image, correct or remove it; else {words}"
-    return for_person(words, ActionKind.FIX_INPUTS)
+    return Step(words)

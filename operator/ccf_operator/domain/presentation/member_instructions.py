@@ -3,24 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 
 from ccf_operator.api.governance_status import GovernanceStatus, ProposalStatus, SharesStatus
+from ccf_operator.model.command_lines import NetworkCommands
 
 _SHORT = 8
 """Digits of a proposal's id that people are given to type; the plugin takes the beginning of an id for it."""
-
-
-@dataclass(frozen=True)
-class Plugin:
-    """How the commands of `kubectl ccf` about one network are written."""
-
-    network: str
-    namespace: str
-
-    def does(self, command: str, *words: str) -> str:
-        """A command about the network."""
-        return " ".join(["kubectl ccf", command, self.network, *words, "-n", self.namespace])
 
 
 def opening(governance: GovernanceStatus) -> ProposalStatus | None:
@@ -55,30 +43,31 @@ def shares_so_far(shares: SharesStatus | None) -> str:
     )
 
 
-def how_to_open(plugin: Plugin, governance: GovernanceStatus | None, identities: str) -> str:
+def how_to_open(commands: NetworkCommands, governance: GovernanceStatus | None, identities: str) -> str:
     """What members do next for the service to be opened. `identities`: the arguments of the proposal, in words."""
     action = f"transition_service_to_open with {identities}"
     if governance is None:
         return (
-            f"each acknowledges the state digest, unless it is active already ({plugin.does('ack')}); then propose and "
-            f"vote {action} ({plugin.does('open')})"
+            f"each acknowledges the state digest, unless it is active already ({commands.plugin('ack')}); then "
+            f"propose and vote {action} ({commands.plugin('open')})"
         )
     late, one = governance.members.not_active, opening(governance)
-    steps = [f"{_listed(late)}: {plugin.does('ack')} (acknowledge the state digest)"] if late else []
+    steps = [f"{_listed(late)}: {commands.plugin('ack')} (acknowledge the state digest)"] if late else []
     if one is None:
-        steps.append(f"one after the other: {plugin.does('open')} (propose and vote {action})")
+        steps.append(f"one after the other: {commands.plugin('open')} (propose and vote {action})")
     elif one.missing:
-        ballot = f"{plugin.does('vote', one.id[:_SHORT], 'yes')}, or {plugin.does('open')}, which checks the service"
+        vote = commands.plugin("vote", one.id[:_SHORT], "yes")
+        ballot = f"{vote}, or {commands.plugin('open')}, which checks the service"
         steps.append(f"{_listed(one.missing)}: {ballot} (a ballot on proposal {one.id}: {action})")
     else:
-        withdraw = plugin.does("withdraw", one.id[:_SHORT])
+        withdraw = commands.plugin("withdraw", one.id[:_SHORT])
         steps.append(f"all active members have voted, and it was not enough: {one.proposer}: {withdraw}")
     return "; ".join(steps)
 
 
-def how_to_submit_shares(plugin: Plugin, governance: GovernanceStatus | None) -> str:
+def how_to_submit_shares(commands: NetworkCommands, governance: GovernanceStatus | None) -> str:
     """Who submits a share next, and how."""
-    command, missing = plugin.does("submit-share"), yet_to_submit(governance)
+    command, missing = commands.plugin("submit-share"), yet_to_submit(governance)
     return f"{_listed(missing)}: {command}" if missing else command
 
 

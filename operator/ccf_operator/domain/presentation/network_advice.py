@@ -13,18 +13,16 @@ from ccf_operator.domain.membership.known_to_primary import join_host, join_port
 from ccf_operator.domain.nodes.operator_isolation import reaches_nobody
 from ccf_operator.domain.observation import OperatorView, Resolution
 from ccf_operator.model import names
+from ccf_operator.model.command_lines import kubectl_command
 
 
 def check_operator_network(context: ReadOnlyContext, silent: Collection[NodeRecord]) -> str:
     """Where to look for what keeps the operator from nodes that run, in the order in which it is likely."""
     operator, namespace = context.observation.operator, context.namespace
-    look = [f"network policies that apply to the nodes (kubectl get networkpolicy -n {namespace})"]
+    look = [f"network policies that apply to the nodes ({_policies(namespace)})"]
     if reaches_nobody(operator, context.now):
         look.insert(0, _about_operator(operator))
-    service = names.nodes_service(context.name)
-    look.append(
-        f"their addresses (kubectl -n {namespace} get endpointslices -l kubernetes.io/service-name={service} -o wide)"
-    )
+    look.append(f"their addresses ({_endpoints(context)})")
     addresses = sorted({pod.ip for r in silent if (pod := context.pod(r)) is not None and pod.ip is not None})
     if addresses:
         look.append(f"whether the operator reaches one ({_try(operator, addresses[0])})")
@@ -35,22 +33,20 @@ def check_operator_network(context: ReadOnlyContext, silent: Collection[NodeReco
 
 def check_node_network(context: ReadOnlyContext) -> str:
     """Where to look for what keeps nodes from one another that all answer the operator."""
-    namespace, service = context.namespace, names.nodes_service(context.name)
     return (
         f"look at the network between the nodes first, port {names.NODE_PORT}: network policies that apply to them "
-        f"(kubectl get networkpolicy -n {namespace}); their addresses and names (kubectl -n {namespace} get "
-        f"endpointslices -l kubernetes.io/service-name={service} -o wide)"
+        f"({_policies(context.namespace)}); their addresses and names ({_endpoints(context)})"
     )
 
 
 def check_node_names(context: ReadOnlyContext, joiners: Collection[NodeRecord]) -> str:
     """Where to look for what keeps joiners from whom they ask, names first where they do not resolve."""
     namespace, service = context.namespace, names.nodes_service(context.name)
-    addresses = f"kubectl -n {namespace} get endpointslices -l kubernetes.io/service-name={service} -o wide"
+    addresses = _endpoints(context)
     ports = sorted({str(names.NODE_PORT), *(join_port(record) for record in joiners)})
     policies = (
         f"whether network policies let the nodes reach one another, ports {' and '.join(ports)} "
-        f"(kubectl get networkpolicy -n {namespace}), and DNS"
+        f"({_policies(namespace)}), and DNS"
     )
     return f"{_about_domain(context, joiners)}see what Service {service} leads to ({addresses}); {policies}"
 
@@ -74,7 +70,7 @@ def _about_domain(context: ReadOnlyContext, joiners: Collection[NodeRecord]) -> 
 def check_isolated_operator(operator: OperatorView) -> str:
     """What to look at where the operator is cut off: nothing is to be done about the nodes."""
     machine = operator.machine or "MACHINE-OF-THE-OPERATOR"
-    pods = f"kubectl get pods -A -o wide --field-selector spec.nodeName={machine}"
+    pods = kubectl_command("get", "pods", "-A", "-o", "wide", "--field-selector", f"spec.nodeName={machine}")
     return (
         f"look at what keeps the operator from all nodes: {_about_operator(operator)}; the pod network of its machine "
         f"({pods}). Nothing is to be done about the nodes: by all that is known they run, and clients "
@@ -84,13 +80,20 @@ def check_isolated_operator(operator: OperatorView) -> str:
 
 def _about_operator(operator: OperatorView) -> str:
     namespace = operator.namespace or "NAMESPACE-OF-THE-OPERATOR"
-    return (
-        f"what the operator's own pod may connect to, port 8443 of the nodes (kubectl get networkpolicy -n {namespace})"
-    )
+    return f"what the operator's own pod may connect to, port 8443 of the nodes ({_policies(namespace)})"
 
 
 def _try(operator: OperatorView, address: str) -> str:
     pod = operator.pod or "POD-OF-THE-OPERATOR"
-    where = f"-n {operator.namespace} " if operator.namespace else ""
+    python = kubectl_command("exec", pod, "--", "python3", "-c", namespace=operator.namespace)
     connect = f"import socket; socket.create_connection(('{address}', {names.OPERATOR_PORT}), 3)"
-    return f'kubectl {where}exec {pod} -- python3 -c "{connect}"'
+    return f'{python} "{connect}"'
+
+
+def _policies(namespace: str) -> str:
+    return kubectl_command("get", "networkpolicy", "-n", namespace)
+
+
+def _endpoints(context: ReadOnlyContext) -> str:
+    selector = f"kubernetes.io/service-name={names.nodes_service(context.name)}"
+    return kubectl_command("get", "endpointslices", "-l", selector, "-o", "wide", namespace=context.namespace)

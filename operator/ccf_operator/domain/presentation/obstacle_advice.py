@@ -3,10 +3,15 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
+from functools import partial
 
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource
+from ccf_operator.domain.presentation.message import (
+    Step,
+)
+from ccf_operator.model.command_lines import kubectl_command
 
 _NAMED = {
     "webhook": re.compile(r"""webhook ["'`]([^"'`\s]+)["'`]"""),
@@ -29,6 +34,12 @@ class Advice:
     reason: ObstacleReason
     means: str
     do: str
+    command: str | None = None
+
+    @property
+    def step(self) -> Step:
+        """The advice with its placeholders."""
+        return Step(self.do, self.command)
 
 
 _API, _STORAGE, _SCHEDULER, _KUBELET, _CCF, _NETWORK = (
@@ -40,20 +51,23 @@ _API, _STORAGE, _SCHEDULER, _KUBELET, _CCF, _NETWORK = (
     ObstacleSource.NETWORK,
 )
 
-_POLICIES = "kubectl get networkpolicy -n {namespace}"
+_in_namespace = partial(kubectl_command, namespace="{namespace}")
+
+_POLICIES = kubectl_command("get", "networkpolicy", "-n", "{namespace}")
+_LOGS = _in_namespace("logs", "{name}", "-c", "ccf")
 _GROW = (
     "make room on {name} (ENOSPC): raise spec.storage.size, which has volumes grow where their storage class allows "
     "it; new volumes have that size in any case"
 )
-_DESCRIBE = "kubectl -n {namespace} describe {kind} {name}"
+_DESCRIBE = _in_namespace("describe", "{kind}", "{name}")
 
 ADVICE: tuple[Advice, ...] = (
     Advice(
         _API,
         ObstacleReason.WEBHOOK_FAILED,
         "An admission webhook could not be asked, and its `failurePolicy` is Fail.",
-        "bring admission webhook {webhook} back, or delete its configuration: kubectl get "
-        "validatingwebhookconfigurations,mutatingwebhookconfigurations -o wide",
+        "bring admission webhook {webhook} back, or delete its configuration",
+        kubectl_command("get", "validatingwebhookconfigurations,mutatingwebhookconfigurations", "-o", "wide"),
     ),
     Advice(
         _API,
@@ -65,32 +79,37 @@ ADVICE: tuple[Advice, ...] = (
         _API,
         ObstacleReason.POLICY_DENIED,
         "A ValidatingAdmissionPolicy has refused the object.",
-        "let the policy accept {object}: kubectl get validatingadmissionpolicy {policy} -o yaml",
+        "let the policy accept {object}",
+        kubectl_command("get", "validatingadmissionpolicy", "{policy}", "-o", "yaml"),
     ),
     Advice(
         _API,
         ObstacleReason.POD_SECURITY,
         "The namespace enforces a Pod Security level that the pod does not keep.",
-        "correct spec.pods, or the namespace's label: kubectl get namespace {namespace} --show-labels",
+        "correct spec.pods, or the namespace's label",
+        kubectl_command("get", "namespace", "{namespace}", "--show-labels"),
     ),
     Advice(
         _API,
         ObstacleReason.QUOTA_EXCEEDED,
         "A ResourceQuota leaves no room.",
-        "raise the quota or free what counts in it: kubectl -n {namespace} describe resourcequota {quota}",
+        "raise the quota or free what counts in it",
+        _in_namespace("describe", "resourcequota", "{quota}"),
     ),
     Advice(
         _API,
         ObstacleReason.EXPANSION_NOT_ALLOWED,
         "The storage class of a claim does not let it grow to `spec.storage.size`.",
-        "if the storage driver can do it, set allowVolumeExpansion: true in the storage class of {name} (kubectl get "
-        "storageclass); else replace the nodes one after the other: new volumes have the new size",
+        "if the storage driver can do it, set allowVolumeExpansion: true in the storage class of {name} "
+        f"({kubectl_command('get', 'storageclass')}); else replace the nodes one after the other: new volumes have "
+        "the new size",
     ),
     Advice(
         _API,
         ObstacleReason.NAMESPACE_TERMINATING,
         "The namespace is being deleted: nothing can be created in it.",
-        "see what holds it: kubectl get namespace {namespace} -o yaml",
+        "see what holds it",
+        kubectl_command("get", "namespace", "{namespace}", "-o", "yaml"),
     ),
     Advice(
         _API,
@@ -123,7 +142,8 @@ ADVICE: tuple[Advice, ...] = (
         _API,
         ObstacleReason.CONFLICT,
         "Something else changes the object all the time.",
-        "find out who does: kubectl -n {namespace} get {kind} {name} -o yaml --show-managed-fields",
+        "find out who does",
+        _in_namespace("get", "{kind}", "{name}", "-o", "yaml", "--show-managed-fields"),
     ),
     Advice(
         _API,
@@ -159,7 +179,8 @@ ADVICE: tuple[Advice, ...] = (
         _SCHEDULER,
         ObstacleReason.CORDONED,
         "The machine that has the pod's volume takes no new pods: somebody has cordoned it.",
-        "let it take pods again: kubectl uncordon {machine}; or wait until whoever drains it has done so",
+        f"let it take pods again: {kubectl_command('uncordon', '{machine}')}; or wait until whoever drains it has "
+        "done so",
     ),
     Advice(
         _KUBELET,
@@ -189,41 +210,45 @@ ADVICE: tuple[Advice, ...] = (
         _KUBELET,
         ObstacleReason.CREATE_CONTAINER_ERROR,
         "The container runtime cannot make the container.",
-        f"see the pod's events: {_DESCRIBE}",
+        "see the pod's events",
+        _DESCRIBE,
     ),
     Advice(
         _KUBELET,
         ObstacleReason.RUN_CONTAINER_ERROR,
         "The container runtime cannot start the container.",
-        "correct spec.command or spec.image, if the message says that there is no such file; else "
-        f"see the pod's events: {_DESCRIBE}",
+        "correct spec.command or spec.image, if the message says that there is no such file; else see the pod's events",
+        _DESCRIBE,
     ),
     Advice(
         _KUBELET,
         ObstacleReason.CRASH_LOOP_BACK_OFF,
         "A container that was put into the pod ends again and again.",
-        "see what it says: kubectl -n {namespace} logs {name} --all-containers --previous",
+        "see what it says",
+        _in_namespace("logs", "{name}", "--all-containers", "--previous"),
     ),
     Advice(
         _KUBELET,
         ObstacleReason.CONTAINERS_NOT_INITIALIZED,
         "A container that somebody has put into the pod, as service meshes do, runs before those of the node, and they "
         "wait for it.",
-        "see what it waits for: kubectl -n {namespace} logs {name} -c {container}; or keep it out of the pods",
+        f"see what it waits for: {_in_namespace('logs', '{name}', '-c', '{container}')}; or keep it out of the pods",
     ),
     Advice(
         _KUBELET,
         ObstacleReason.CONTAINERS_NOT_READY,
         "A node answers, and its pod is not Ready, so that no client is led to it: mostly for a container that "
         "somebody has put into it.",
-        f"see which container is not ready, and why: {_DESCRIBE}",
+        "see which container is not ready, and why",
+        _DESCRIBE,
     ),
     Advice(
         _KUBELET,
         ObstacleReason.READINESS_GATES_NOT_READY,
         "A node answers, and its pod is not Ready, so that no client is led to it: somebody has given it a readiness "
         "gate, and has not opened that.",
-        f"see who is to set the condition that the message names, as a load balancer's controller: {_DESCRIBE}",
+        "see who is to set the condition that the message names, as a load balancer's controller",
+        _DESCRIBE,
     ),
     Advice(
         _KUBELET,
@@ -235,38 +260,43 @@ ADVICE: tuple[Advice, ...] = (
         _KUBELET,
         ObstacleReason.FAILED_MOUNT,
         "The kubelet cannot mount a volume of the pod.",
-        f"see which volume, and why: {_DESCRIBE}",
+        "see which volume, and why",
+        _DESCRIBE,
     ),
     Advice(
         _STORAGE,
         ObstacleReason.FAILED_ATTACH_VOLUME,
         "The volume cannot be attached to the machine.",
-        "find out where it is attached: kubectl get volumeattachments; a machine that is down for good keeps its "
-        "volumes until it is tainted node.kubernetes.io/out-of-service",
+        f"find out where it is attached: {kubectl_command('get', 'volumeattachments')}; a machine that is down for "
+        "good keeps its volumes until it is tainted node.kubernetes.io/out-of-service",
     ),
     Advice(
         _KUBELET,
         ObstacleReason.FAILED_CREATE_POD_SANDBOX,
         "The machine cannot make the pod's sandbox: its pod network or its container runtime fails.",
-        f"see the pod's events, and the machine's network plugin: {_DESCRIBE}",
+        "see the pod's events, and the machine's network plugin",
+        _DESCRIBE,
     ),
     Advice(
         _KUBELET,
         ObstacleReason.NETWORK_NOT_READY,
         "The machine's pod network is not ready.",
-        "see the machine's network plugin, and: kubectl describe node",
+        "see the machine's network plugin, and",
+        kubectl_command("describe", "node"),
     ),
     Advice(
         _STORAGE,
         ObstacleReason.PROVISIONING_FAILED,
         "The volume cannot be provisioned.",
-        "correct the storage class or its provisioner: kubectl describe storageclass {storageclass}",
+        "correct the storage class or its provisioner",
+        kubectl_command("describe", "storageclass", "{storageclass}"),
     ),
     Advice(
         _STORAGE,
         ObstacleReason.FAILED_BINDING,
         "No volume is there for the claim, and no storage class makes one.",
-        "make a volume for it, or name a storage class: kubectl get storageclasses,persistentvolumes",
+        "make a volume for it, or name a storage class",
+        kubectl_command("get", "storageclasses,persistentvolumes"),
     ),
     Advice(
         _STORAGE,
@@ -291,7 +321,8 @@ ADVICE: tuple[Advice, ...] = (
         ObstacleReason.OTHER_USER,
         "`spec.pods.runAsUser` was changed, and only the former user can read what the nodes have written: pods go on "
         "running as that.",
-        "set spec.pods.runAsUser to the user that status.runAsUser names: kubectl -n {namespace} edit {kind} {name}",
+        "set spec.pods.runAsUser to the user that status.runAsUser names",
+        _in_namespace("edit", "{kind}", "{name}"),
     ),
     Advice(
         _STORAGE,
@@ -317,33 +348,37 @@ ADVICE: tuple[Advice, ...] = (
         ObstacleReason.UNEXPECTED_ANSWER,
         "For more than a minute, a CCF node has returned an error, an unreadable response or an unknown value. "
         "`status.unexpectedAnswers` has the endpoint and CCF's status code and message.",
-        "check that this operator supports the node's CCF version, and read the node's log: "
-        "kubectl -n {namespace} logs {name} -c ccf",
+        "check that this operator supports the node's CCF version, and read the node's log",
+        _LOGS,
     ),
     Advice(
         _NETWORK,
         ObstacleReason.TIMED_OUT,
         "A node runs, and packets to it are lost: a network policy or the pod network drops them.",
-        f"see which policies apply to {{name}} and to the operator's pod: {_POLICIES}",
+        "see which policies apply to {name} and to the operator's pod",
+        _POLICIES,
     ),
     Advice(
         _NETWORK,
         ObstacleReason.REFUSED,
         "A node's container runs, and nothing listens at its address: it is not so far yet, listens on IPv4 only, or "
         "a policy refuses.",
-        f"see what it says and which policies apply: kubectl -n {{namespace}} logs {{name}} -c ccf; {_POLICIES}",
+        "see what it says and which policies apply",
+        f"{_LOGS}; {_POLICIES}",
     ),
     Advice(
         _NETWORK,
         ObstacleReason.NO_REPLY,
         "A node takes connections and says nothing: its process hangs, is frozen, or has too much to do.",
-        "see what it does: kubectl -n {namespace} logs {name} -c ccf; kubectl -n {namespace} top pod {name}",
+        "see what it does",
+        f"{_LOGS}; {_in_namespace('top', 'pod', '{name}')}",
     ),
     Advice(
         _NETWORK,
         ObstacleReason.UNREACHABLE,
         "There is no way from the operator to a node that runs: a route is missing, or a firewall rejects.",
-        f"see the pod network of both machines: kubectl -n {{namespace}} get pod {{name}} -o wide; {_POLICIES}",
+        "see the pod network of both machines",
+        f"{_in_namespace('get', 'pod', '{name}', '-o', 'wide')}; {_POLICIES}",
     ),
     Advice(
         _NETWORK,
@@ -355,13 +390,15 @@ ADVICE: tuple[Advice, ...] = (
         _NETWORK,
         ObstacleReason.TLS,
         "What answers at a node's address does not agree on TLS: a proxy or a service mesh may be between.",
-        "see whether something was put into the pods or between them: kubectl -n {namespace} describe pod {name}",
+        "see whether something was put into the pods or between them",
+        _in_namespace("describe", "pod", "{name}"),
     ),
     Advice(
         _NETWORK,
         ObstacleReason.PROTOCOL,
         "What answers at a node's address does not speak as a node does: a proxy or a service mesh may be between.",
-        "see whether something was put into the pods or between them: kubectl -n {namespace} describe pod {name}",
+        "see whether something was put into the pods or between them",
+        _in_namespace("describe", "pod", "{name}"),
     ),
     Advice(
         _NETWORK,
@@ -369,33 +406,31 @@ ADVICE: tuple[Advice, ...] = (
         "A joiner runs, and the service it is to join has heard nothing of it: the name or the address at which it is "
         "to ask leads nowhere.",
         "see that the chart value clusterDomain is the cluster's, that DNS works, and that policies let nodes reach "
-        f"one another, ports 8081 and 8444: {_POLICIES}",
+        "one another, ports 8081 and 8444",
+        _POLICIES,
     ),
 )
 """Every kind of obstacle with a line of its own."""
 
-_BY_KIND: Mapping[tuple[ObstacleSource, str], Advice] = {(one.source, one.reason): one for one in ADVICE}
+_BY_KIND: Mapping[tuple[ObstacleSource, str], Step] = {(one.source, one.reason): one.step for one in ADVICE}
 
 _OTHERWISE = {
-    _API: "the API server refuses it: correct what its words name",
-    _STORAGE: f"see the events: {_DESCRIBE}",
-    _SCHEDULER: "make room for {name}, as the scheduler's words say",
-    _KUBELET: f"see the kubelet's words: {_DESCRIBE}",
-    _CCF: "see what the node says: kubectl -n {namespace} logs {name} --all-containers",
-    _NETWORK: "see that the operator's pod can reach {object}: network policies, DNS, the pod network",
+    _API: Step("the API server refuses it: correct what its words name"),
+    _STORAGE: Step("see the events", _DESCRIBE),
+    _SCHEDULER: Step("make room for {name}, as the scheduler's words say"),
+    _KUBELET: Step("see the kubelet's words", _DESCRIBE),
+    _CCF: Step("see what the node says", _in_namespace("logs", "{name}", "--all-containers")),
+    _NETWORK: Step("see that the operator's pod can reach {object}: network policies, DNS, the pod network"),
 }
 
 _WHERE_TO_LOOK = {"quota": "", "image": "(see the message)", "storageclass": "", "policy": "", "machine": "NAME"}
 
 
-def advice(obstacles: Iterable[Obstacle], namespace: str) -> str:
-    """What to do about the first of these; empty where there is none."""
-    first = next(iter(obstacles), None)
-    if first is None:
-        return ""
-    known = _BY_KIND.get((first.source, first.reason))
-    text = known.do if known is not None else _OTHERWISE[first.source]
-    return text.format(**_words(first, namespace)).rstrip()
+def step_for(obstacle: Obstacle, namespace: str) -> Step:
+    """Return what to do about an obstacle."""
+    template = _BY_KIND.get((obstacle.source, obstacle.reason)) or _OTHERWISE[obstacle.source]
+    words = _words(obstacle, namespace)
+    return Step(template.text.format(**words), template.command and template.command.format(**words).rstrip())
 
 
 def _words(one: Obstacle, namespace: str) -> dict[str, str]:

@@ -1,61 +1,22 @@
-"""What is in the way of a network, in the words of the API server, the scheduler, kubelets, CCF and the network.
-
-`obstacle_sources` finds them in each pass. Here they are kept in the status and put where people read. What nobody
-says any more is gone.
-"""
+"""Adds the obstacles of a network to its messages, and gives the advice for the first one."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
-from datetime import datetime
+from collections.abc import Collection, Sequence
 
 from ccf_operator.api.attempt_status import Attempt
-from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource
+from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason
 from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
-from ccf_operator.domain.presentation.next_step import NextStep
-from ccf_operator.domain.presentation.obstacle_advice import advice
-from ccf_operator.model.text import printable_line
-
-KEPT = 20
-"""Obstacles that are kept at most: those that stand for longest say the cause."""
+from ccf_operator.domain.obstacles.tracking import obstacles_of
+from ccf_operator.domain.presentation.message import (
+    Message,
+)
+from ccf_operator.domain.presentation.obstacle_advice import step_for
 
 SHOWN = 2
 """Obstacles that are told in a sentence; the others are counted."""
 
-LONGEST_MESSAGE = 400
-"""Characters of an obstacle's message."""
-
-_ORDER = list(ObstacleSource)
-
 _NO_SPACE = frozenset({ObstacleReason.VOLUME_FULL, ObstacleReason.VOLUME_TOO_FULL})
-
-
-def updated_obstacles(known: Iterable[Obstacle], found: Iterable[Obstacle]) -> list[Obstacle]:
-    """What is in the way in this pass, for the status; what is `known` from the pass before keeps its time."""
-    before = {_identity(one): one for one in known}
-    distinct: dict[tuple[str, str, str], Obstacle] = {}
-    for one in found:
-        since = min(one.since, before.get(_identity(one), one).since)
-        distinct.setdefault(_identity(one), one.model_copy(update={"message": shorten(one.message), "since": since}))
-    return sorted(distinct.values(), key=_rank)[:KEPT]
-
-
-def _identity(one: Obstacle) -> tuple[str, str, str]:
-    return one.source.value, one.object, one.reason
-
-
-def _rank(one: Obstacle) -> tuple[int, datetime, str, str]:
-    return _ORDER.index(one.source), one.since, one.object, one.reason
-
-
-def shorten(text: str) -> str:
-    """In one line, and not for ever."""
-    return printable_line(text, LONGEST_MESSAGE)
-
-
-def obstacles_of(obstacles: Iterable[Obstacle], names: Collection[str]) -> list[Obstacle]:
-    """Those about objects of these names."""
-    return [one for one in obstacles if one.object_name in names]
 
 
 def describe_obstacles(obstacles: Collection[Obstacle]) -> str:
@@ -92,7 +53,7 @@ def attempt_with_obstacles(attempt: Attempt, obstacles: Collection[Obstacle]) ->
     return attempt.model_copy(update={"message": add_obstacles(attempt.message, obstacles), "candidates": candidates})
 
 
-def advise_on_obstacles(obstacles: Sequence[Obstacle], namespace: str) -> NextStep | None:
+def advise_on_obstacles(obstacles: Sequence[Obstacle], namespace: str) -> Message | None:
     """What a person can do about the first of these; None where there is none."""
     if not obstacles:
         return None
@@ -104,4 +65,4 @@ def advise_on_obstacles(obstacles: Sequence[Obstacle], namespace: str) -> NextSt
         errno="ENOSPC" if first.reason in _NO_SPACE else None,
         missing_bytes=first.missing_bytes,
     )
-    return NextStep(advice(obstacles, namespace), required)
+    return Message(steps=(step_for(first, namespace),), required=required)

@@ -436,11 +436,6 @@ MEMBER_MEANINGS: tuple[MemberMeaning, ...] = (
 )
 
 
-def is_documented(phase: Phase, reason: str) -> bool:
-    """Whether this reason is ever given in this phase."""
-    return any(meaning.reason.value == reason and phase in meaning.phases for meaning in MEANINGS)
-
-
 def health_of(phase: Phase, reason: str) -> Health:
     """How a network with this phase and reason is judged; what is not in the table, by its phase alone."""
     for meaning in MEANINGS:

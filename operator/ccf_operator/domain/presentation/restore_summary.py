@@ -6,53 +6,56 @@ from dataclasses import replace
 
 from ccf_operator.api.decision import Action
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason
-from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.restore_status import OrphanedVolumes
-from ccf_operator.api.status import Phase
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES
 from ccf_operator.domain.observation import scanner_name
-from ccf_operator.domain.presentation.commands import decision_command
-from ccf_operator.domain.presentation.next_step import NextStep, for_decision, for_person
-from ccf_operator.domain.presentation.obstacles import advise_on_obstacles, obstacles_of
-from ccf_operator.domain.presentation.summary import PhaseSummary
+from ccf_operator.domain.obstacles.tracking import obstacles_of
+from ccf_operator.domain.presentation.message import (
+    Message,
+    Step,
+    commands_for,
+    for_decision,
+    for_person,
+    optional,
+)
+from ccf_operator.domain.presentation.obstacles import advise_on_obstacles
 from ccf_operator.domain.restore.orphaned_volumes import service_without_volumes
 from ccf_operator.domain.restore.rebuild_status import runs_without_status
 from ccf_operator.domain.restore.stale_status import describe_evidence
 from ccf_operator.domain.restore.volume_scan import pods_possibly_running
 from ccf_operator.model import names
+from ccf_operator.model.command_lines import kubectl_command
 from ccf_operator.model.plurals import counted
 
 
-def summarize_stale_status(context: ReadOnlyContext) -> PhaseSummary:
-    """The summary of a status that is older than what was found."""
+def status_outdated(context: ReadOnlyContext) -> Message:
     outdated, found = context.status.outdated, context.status.orphaned_volumes
     what = describe_evidence(outdated.evidence) if outdated is not None else ""
     shown = f". {describe_volumes(found)}" if found is not None else ""
-    put_back = (
-        "if you have a newer copy of the status, put it back, and the network goes on from it: "
-        f"kubectl -n {context.namespace} replace --subresource=status -f FILE"
+    put_back = Step(
+        "if you have a newer copy of the status, put it back, and the network goes on from it",
+        commands_for(context).kubectl("replace", "--subresource=status", "-f", "FILE"),
     )
     otherwise = _about_orphaned_volumes(context, found) if found is not None else _about_running_pods(context)
-    step = for_person(f"{put_back} . {otherwise.words if otherwise is not None else ''}", ActionKind.RESTORE_STATUS)
-    if otherwise is not None and otherwise.required is not None and otherwise.required.kind is ActionKind.DECIDE:
-        step = replace(step, required=otherwise.required)
-    return PhaseSummary(
-        Phase.BLOCKED,
-        Reason.STATUS_OUTDATED,
-        f"the status is older than what was found, so that nothing is decided from it: {what}{shown}",
-        step,
-    )
+    otherwise = otherwise or optional(Step(""))
+    advice = for_person(ActionKind.RESTORE_STATUS, put_back, *otherwise.steps)
+    if otherwise.required is not None and otherwise.required.kind is ActionKind.DECIDE:
+        advice = replace(advice, required=otherwise.required)
+    message = Message(f"the status is older than what was found, so that nothing is decided from it: {what}{shown}")
+    return message.with_advice(advice)
 
 
-def _about_running_pods(context: ReadOnlyContext) -> NextStep:
+def _about_running_pods(context: ReadOnlyContext) -> Message:
     if running := pods_possibly_running(context):
         return _end_what_runs(context, running)
-    return NextStep("Else correct what was found, if it is wrong; the operator checks again by itself")
+    return optional(Step("Else correct what was found, if it is wrong; the operator checks again by itself"))
 
 
-def summarize_orphaned_volumes(context: ReadOnlyContext, found: OrphanedVolumes) -> PhaseSummary:
+def volumes_found(context: ReadOnlyContext) -> Message:
+    found = context.status.orphaned_volumes
+    assert found is not None
     shown = describe_volumes(found)
     what = (
         "volumes of an earlier network of this name exist; no new service is started over ledgers that may hold "
@@ -73,9 +76,7 @@ def summarize_orphaned_volumes(context: ReadOnlyContext, found: OrphanedVolumes)
             "the status of this network is gone while nodes of it run. They are left alone, and it is rebuilt from "
             "them once they show one service that is open on a quorum, and no other"
         )
-    return PhaseSummary(
-        Phase.BLOCKED, Reason.VOLUMES_FOUND, f"{what}. {shown}", _about_orphaned_volumes(context, found)
-    )
+    return Message(f"{what}. {shown}").with_advice(_about_orphaned_volumes(context, found))
 
 
 def describe_volumes(found: OrphanedVolumes) -> str:
@@ -83,10 +84,10 @@ def describe_volumes(found: OrphanedVolumes) -> str:
     return "; ".join(f"{volume.name}: {volume.shows}" for volume in found.volumes) or "none of them is there any more"
 
 
-def _end_what_runs(context: ReadOnlyContext, running: list[str]) -> NextStep:
+def _end_what_runs(context: ReadOnlyContext, running: list[str]) -> Message:
     unreported = [name for name in running if _is_never_reported(context, name)]
     reported = [name for name in running if name not in unreported]
-    delete = f"kubectl -n {context.namespace} delete pod {' '.join(reported)}" if reported else None
+    delete = commands_for(context).delete_pods(reported) if reported else None
     ends = [f"end what may still run of it: {delete}"] if reported else []
     end = " ; ".join([*ends, *(_let_go_by_hand(context, name) for name in unreported)])
     if runs_without_status(context) or context.status.outdated is not None:
@@ -94,7 +95,7 @@ def _end_what_runs(context: ReadOnlyContext, running: list[str]) -> NextStep:
             "wait, or have the members open the service if it is not: the status is rebuilt from nodes that serve; "
             f"else {end}"
         )
-    return for_person(f"{end} ; then the volumes are read", ActionKind.END_NODES, running, delete)
+    return for_person(ActionKind.END_NODES, Step(f"{end} ; then the volumes are read"), targets=running, command=delete)
 
 
 def _is_never_reported(context: ReadOnlyContext, name: str) -> bool:
@@ -105,10 +106,11 @@ def _is_never_reported(context: ReadOnlyContext, name: str) -> bool:
 
 def _let_go_by_hand(context: ReadOnlyContext, name: str) -> str:
     where = context.observation.pods[name].machine or "its machine"
+    patch = '[{"op":"remove","path":"/metadata/finalizers"}]'
+    release = commands_for(context).kubectl("patch", "pod", name, "--type", "json", "-p", patch)
     return (
         f"{name} is over, and whether it ever ran is not reported: look on {where} (crictl ps --name ccf). Only where "
-        f"nothing of it runs: kubectl -n {context.namespace} patch pod {name} --type json "
-        """-p '[{"op":"remove","path":"/metadata/finalizers"}]'"""
+        f"nothing of it runs: {release}"
     )
 
 
@@ -119,7 +121,7 @@ def _keeps_from_reading(context: ReadOnlyContext, found: OrphanedVolumes) -> lis
     return obstacles_of(context.status.obstacles, readers | {volume.name for volume in unread})
 
 
-def _about_orphaned_volumes(context: ReadOnlyContext, found: OrphanedVolumes) -> NextStep | None:
+def _about_orphaned_volumes(context: ReadOnlyContext, found: OrphanedVolumes) -> Message | None:
     """What to do about orphaned volumes: a decision has to wait until they have been read."""
     if running := pods_possibly_running(context):
         return _end_what_runs(context, running)
@@ -131,34 +133,30 @@ def _about_orphaned_volumes(context: ReadOnlyContext, found: OrphanedVolumes) ->
             return None  # the advice about that is the next step
         read = sum(not volume.being_read for volume in found.volumes)
         many = counted(len(found.volumes), "volume")
-        return NextStep(
-            f"wait until all is read ({read} of {many} so far); the commands to decide by are told here then"
+        return optional(
+            Step(f"wait until all is read ({read} of {many} so far); the commands to decide by are told here then")
         )
-    ignore = decision_command(context.observation, Action.IGNORE, found.token)
+    commands = commands_for(context)
+    ignore = commands.decide(Action.IGNORE, found.token)
     if service_without_volumes(context) is not None:
-        return for_decision(
-            "put back a copy of the status, or the claims of volumes that were kept (kubectl get pv), and those are "
-            f"read. To give that service up for ever and start a new one: {ignore}",
-            Action.IGNORE,
-            ignore,
+        put_back = Step(
+            f"put back a copy of the status, or the claims of volumes that were kept ({kubectl_command('get', 'pv')}), "
+            "and those are read"
         )
-    leave = "leave them alone for ever and start a new service"
+        return for_decision(
+            Action.IGNORE, put_back, Step("To give that service up for ever and start a new one", ignore)
+        )
+    leave = Step("To leave them alone for ever and start a new service", ignore)
     if context.status.outdated is not None:
-        leave = "leave those alone for ever that are not on record"
-    adopt = {
-        volume: decision_command(context.observation, Action.ADOPT, found.token, volume=volume)
-        for volume in found.to_choose_from
-    }
-    if adopt:
-        choices = "".join(f"To have the one on {volume} recovered: {adopt[volume]} . " for volume in adopt)
-        return for_decision(
-            f"Several services may be meant; find out which of them clients have used last. {choices}To {leave}: "
-            f"{ignore}",
-            Action.ADOPT,
-            next(iter(adopt.values())),
-        )
+        leave = Step("To leave those alone for ever that are not on record", ignore)
+    if found.to_choose_from:
+        choices = [
+            Step(f"To have the one on {volume} recovered", commands.decide(Action.ADOPT, found.token, volume=volume))
+            for volume in found.to_choose_from
+        ]
+        find_out = Step("Several services may be meant; find out which of them clients have used last")
+        return for_decision(Action.ADOPT, find_out, *choices, leave)
     if any(volume.service is not None for volume in found.volumes):
-        command = decision_command(context.observation, Action.ADOPT, found.token)
-        words = f"To have that network recovered from them: {command} . To {leave}: {ignore}"
-        return for_decision(words, Action.ADOPT, command)
-    return for_decision(f"To {leave}: {ignore}", Action.IGNORE, ignore)
+        adopt = Step("To have that network recovered from them", commands.decide(Action.ADOPT, found.token))
+        return for_decision(Action.ADOPT, adopt, leave)
+    return for_decision(Action.IGNORE, leave)

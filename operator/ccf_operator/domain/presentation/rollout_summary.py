@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable
 
-from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.rollout_status import RolloutPhase, RolloutStatus
 from ccf_operator.api.status import RefusedAttestation
@@ -13,36 +11,32 @@ from ccf_operator.ccf.governance.actions import add_snp_host_data, add_snp_measu
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.image_versions import refused_return
-from ccf_operator.domain.presentation.next_step import NextStep, for_members, for_person
-from ccf_operator.domain.presentation.summary import plugin_of
+from ccf_operator.domain.presentation.message import (
+    Message,
+    Step,
+    commands_for,
+    for_members,
+    for_person,
+)
 from ccf_operator.domain.rollout.failures import awaits_permission
 from ccf_operator.domain.rollout.host_data import application_file, is_virtual, probed_host_data
 from ccf_operator.domain.rollout.progress import describe_revisions
 
 
-def rollout_reason(context: ReadOnlyContext) -> Reason:
-    """The reason of a network that runs."""
-    rollout = context.status.rollout
-    if rollout is None or rollout.phase in (RolloutPhase.COMPLETE, RolloutPhase.PAUSED):
-        return Reason.RUNNING
-    return Reason.ROLLOUT_STOPPED if rollout.failure is not None else Reason.ROLLING_OUT
-
-
-def describe_rollout(context: ReadOnlyContext) -> str:
-    """`; 1 of 3 nodes replaced (ccf:7 becomes ccf:8): bank-3 is being started`, to be added to a message."""
-    rollout = context.status.rollout
+def describe_rollout(rollout: RolloutStatus | None) -> str:
+    """Describe the progress of a rollout. The result is empty if none is in progress."""
     if rollout is None or rollout.phase is RolloutPhase.COMPLETE:
         return ""
     if rollout.failure is not None and rollout.phase is not RolloutPhase.STOPPED:
-        return f"; new nodes are made as before the rollout, for {rollout.failure.message}: {rollout.message}"
+        return f"new nodes are made as before the rollout, for {rollout.failure.message}: {rollout.message}"
     done = "can stay" if rollout.previous.is_same(rollout.to) else "are replaced"
-    said = f"; {rollout.done} of {rollout.total} nodes {done} ({describe_revisions(rollout)})"
+    said = f"{rollout.done} of {rollout.total} nodes {done} ({describe_revisions(rollout)})"
     if rollout.phase is RolloutPhase.PAUSED:
         return f"{said}, and the others stay: {rollout.message}"
     return f"{said}{', and no more are' if rollout.phase is RolloutPhase.STOPPED else ''}: {rollout.message}"
 
 
-def advise_on_rollout(context: ReadOnlyContext) -> NextStep | None:
+def advise_on_rollout(context: ReadOnlyContext) -> Message | None:
     """What somebody must do for a rollout to go on; None if nothing, or if no more than to trust and remove nodes."""
     rollout = context.status.rollout
     if rollout is None or rollout.phase is RolloutPhase.COMPLETE:
@@ -51,14 +45,10 @@ def advise_on_rollout(context: ReadOnlyContext) -> NextStep | None:
         return _end(context, rollout)
     if rollout.phase is RolloutPhase.WAITING and awaits_permission(context):
         described, action = _action_that_allows(context)
-        words = f"members: allow the code of {rollout.to.image}: propose and vote {described}"
-        return for_members(words, ActionKind.ALLOW_CODE, _command_that_proposes(context, action) if action else None)
+        step = Step(f"members: allow the code of {rollout.to.image}: propose and vote {described}")
+        propose = commands_for(context).propose({"actions": [action]}, "allow-code.json") if action else None
+        return for_members(ActionKind.ALLOW_CODE, step, command=propose)
     return None
-
-
-def _command_that_proposes(context: ReadOnlyContext, action: Action) -> str:
-    proposal = json.dumps({"actions": [action]})
-    return f"echo '{proposal}' > allow-code.json && {plugin_of(context).does('propose', 'allow-code.json')}"
 
 
 def _action_that_allows(context: ReadOnlyContext) -> tuple[str, Action | None]:
@@ -86,18 +76,20 @@ def _action_that_allows(context: ReadOnlyContext) -> tuple[str, Action | None]:
     return f"{words}: {value}, if that is the one that you trust", allow(value)
 
 
-def _end(context: ReadOnlyContext, rollout: RolloutStatus) -> NextStep:
-    plugin = plugin_of(context)
-    again = f"to try again: {plugin.does('rollout resume')}"
+def _end(context: ReadOnlyContext, rollout: RolloutStatus) -> Message:
+    commands = commands_for(context)
+    resume = commands.plugin("rollout resume")
     runs_the_same = (rollout.previous.image, rollout.previous.command) == (rollout.to.image, rollout.to.command)
     if runs_the_same and context.status.current_revision is None:
-        return for_person(f"correct the spec, or take its last change back; {again}", ActionKind.END_ROLLOUT)
+        return for_person(
+            ActionKind.END_ROLLOUT, Step("correct the spec, or take its last change back; to try again", resume)
+        )
     if refused_return(context.status, rollout.previous.image) is not None:
-        words = f"name another image in spec.image: nodes of {rollout.previous.image} cannot join any more; {again}"
-        return for_person(words, ActionKind.END_ROLLOUT)
-    back = plugin.does("rollout abort")
+        text = f"name another image in spec.image: nodes of {rollout.previous.image} cannot join any more; to try again"
+        return for_person(ActionKind.END_ROLLOUT, Step(text, resume))
+    back = commands.plugin("rollout abort")
     before = rollout.previous.image
     if rollout.from_storage_class and rollout.previous.is_same(rollout.to):
         before = f"storage class {rollout.from_storage_class}"
-    words = f"correct the spec, or go back to {before}: {back}; {again}"
-    return for_person(words, ActionKind.END_ROLLOUT, command=back)
+    step = Step(f"correct the spec, or go back to {before}: {back}; to try again", resume)
+    return for_person(ActionKind.END_ROLLOUT, step, command=back)

@@ -9,28 +9,27 @@ from collections.abc import Iterable, Sequence
 
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.required_action import ActionKind
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.effects import DeletePod
 from ccf_operator.domain.membership.joiner_planning import service_joiners
 from ccf_operator.domain.membership.joiner_state import JoinerState, judge_joiner, waits_for_ended_target
 from ccf_operator.domain.membership.known_to_primary import describe_unregistered, unregistered_joiners
 from ccf_operator.domain.nodes import unresponsive
 from ccf_operator.domain.nodes.liveness import evidence_of_life, is_reported_running
 from ccf_operator.domain.nodes.pod_progress import describe_state
-from ccf_operator.domain.nodes.termination import may_be_running
-from ccf_operator.domain.nodes.unreported import (
-    advise_on_gone_pods,
-    advise_on_unreported,
-    nodes_without_pods,
-    unreported_nodes,
+from ccf_operator.domain.presentation.machine_advice import advise_on_machines
+from ccf_operator.domain.presentation.message import (
+    Message,
+    Step,
+    commands_for,
+    for_person,
+    optional,
 )
 from ccf_operator.domain.presentation.network_advice import (
     check_node_names,
     check_node_network,
     check_operator_network,
 )
-from ccf_operator.domain.presentation.next_step import NextStep, for_person
-from ccf_operator.domain.presentation.obstacles import advise_on_obstacles, obstacles_of
 from ccf_operator.domain.quorum.loss import Deadlock, cannot_form_again
 from ccf_operator.domain.quorum.service import ServiceView, terminated_nodes
 from ccf_operator.domain.quorum.survivors import SETTLE_TIME, judge_deadlock, nodes_without_answer, read_survivor
@@ -60,7 +59,13 @@ def describe_problems(
     )
 
 
-def advise_on_silent_nodes(context: ReadOnlyContext) -> NextStep | None:
+def describe_join_failures(status: NetworkStatus) -> str:
+    """Describe the joiners that have failed in a row. The result is empty if there are none."""
+    failures = status.join_failures
+    return f"{failures.count} in a row could not join, last {failures.message}" if failures is not None else ""
+
+
+def advise_on_silent_nodes(context: ReadOnlyContext) -> Message | None:
     """What to look at where nodes run and do not answer, or cannot join; None if there are none."""
     living = list(context.live_nodes())
     silent = [record for record in unresponsive.unresponsive_nodes(context, living) if record.stop is None]
@@ -71,34 +76,24 @@ def advise_on_silent_nodes(context: ReadOnlyContext) -> NextStep | None:
         advise_on_machines(context, dark) if dark else "",
         check_node_names(context, stuck) if stuck else "",
     ]
-    words = ". ".join(filter(None, said))
-    return _look_into(words, dark, [*silent, *stuck]) if words else None
+    steps = [Step(text) for text in said if text]
+    return _look_into(steps, dark, [*silent, *stuck]) if steps else None
 
 
-def _look_into(words: str, dark: Sequence[NodeRecord], others: Sequence[NodeRecord]) -> NextStep:
-    """The words as a step. `dark` are silent nodes whose machines may be gone; without any it is the network."""
+def _look_into(steps: Iterable[Step], dark: Sequence[NodeRecord], others: Sequence[NodeRecord]) -> Message:
+    """Require a check of the Kubernetes nodes of `dark`, which may be lost. Without any, require a network check."""
     kind = ActionKind.RELEASE_MACHINES if dark else ActionKind.FIX_NETWORK
-    return for_person(words, kind, [record.name for record in dark or others])
+    return for_person(kind, *steps, targets=[record.name for record in dark or others])
 
 
-def release_machines(context: ReadOnlyContext, records: Iterable[NodeRecord]) -> NextStep:
-    """What to do about nodes whose ends are awaited: `advise_on_machines`, unless it is refused to end them."""
-    those = [record for record in records if may_be_running(record)]
-    refused = {r.name for r in those if r.stop is not None and context.refusal(DeletePod, of=r.name) is not None}
-    if (step := advise_on_obstacles(obstacles_of(context.status.obstacles, refused), context.namespace)) is not None:
-        return step
-    return for_person(
-        advise_on_machines(context, those), ActionKind.RELEASE_MACHINES, [record.name for record in those]
-    )
-
-
-def advise_on_suspected_loss(context: ReadOnlyContext, observed: ServiceView, start: str) -> NextStep:
+def advise_on_suspected_loss(context: ReadOnlyContext, observed: ServiceView, start: str) -> Message:
     """What to do while no quorum is seen and no loss is proven; `start` is the command that has all nodes ended."""
     if judge_deadlock(context) is not Deadlock.NOT_SHOWN:
-        return NextStep(
+        wait = Step(
             "No action is needed yet. The surviving nodes cannot complete a reconfiguration. The operator reports the "
             f"quorum as lost if that is still true {SETTLE_TIME.seconds} seconds after the last node terminated"
         )
+        return optional(wait)
     if blocked := _blocked_nodes(context, observed):
         return _end_blocked(context, blocked)
     waits = [
@@ -113,21 +108,23 @@ def advise_on_suspected_loss(context: ReadOnlyContext, observed: ServiceView, st
         return _end_pending(context, silent)
     living = [record for record in silent if is_reported_running(context, record)]
     dark = [record for record in silent if record not in living]
-    if not living and observed.answers and not dark:
-        first = f"{check_node_network(context)}. "
-    elif not living:
-        ends = "To have all nodes ended, and the service recovered when they have"
-        words = f"{advise_on_machines(context, dark)}. {ends}: {start}"
-        return for_person(words, ActionKind.RELEASE_MACHINES, [record.name for record in dark])
+    if living:
+        checks = [Step(check_network_before_ending(context, living))]
+        checks += [Step(advise_on_machines(context, dark))] if dark else []
+    elif observed.answers and not dark:
+        checks = [Step(check_node_network(context))]
     else:
-        machines = f"{advise_on_machines(context, dark)}. " if dark else ""
-        first = f"{check_network_before_ending(context, living)}. {machines}"
-    return _look_into(
-        f"{first}Only if the service is of no use to clients either: to have all nodes ended, and it recovered when "
-        f"they have: {start}",
-        dark,
-        living,
+        return for_person(
+            ActionKind.RELEASE_MACHINES,
+            Step(advise_on_machines(context, dark)),
+            Step("To have all nodes ended, and the service recovered when they have", start),
+            targets=[record.name for record in dark],
+        )
+    recover = Step(
+        "Only if the service is of no use to clients either: to have all nodes ended, and it recovered when they have",
+        start,
     )
+    return _look_into([*checks, recover], dark, living)
 
 
 def _blocked_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[str]:
@@ -151,43 +148,39 @@ def _blocked_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[str]
     ]
 
 
-def _end_blocked(context: ReadOnlyContext, names: Sequence[str]) -> NextStep:
-    delete = f"kubectl -n {context.namespace} delete pod {' '.join(names)}"
-    return for_person(
+def _end_blocked(context: ReadOnlyContext, names: Sequence[str]) -> Message:
+    step = Step(
         f"A reconfiguration on {', '.join(names)} needs a majority of nodes that have terminated. The operator cannot "
         "prove that this is permanent, because the nodes may still roll the reconfiguration back. If no primary is "
-        f"elected, delete these pods so that the service can be recovered: {delete}",
-        ActionKind.END_NODES,
-        names,
-        delete,
+        "elected, delete these pods so that the service can be recovered",
+        commands_for(context).delete_pods(names),
     )
+    return for_person(ActionKind.END_NODES, step, targets=names, command=step.command)
 
 
-def _end_starting(context: ReadOnlyContext, found: Sequence[NodeRecord]) -> NextStep:
+def _end_starting(context: ReadOnlyContext, found: Sequence[NodeRecord]) -> Message:
     names = [record.name for record in found]
-    said = ", ".join(f"{record.name} ({describe_state(record.state)})" for record in found)
-    return for_person(
-        f"{said} has not started, and counts as one that might vote until it is given up, "
+    states = ", ".join(f"{record.name} ({describe_state(record.state)})" for record in found)
+    step = Step(
+        f"{states} has not started, and counts as one that might vote until it is given up, "
         f"{context.spec.recovery.start_deadline} after it came to that or when the spec is corrected; to give it up "
-        f"now: kubectl -n {context.namespace} delete pod {' '.join(names)}",
-        ActionKind.END_NODES,
-        names,
+        "now",
+        commands_for(context).delete_pods(names),
     )
+    return for_person(ActionKind.END_NODES, step, targets=names)
 
 
-def _end_pending(context: ReadOnlyContext, found: Sequence[NodeRecord]) -> NextStep:
+def _end_pending(context: ReadOnlyContext, found: Sequence[NodeRecord]) -> Message:
     names = [record.name for record in found]
-    delete = f"kubectl -n {context.namespace} delete pod {' '.join(names)}"
-    return for_person(
+    step = Step(
         f"{', '.join(names)} can never join, for a joiner asks one node only, and that has ended. Until it ends, it "
-        f"counts as one that might vote, and may keep the loss of quorum from being proven: {delete}",
-        ActionKind.END_NODES,
-        names,
-        delete,
+        "counts as one that might vote, and may keep the loss of quorum from being proven",
+        commands_for(context).delete_pods(names),
     )
+    return for_person(ActionKind.END_NODES, step, targets=names, command=step.command)
 
 
-def advise_on_degraded_service(context: ReadOnlyContext, observed: ServiceView) -> NextStep | None:
+def advise_on_degraded_service(context: ReadOnlyContext, observed: ServiceView) -> Message | None:
     """What to do about silent nodes of a service that has its quorum; None if there are none."""
     known = set(context.status.configuration.nodes) if context.status.configuration is not None else set()
     silent = [record for record in silent_nodes(context, observed) if record.node_id in known]
@@ -200,16 +193,14 @@ def advise_on_degraded_service(context: ReadOnlyContext, observed: ServiceView) 
         advise_on_machines(context, dark) if dark else "",
         f"{check_node_network(context)}. {_replace_astray(context, unheard[0])}" if unheard else "",
     )
-    words = ". ".join(filter(None, said))
-    return _look_into(words, dark, [*living, *unheard]) if words else None
+    steps = [Step(text) for text in said if text]
+    return _look_into(steps, dark, [*living, *unheard]) if steps else None
 
 
 def _replace_astray(context: ReadOnlyContext, record: NodeRecord) -> str:
     """A node that nothing keeps from the primary may still never follow it again; the others are a quorum."""
-    return (
-        f"If nothing keeps them apart, {record.name} may not come back by itself: kubectl -n {context.namespace} "
-        f"delete pod {record.name} ; another takes its place"
-    )
+    delete = commands_for(context).delete_pods([record.name])
+    return f"If nothing keeps them apart, {record.name} may not come back by itself: {delete} ; another takes its place"
 
 
 def silent_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[NodeRecord]:
@@ -229,39 +220,3 @@ def check_network_before_ending(context: ReadOnlyContext, living: list[NodeRecor
         f"{check_operator_network(context, living)}. Nothing is to be tainted or deleted for {names} while "
         f"{evidence_of_life(context, living)}"
     )
-
-
-_GIVE_UP = (
-    "kubectl taint node NAME node.kubernetes.io/out-of-service=nodeshutdown:NoExecute, or delete the Kubernetes Node"
-)
-
-
-def advise_on_machines(context: ReadOnlyContext, records: Iterable[NodeRecord]) -> str:
-    """What to do about machines of nodes whose ends are not known; what is Ready is nobody's to give up."""
-    those = [record for record in records if may_be_running(record)]
-    unclear, gone = unreported_nodes(context, those), nodes_without_pods(context, those)
-    others = [record for record in those if record not in unclear and record not in gone]
-    said = (
-        advise_on_unreported(context, unclear) if unclear else "",
-        advise_on_gone_pods(gone) if gone else "",
-        _advise_on_giving_up(context, others) if others or not those else "",
-    )
-    return ". ".join(filter(None, said))
-
-
-def _advise_on_giving_up(context: ReadOnlyContext, those: Sequence[NodeRecord]) -> str:
-    living = [record for record in those if is_reported_running(context, record)]
-    find_out = "find out whether the silent nodes' machines still run; for one that is down for good"
-    if not living:
-        return f"{find_out}: {_GIVE_UP}"
-    where = "; ".join(f"{r.name} is reported running on {_machine(context, r)}, which is Ready" for r in living)
-    describe = f"kubectl -n {context.namespace} describe pod {' '.join(r.name for r in living)}"
-    spared = f"{where}: see what the kubelet says ({describe}), and do not give up a machine while that is so"
-    if len(living) == len(those):
-        return f"{spared}. Only of one that has been switched off since: {_GIVE_UP}"
-    return f"{find_out}: {_GIVE_UP}. But {spared}"
-
-
-def _machine(context: ReadOnlyContext, record: NodeRecord) -> str:
-    pod = context.pod(record)
-    return pod.machine if pod is not None and pod.machine is not None else "its machine"

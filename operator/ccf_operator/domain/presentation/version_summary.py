@@ -12,6 +12,11 @@ from ccf_operator.ccf.versions.advisories import (
 )
 from ccf_operator.ccf.versions.releases import NEWEST, support
 from ccf_operator.ccf.versions.version import CCFVersion
+from ccf_operator.domain.presentation.message import (
+    ConditionState,
+    Message,
+    Step,
+)
 
 
 class VersionReason(StrEnum):
@@ -21,17 +26,18 @@ class VersionReason(StrEnum):
     UNKNOWN = "VersionUnknown"
 
 
-def summarize_version(version: CCFVersion | None) -> tuple[bool | None, str, str]:
+def summarize_version(version: CCFVersion | None) -> ConditionState:
     """Return the status, reason and message of the condition for the oldest version that a network runs."""
     if version is None or not support(version).runs:
-        return None, VersionReason.UNKNOWN.value, ""
+        return ConditionState(None, VersionReason.UNKNOWN)
     advisory = advisory_for(version)
     if advisory is None:
-        return False, VersionReason.SUPPORTED.value, ""
+        return ConditionState(False, VersionReason.SUPPORTED)
     if (ended := end_of_support(version)) is not None:
         problem = f"CCF {version} is out of support and has received no fixes since {ended}."
     else:
         problem = f"CCF {version} has known bugs in disaster recovery. CCF {OLDEST_RECOMMENDED} fixes them."
     first = intermediate_release(version)
     path = f"CCF {NEWEST}" if first is None else f"CCF {first} first, and then to CCF {NEWEST}"
-    return True, advisory.value, f"{problem} The operator keeps running this version. Upgrade spec.image to {path}."
+    message = Message(f"{problem} The operator keeps running this version", (Step(f"Upgrade spec.image to {path}."),))
+    return ConditionState(True, advisory.value, str(message))

@@ -3,15 +3,20 @@
 from __future__ import annotations
 
 from enum import StrEnum
-from typing import NamedTuple
 
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.spec import AccessMode, Storage
 from ccf_operator.domain.cluster.expansion import pending_expansions
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.scrubbing import is_scrubbed
-from ccf_operator.domain.nodes.volume_use import VolumeUse, volumes_in_use
-from ccf_operator.domain.presentation.next_step import NextStep, for_person
+from ccf_operator.domain.nodes.volume_use import describe_use, volumes_in_use
+from ccf_operator.domain.presentation.message import (
+    ConditionState,
+    Message,
+    Step,
+    commands_for,
+    for_person,
+)
 from ccf_operator.model.quantities import readable_size
 
 TRIES_OF_BACKFILL = 3
@@ -36,29 +41,23 @@ class ExpansionReason(StrEnum):
     NONE = "None"
 
 
-class StorageSummary(NamedTuple):
-    """Status, reason and message of a condition; None stands for Unknown."""
-
-    status: bool | None
-    reason: str
-    message: str
-
-
-def summarize_filling(context: ReadOnlyContext) -> StorageSummary:
+def summarize_filling(context: ReadOnlyContext) -> ConditionState:
     """Whether a volume of a node that serves is filling, how full each such is, and the command that helps."""
     measured = volumes_in_use(context)
     filling = [use for use in measured.values() if use is not None and use.is_filling]
     if filling:
         fullest = sorted(filling, key=lambda use: (use.free / use.size, use.volume))
         reason = FillingReason.NEARLY_FULL if fullest[0].is_nearly_full else FillingReason.FILLING
-        words = "; ".join(map(describe_use, fullest))
-        return StorageSummary(True, reason, f"{words}. A node whose volume is full ends. {advise_growth(context)}")
+        problem = f"{'; '.join(map(describe_use, fullest))}. A node whose volume is full ends"
+        patch = commands_for(context).patch('{"spec":{"storage":{"size":"SIZE"}}}')
+        grow = Step(f"Have the volumes grow, from {context.spec.storage.size}", patch)
+        return ConditionState(True, reason, str(Message(problem, (grow,))))
     if not is_scrubbed(context.spec.storage):
-        return StorageSummary(None, FillingReason.NOT_MEASURED, describe_no_scrubbing(context.spec.storage))
+        return ConditionState(None, FillingReason.NOT_MEASURED, describe_no_scrubbing(context.spec.storage))
     unknown = [volume for volume, use in measured.items() if use is None]
     if unknown or not measured:
-        return StorageSummary(None, FillingReason.NOT_MEASURED, ", ".join(unknown))
-    return StorageSummary(False, FillingReason.ROOM_LEFT, "")
+        return ConditionState(None, FillingReason.NOT_MEASURED, ", ".join(unknown))
+    return ConditionState(False, FillingReason.ROOM_LEFT, "")
 
 
 def describe_no_scrubbing(storage: Storage) -> str:
@@ -86,46 +85,33 @@ def describe_backfills(context: ReadOnlyContext) -> str:
     return "; ".join(said)
 
 
-def advise_on_backfills(context: ReadOnlyContext) -> NextStep | None:
+def advise_on_backfills(context: ReadOnlyContext) -> Message | None:
     """What a person can do about a backfill that fails again and again."""
     for record in context.live_nodes():
         if record.backfill is not None and record.backfill.no_room:
             continue  # that is an obstacle, with its own advice
         if record.backfill is not None and record.backfill.failures >= TRIES_OF_BACKFILL and record.stop is None:
-            delete = f"kubectl -n {context.namespace} delete pod {record.name}"
-            words = (
+            step = Step(
                 f"mend what the message says of {record.volume}; it is tried again by itself. Or, while the other "
-                f"nodes are well, have {record.name} replaced by one that gets the ledger before it starts: {delete}"
+                f"nodes are well, have {record.name} replaced by one that gets the ledger before it starts",
+                commands_for(context).delete_pods([record.name]),
             )
-            return for_person(words, ActionKind.END_NODES, [record.name], delete)
+            return for_person(ActionKind.END_NODES, step, targets=[record.name], command=step.command)
     return None
 
 
-def describe_use(use: VolumeUse) -> str:
-    """How full a volume is."""
-    return f"{use.volume} is {use.used_percent}% full, with {readable_size(use.free)} free"
-
-
-def advise_growth(context: ReadOnlyContext) -> str:
-    """How to have the volumes grow."""
-    return (
-        f"Have the volumes grow, from {context.spec.storage.size}: kubectl -n {context.namespace} patch ccf "
-        f"""{context.name} --type merge -p '{{"spec":{{"storage":{{"size":"SIZE"}}}}}}'"""
-    )
-
-
-def summarize_expansion(context: ReadOnlyContext) -> StorageSummary:
+def summarize_expansion(context: ReadOnlyContext) -> ConditionState:
     """Whether volumes are growing to the size of the spec, and what keeps them from it."""
     pending = pending_expansions(context)
     if not pending:
-        return StorageSummary(False, ExpansionReason.NONE, "")
+        return ConditionState(False, ExpansionReason.NONE, "")
     size = context.spec.storage.size
     for one in pending:
         if one.refusal is not None and not one.refusal.passing:
             words = f"{one.volume} stays at {one.capacity} instead of {size}: {one.refusal.message}"
-            return StorageSummary(False, ExpansionReason.REFUSED, words)
+            return ConditionState(False, ExpansionReason.REFUSED, words)
     for one in pending:
         if one.problem is not None:
-            return StorageSummary(True, ExpansionReason.FAILED, f"{one.volume} has not grown to {size}: {one.problem}")
+            return ConditionState(True, ExpansionReason.FAILED, f"{one.volume} has not grown to {size}: {one.problem}")
     growing = ", ".join(f"{one.volume} ({one.capacity})" for one in pending)
-    return StorageSummary(True, ExpansionReason.EXPANDING, f"{growing}: to {size}")
+    return ConditionState(True, ExpansionReason.EXPANDING, f"{growing}: to {size}")

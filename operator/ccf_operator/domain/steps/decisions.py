@@ -18,8 +18,7 @@ from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import AnswerDecision
 from ccf_operator.domain.nodes.join_interface import wanted_network_policy
 from ccf_operator.domain.pending_events import Event
-from ccf_operator.domain.presentation.phase_summary import add_deletion_advice
-from ccf_operator.domain.presentation.restore_summary import summarize_stale_status
+from ccf_operator.domain.phase.facts import Facts
 from ccf_operator.domain.restore.orphaned_volumes import (
     AdoptVolumes,
     IgnoreVolumes,
@@ -106,4 +105,4 @@ def report_outdated_status(draft: Draft, deletion: Deletion | None) -> None:
     # The running nodes know more than the status. The operator must reach them, even if it moved to another namespace.
     if not draft.observation.namespace_terminating:
         draft.add(wanted_network_policy(draft))
-    write_summary(draft, add_deletion_advice(summarize_stale_status(draft), deletion))
+    write_summary(draft, Facts(draft, deletion, is_status_outdated=True))

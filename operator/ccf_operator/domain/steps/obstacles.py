@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from ccf_operator.domain.cluster.deletions import Deletion, deletion_events
 from ccf_operator.domain.draft import Draft
-from ccf_operator.domain.presentation.answer_tracking import updated_unexpected_answers
-from ccf_operator.domain.presentation.obstacle_sources import find_obstacles, refusal_events
-from ccf_operator.domain.presentation.obstacles import updated_obstacles
+from ccf_operator.domain.obstacles.answer_tracking import updated_unexpected_answers
+from ccf_operator.domain.obstacles.sources import find_obstacles, refusal_events
+from ccf_operator.domain.obstacles.tracking import updated_obstacles
 
 
 def update_obstacles(draft: Draft, deletion: Deletion | None) -> None:

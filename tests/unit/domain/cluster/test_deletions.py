@@ -7,9 +7,8 @@ import pytest
 
 from ccf_operator.api.attempt_status import CandidateResult
 from ccf_operator.api.deletion_status import DeletionReason
-from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
-from ccf_operator.api.status import NetworkStatus, Phase
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.cluster.deletions import (
     Deletion,
     can_be_read,
@@ -20,9 +19,8 @@ from ccf_operator.domain.cluster.deletions import (
 )
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.observation import ClaimView, PersistentVolumeView
-from ccf_operator.domain.presentation.next_step import for_members
+from ccf_operator.domain.presentation.message import Message, Step, for_members
 from ccf_operator.domain.presentation.phase_summary import add_deletion_advice
-from ccf_operator.domain.presentation.summary import PhaseSummary
 from ccf_operator.model import labels
 from unit.domain.given import (
     START,
@@ -169,14 +167,13 @@ def test_a_recovery_waits_where_it_could_start_nothing_and_that_may_change() -> 
 
 def test_members_stay_asked_and_what_helps_is_said_beside_it() -> None:
     taken = Deletion(DeletionReason.CLAIMS_TERMINATING, frozenset(), "", KEEP)
-    members = for_members("members: propose", ActionKind.TRUST_OR_REMOVE_NODES, "kubectl ccf trust bank")
-    asked = add_deletion_advice(PhaseSummary(Phase.RUNNING, Reason.RUNNING, "", members), taken)
+    members = for_members(ActionKind.TRUST_OR_REMOVE_NODES, Step("members: propose"), command="kubectl ccf trust bank")
+    asked = add_deletion_advice(members, taken)
     assert asked.next_step.startswith("members: propose")
     assert KEEP in asked.next_step
-    assert asked.step is not None
-    assert asked.step.required == members.required
-    assert add_deletion_advice(PhaseSummary(Phase.RUNNING, Reason.RUNNING, ""), taken).next_step == KEEP
-    assert add_deletion_advice(PhaseSummary(Phase.RUNNING, Reason.RUNNING, ""), None).next_step == ""
+    assert asked.required == members.required
+    assert add_deletion_advice(Message(), taken).next_step == KEEP
+    assert add_deletion_advice(Message(), None).next_step == ""
 
 
 def test_a_running_pod_is_no_obstacle_to_words() -> None:

@@ -28,7 +28,6 @@ from ccf_operator.domain.governance.operator_member import member_standing
 from ccf_operator.domain.governance.proposals import member_with_refusal, sign_what_is_due, updated_operator_member
 from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.observation import OperatorMemberView
-from ccf_operator.domain.presentation.phase_summary import summarize
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.recovery.recovered_network import recovering_view
 from ccf_operator.domain.steps.scaling import ensure_nodes
@@ -52,6 +51,7 @@ from unit.domain.given import (
     status,
     view,
 )
+from unit.domain.presentation.summaries import summarize
 
 MEMBER, OTHER = "0e" * 32, "a1" * 32
 KEY = OperatorMemberView("bank-operator", member_id=MEMBER)
@@ -165,9 +165,8 @@ def test_a_silent_target_that_holds_up_the_replacement_of_an_ended_node_is_point
     ctx = context_with(nodes, said, consortium(is_open(remove_node(node_id("d")), TRUSTED)), before=before, wanted=5)
     summary = summarize(ctx, view(ctx), None, ensure_nodes(ctx, view(ctx)))
     assert summary.reason is Reason.NODES_ENDED
-    assert summary.step is not None
-    assert "kubectl get networkpolicy" in summary.step.words
-    assert summary.step.words == wording
+    assert "kubectl get networkpolicy" in summary.next_step
+    assert summary.next_step == wording
 
 
 def test_a_joiner_makes_way_once_its_silent_target_is_removed() -> None:

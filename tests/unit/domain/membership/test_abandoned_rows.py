@@ -10,7 +10,7 @@ from ccf_operator.ccf.governance.actions import remove_node
 from ccf_operator.ccf.node_responses import NodeRow
 from ccf_operator.cli.proposal_messages import node_changes, row_removals
 from ccf_operator.domain.membership.abandoned_rows import ROWS_WORTH_A_VOTE, abandoned_rows
-from ccf_operator.domain.presentation.phase_summary import ask_to_remove_rows
+from ccf_operator.domain.presentation.service_summary import ask_to_remove_rows
 from ccf_operator.domain.steps.scaling import ensure_nodes
 from ccf_operator.model import names
 from unit.domain.given import UID, configuration, context, end, node_id, quorum, record, status, view
@@ -69,6 +69,6 @@ def test_members_are_asked_to_remove_a_batch_and_the_plugin_proposes_it(wording)
     step = step_for(rows)
     assert (step.required.kind, step.required.targets) == (ActionKind.TRUST_OR_REMOVE_NODES, ids)
     assert step.required.command == "kubectl ccf trust bank -n default"
-    assert step.words == wording
+    assert step.next_step == wording
     assert row_removals(network(), "bank", UID, rows) == [remove_node(one) for one in ids]
     assert node_changes(network(), dict.fromkeys(ids, "Pending"), "251231000000Z") == []

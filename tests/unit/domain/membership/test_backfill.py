@@ -18,7 +18,7 @@ from ccf_operator.domain.membership.reconfiguration import Membership, NodeChang
 from ccf_operator.domain.membership.scaling import current_membership
 from ccf_operator.domain.nodes.records import label_changes, pod_changes
 from ccf_operator.domain.observation import ContainerView, PodView, ReadProgress
-from ccf_operator.domain.presentation.obstacle_sources import find_obstacles
+from ccf_operator.domain.obstacles.sources import find_obstacles
 from ccf_operator.domain.presentation.volume_summary import advise_on_backfills, describe_backfills
 from ccf_operator.domain.recovery.data_loss import tolerated_volume_losses
 from ccf_operator.domain.restore.rebuild_status import records_from_pods
@@ -201,8 +201,8 @@ def test_a_person_is_asked_when_it_fails_again_and_again(wording) -> None:
     assert advise_on_backfills(context_with(joiner(backfill=Backfill(failures=2)))) is None
     step = advise_on_backfills(context_with(joiner(backfill=Backfill(failures=3))))
     assert step is not None
-    assert "kubectl -n default delete pod j" in step.words
-    assert step.words == wording
+    assert "kubectl -n default delete pod j" in step.next_step
+    assert step.next_step == wording
 
 
 def test_a_status_that_is_rebuilt_knows_of_it_as_long_as_it_lasts() -> None:

@@ -12,7 +12,7 @@ from ccf_operator.contract.stage_report import ExitCode, Outcome, Report, RoomRe
 from ccf_operator.domain.membership.joiner_planning import WantedJoiners, free_volumes
 from ccf_operator.domain.membership.volume_room import missing_room
 from ccf_operator.domain.nodes.volume_use import known_ledger_bytes
-from ccf_operator.domain.presentation.obstacle_sources import find_obstacles
+from ccf_operator.domain.obstacles.sources import find_obstacles
 from ccf_operator.domain.presentation.obstacles import advise_on_obstacles
 from ccf_operator.domain.steps.joiners import plan_joiners
 from ccf_operator.domain.steps.records import update_records

@@ -10,12 +10,12 @@ from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import DeletePod, ReleasePod
 from ccf_operator.domain.nodes.unreported import (
-    advise_on_unreported,
     describe_unreported,
     unreported_nodes,
     unreported_state,
 )
 from ccf_operator.domain.observation import ContainerView, PodView, Terminated
+from ccf_operator.domain.presentation.machine_advice import advise_on_unreported
 from unit.domain.given import (
     START,
     answers,

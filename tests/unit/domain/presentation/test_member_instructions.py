@@ -2,15 +2,15 @@ from __future__ import annotations
 
 from ccf_operator.api.governance_status import GovernanceStatus, MembersStatus, ProposalStatus, SharesStatus
 from ccf_operator.domain.presentation.member_instructions import (
-    Plugin,
     how_to_open,
     how_to_submit_shares,
     proposals_so_far,
     shares_so_far,
 )
+from ccf_operator.model.command_lines import NetworkCommands
 from unit.domain.given import NEW
 
-PLUGIN = Plugin("bank", "prod")
+COMMANDS = NetworkCommands("bank", "prod")
 ID = "3f2a91bc" + "0" * 56
 
 
@@ -36,7 +36,7 @@ def opening(*voted: str, missing: tuple[str, ...] = ()) -> ProposalStatus:
 def test_nothing_is_claimed_of_members_who_were_not_asked_about(wording) -> None:
     assert proposals_so_far(None) == ""
     assert shares_so_far(None) == ""
-    said = how_to_open(PLUGIN, None, "IDENTITY")
+    said = how_to_open(COMMANDS, None, "IDENTITY")
     assert "kubectl ccf ack bank -n prod" in said
     assert "kubectl ccf open bank -n prod" in said
     assert "transition_service_to_open" in said
@@ -48,7 +48,7 @@ def test_who_is_not_active_comes_first(wording) -> None:
     progress = proposals_so_far(known(late=("carol",)))
     assert "carol" in progress
     assert progress == wording
-    said = how_to_open(PLUGIN, known(late=("carol",)), "IDENTITY")
+    said = how_to_open(COMMANDS, known(late=("carol",)), "IDENTITY")
     assert (
         said.index("carol") < said.index("kubectl ccf ack bank -n prod") < said.index("kubectl ccf open bank -n prod")
     )
@@ -60,7 +60,7 @@ def test_an_open_proposal_is_voted_for_by_those_who_have_not(wording) -> None:
     progress = proposals_so_far(governance)
     assert all(data in progress for data in ("3f2a91bc", "alice", "bob", "carol"))
     assert progress == wording
-    said = how_to_open(PLUGIN, governance, "IDENTITY")
+    said = how_to_open(COMMANDS, governance, "IDENTITY")
     assert all(data in said for data in ("bob", "carol", ID, "kubectl ccf vote bank 3f2a91bc yes -n prod"))
     assert "alice" not in said
     assert said == wording
@@ -73,12 +73,12 @@ def test_one_that_nobody_has_voted_for(wording) -> None:
 def test_a_proposal_to_do_something_else_opens_nothing(wording) -> None:
     other = opening("alice").model_copy(update={"opens": False})
     assert proposals_so_far(known(other)) == proposals_so_far(known())
-    assert how_to_open(PLUGIN, known(other), "IDENTITY") == how_to_open(PLUGIN, known(), "IDENTITY")
+    assert how_to_open(COMMANDS, known(other), "IDENTITY") == how_to_open(COMMANDS, known(), "IDENTITY")
     assert proposals_so_far(known(other)) == wording
 
 
 def test_one_that_all_have_voted_on_is_withdrawn_by_its_proposer(wording) -> None:
-    said = how_to_open(PLUGIN, known(opening("alice", "bob", "carol")), "IDENTITY")
+    said = how_to_open(COMMANDS, known(opening("alice", "bob", "carol")), "IDENTITY")
     assert "kubectl ccf withdraw bank 3f2a91bc -n prod" in said
     assert "alice" in said
     assert said == wording
@@ -89,7 +89,7 @@ def test_shares_are_told_as_what_they_are_a_report(wording) -> None:
     assert shares_so_far(none) == wording
     assert "bob" in shares_so_far(one)
     assert shares_so_far(one) == wording
-    assert how_to_submit_shares(PLUGIN, None) == "kubectl ccf submit-share bank -n prod"
-    said = how_to_submit_shares(PLUGIN, known(shares=one))
+    assert how_to_submit_shares(COMMANDS, None) == "kubectl ccf submit-share bank -n prod"
+    said = how_to_submit_shares(COMMANDS, known(shares=one))
     assert [name for name in ("alice", "bob", "carol") if name in said] == ["alice", "carol"]
     assert "kubectl ccf submit-share bank -n prod" in said

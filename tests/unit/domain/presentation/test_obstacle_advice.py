@@ -5,14 +5,13 @@ from collections import Counter
 import pytest
 
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleSource
-from ccf_operator.domain.presentation.obstacle_advice import ADVICE, advice
+from ccf_operator.domain.presentation.obstacle_advice import ADVICE, step_for
 from unit.domain.given import START
 
 
 def told(source: ObstacleSource, reason: str, message: str, about: str = "Pod bank-3") -> str:
-    return advice(
-        [Obstacle(source=source, object=about, reason=reason, message=message, culprit="m1", since=START)], "bank"
-    )
+    obstacle = Obstacle(source=source, object=about, reason=reason, message=message, culprit="m1", since=START)
+    return str(step_for(obstacle, "bank"))
 
 
 @pytest.mark.parametrize(
@@ -58,7 +57,3 @@ def test_every_kind_has_one_line_that_can_be_told_whatever_its_message_says() ->
         assert said
         assert "{" not in said
         assert not said.startswith("members")
-
-
-def test_without_an_obstacle_there_is_nothing_to_do() -> None:
-    assert advice([], "bank") == ""

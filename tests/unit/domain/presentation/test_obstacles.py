@@ -7,6 +7,7 @@ import pytest
 from ccf_operator.api.attempt_status import CandidateResult
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleSource
 from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
+from ccf_operator.domain.obstacles import tracking
 from ccf_operator.domain.presentation import obstacles
 from unit.domain import given
 from unit.domain.given import at
@@ -27,7 +28,7 @@ def obstacle(
 def kept(*found: Obstacle, known: Sequence[Obstacle] = ()) -> list[tuple[str, str, int]]:
     return [
         (one.object, one.message, round((one.since - given.START).total_seconds()))
-        for one in obstacles.updated_obstacles(known, found)
+        for one in tracking.updated_obstacles(known, found)
     ]
 
 
@@ -46,13 +47,13 @@ def test_what_two_say_of_one_object_is_kept_once() -> None:
 
 def test_causes_come_first_and_there_is_an_end_to_them() -> None:
     many = [obstacle(f"Pod {number:02}") for number in range(40)]
-    found = obstacles.updated_obstacles([], [*many, obstacle("Pod z", SCHEDULER), obstacle("Pod z", API)])
+    found = tracking.updated_obstacles([], [*many, obstacle("Pod z", SCHEDULER), obstacle("Pod z", API)])
     assert [one.source for one in found[:3]] == [API, SCHEDULER, KUBELET]
-    assert len(found) == obstacles.KEPT
+    assert len(found) == tracking.KEPT
 
 
 def test_words_are_cut() -> None:
-    assert len(obstacles.shorten("x" * 9000)) == obstacles.LONGEST_MESSAGE
+    assert len(tracking.shorten("x" * 9000)) == tracking.LONGEST_MESSAGE
 
 
 @pytest.mark.parametrize("message", ["it starts", ""], ids=["appended", "alone"])
@@ -80,7 +81,7 @@ def test_the_same_words_about_several_objects_are_said_once_and_many_are_counted
 def test_a_person_is_told_what_to_do_about_the_first() -> None:
     step = obstacles.advise_on_obstacles([obstacle(), obstacle("Pod b")], "bank")
     assert step is not None
-    assert "kubectl -n bank describe pod a" in step.words
+    assert "kubectl -n bank describe pod a" in step.next_step
     assert step.required == RequiredAction(actor=Actor.PERSON, kind=ActionKind.REMOVE_OBSTACLE, targets=["Pod a"])
     assert obstacles.advise_on_obstacles([], "bank") is None
 

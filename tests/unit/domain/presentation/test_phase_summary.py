@@ -16,9 +16,8 @@ from ccf_operator.api.service_status import QuorumStatus, ServiceStatus, Verdict
 from ccf_operator.api.status import JoinFailures, NetworkStatus, Phase
 from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.observation import ContainerView
-from ccf_operator.domain.presentation.phase_summary import stands_by_last_summary, summarize
+from ccf_operator.domain.phase.rules import keeps_last_phase
 from ccf_operator.domain.presentation.reasons import MEANINGS, Health, health_of
-from ccf_operator.domain.presentation.summary import PhaseSummary
 from ccf_operator.domain.quorum.service import view_service
 from ccf_operator.model import labels
 from unit.domain.given import (
@@ -45,12 +44,13 @@ from unit.domain.given import (
     status,
     view,
 )
+from unit.domain.presentation.summaries import Summary, summarize
 
 FIRST = record("a", command=Command.START, volume="v-a")
 UNOPENED = ServiceStatus(public_key=OLD, certificate="PEM")
 
 
-def told(of: NetworkStatus, *, governance: MembershipChanges | None = None, **observed: Any) -> PhaseSummary:
+def told(of: NetworkStatus, *, governance: MembershipChanges | None = None, **observed: Any) -> Summary:
     ctx = context(of, **observed)
     running = of.attempt
     key = running.winner.public_key if running is not None and running.winner is not None else None
@@ -269,7 +269,7 @@ def test_the_commands_of_a_loss_that_nobody_recovers() -> None:
 def test_what_was_said_last_stays_for_a_while_without_a_quorum_unless_it_never_was(reason: str, stays: bool) -> None:
     silent = QuorumStatus(verdict=Verdict.HEALTHY, unseen_since=at(0))
     of = status(record("a"), phase="Running", reason=reason, quorum=silent)
-    assert stands_by_last_summary(context(of)) is stays
+    assert keeps_last_phase(of) is stays
 
 
 def test_a_suspicion_says_how_to_make_it_a_proof(wording) -> None:
@@ -277,7 +277,7 @@ def test_a_suspicion_says_how_to_make_it_a_proof(wording) -> None:
     of = status(record("a"), quorum=verdict(Verdict.SUSPECTED), configuration=configuration("a"))
     summary = told(of, machines=dark)
     assert (summary.phase, summary.reason) == (Phase.DEGRADED, "QuorumSuspected")
-    assert summary.step.required.kind is ActionKind.RELEASE_MACHINES
+    assert summary.required.kind is ActionKind.RELEASE_MACHINES
     assert summary.next_step == wording
     assert "out-of-service" in summary.next_step
 
@@ -310,14 +310,14 @@ def test_ended_silent_and_whole(wording) -> None:
 def test_actions_that_belong_together_are_asked_for_in_one_proposal(wording) -> None:
     asked = MembershipChanges(trust=(record("n"),), ended=(node_id("c"),))
     summary = told(status(record("a"), record("c"), quorum=verdict(Verdict.HEALTHY)), governance=asked)
-    required = summary.step.required
+    required = summary.required
     assert (required.actor, required.kind) == (Actor.MEMBERS, ActionKind.TRUST_OR_REMOVE_NODES)
     assert f"transition_node_to_trusted {node_id('n')}" in summary.next_step
     assert f"remove_node {node_id('c')}" in summary.next_step
     assert summary.next_step == wording
 
 
-def with_operator_member(**fields: Any) -> PhaseSummary:
+def with_operator_member(**fields: Any) -> Summary:
     """The summary where a node has ended and another waits, and the operator has a member."""
     of = status(FIRST, record("b"), record("c", ended=end()), configuration=configuration("a", "b", "c"))
     of.operator_member = OperatorMemberStatus(member_id="0e", **fields)
@@ -328,17 +328,17 @@ def with_operator_member(**fields: Any) -> PhaseSummary:
 
 def test_members_are_not_asked_for_what_the_operator_does() -> None:
     assert with_operator_member(usable=True).next_step == ""
-    required = with_operator_member(usable=False).step.required
+    required = with_operator_member(usable=False).required
     assert (required.actor, required.kind) == (Actor.MEMBERS, ActionKind.TRUST_OR_REMOVE_NODES)
 
 
 def test_where_the_constitution_wants_votes_for_it_members_are_asked_for_those(wording) -> None:
     waits = AwaitedProposal(id="12345678" * 8, what=["remove node c"], ballots=1)
-    step = with_operator_member(usable=True, proposal=waits).step
+    step = with_operator_member(usable=True, proposal=waits)
     assert (step.required.actor, step.required.kind) == (Actor.MEMBERS, ActionKind.VOTE_ON_PROPOSAL)
-    assert "kubectl ccf vote bank 12345678 yes -n default" in step.words
-    assert "remove node c" in step.words
-    assert step.words == wording
+    assert "kubectl ccf vote bank 12345678 yes -n default" in step.next_step
+    assert "remove node c" in step.next_step
+    assert step.next_step == wording
 
 
 # Recovering
@@ -416,13 +416,13 @@ def test_what_members_must_do_next(said: str, state: str, reason: str) -> None:
 def test_who_has_voted_and_who_does_what_next_is_told_after_a_recovery(wording) -> None:
     of = status(WINNER, attempt=chosen(AttemptPhase.AWAITING_MEMBERS), governance=KNOWN)
     accept = told(of, answers=quorum("r-a", key=NEW, status="Recovering", state="PartOfPublicNetwork"))
-    assert (accept.reason, accept.step.required.kind) == ("AcceptService", ActionKind.ACCEPT_SERVICE)
+    assert (accept.reason, accept.required.kind) == ("AcceptService", ActionKind.ACCEPT_SERVICE)
     assert accept.message == wording
     assert "kubectl ccf vote bank abababab yes -n default" in accept.next_step
     assert "/node/service/previous_identity" in accept.next_step
     assert "r-a.bank-nodes.default" in accept.next_step
     shares = told(of, answers=quorum("r-a", key=NEW, status="WaitingForRecoveryShares", state="PartOfPublicNetwork"))
-    assert (shares.reason, shares.step.required.kind) == ("RecoveryShares", ActionKind.SUBMIT_SHARES)
+    assert (shares.reason, shares.required.kind) == ("RecoveryShares", ActionKind.SUBMIT_SHARES)
     assert "alice" in shares.message
     assert shares.message == wording
     assert "kubectl ccf submit-share bank -n default" in shares.next_step

@@ -21,8 +21,6 @@ from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.nodes.liveness import evidence_of_life, is_reported_running
 from ccf_operator.domain.observation import ContainerView, DecisionView, MachineView, OperatorView, PodView
 from ccf_operator.domain.presentation.network_advice import check_operator_network
-from ccf_operator.domain.presentation.phase_summary import summarize
-from ccf_operator.domain.presentation.summary import PhaseSummary
 from ccf_operator.domain.quorum.service import view_service
 from ccf_operator.model import labels
 from unit.domain.given import (
@@ -48,6 +46,7 @@ from unit.domain.given import (
     status,
     view,
 )
+from unit.domain.presentation.summaries import Summary, summarize
 
 NAMES = "abc"
 TIMED_OUT = NodeAnswers(silence=ConnectionFailure(SilenceCause.TIMED_OUT, "connection timed out"))
@@ -75,7 +74,7 @@ def pods(**fields: Any) -> dict[str, PodView]:
     return {name: pod(name, labels=BEHIND, **fields) for name in NAMES}
 
 
-def told(of: NetworkStatus, **observed: Any) -> PhaseSummary:
+def told(of: NetworkStatus, **observed: Any) -> Summary:
     ctx = context(of, **{"after": 60, "pods": pods(), **observed})
     winner = of.attempt.winner if of.attempt is not None else None
     recovering = view_service(ctx, winner.public_key, ctx.status.nodes) if winner is not None else None
@@ -153,7 +152,7 @@ def test_advice_by_what_is_known(
     assert '"Start"' in summary.next_step, "it stays possible"
     assert network_comes_first(summary.next_step) is (running and machine_ready)
     if running and machine_ready:
-        assert summary.step.required.kind is ActionKind.FIX_NETWORK
+        assert summary.required.kind is ActionKind.FIX_NETWORK
         assert "kubectl taint" not in summary.next_step
     elif machine_ready:
         assert "crictl ps" in summary.next_step
@@ -224,7 +223,7 @@ def test_a_loss_that_is_in_doubt_for_such_a_node_names_it(wording) -> None:
     of = silent_service(attempt=attempt(candidate("a"), phase="Recovering", reason="LossDoubted"))
     of.nodes[2] = record("c", stop="Fenced", started_at=at(0), machine=Machine(name="m1"))
     summary = told(of, pods={name: it for name, it in pods().items() if name != "c"}, machines={**READY})
-    assert summary.step.required.decision is Action.ABORT
+    assert summary.required.decision is Action.ABORT
     assert "crictl ps" in summary.next_step
     assert summary.next_step == wording
 
@@ -382,6 +381,6 @@ def test_what_a_person_may_decide_about_an_attempt_comes_after_the_operators_own
     cut_off = OperatorView(pods=6, networks=2, unreached_since=at(0))
     summary = told(of, pods={"r-a": pod("r-a")}, operator=cut_off)
     assert summary.next_step.index("kubectl get networkpolicy") < summary.next_step.index('"Abort"')
-    required = summary.step.required
+    required = summary.required
     assert (required.kind, required.decision, required.command) == (ActionKind.FIX_NETWORK, None, None)
     assert summary.next_step == wording

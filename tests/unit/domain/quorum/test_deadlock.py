@@ -135,10 +135,10 @@ def test_a_fenced_node_that_no_longer_answers_is_expected_to_terminate(seconds, 
 def test_no_action_is_required_while_a_deadlock_is_being_confirmed(wording) -> None:
     step = advise(after=5)
     assert step.required is None
-    assert step.words == wording
+    assert step.next_step == wording
 
 
 def test_an_administrator_decides_if_the_survivors_may_roll_back(wording) -> None:
     step = advise(ended="cjk", running="abde", d=blocked("d", configs=[BEFORE]))
     assert (step.required.kind, step.required.targets) == (ActionKind.END_NODES, ["a", "b", "e"])
-    assert step.words == wording
+    assert step.next_step == wording

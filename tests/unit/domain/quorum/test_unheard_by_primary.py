@@ -14,8 +14,6 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import Ack, NodeAnswers
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.scaling import MembershipChanges
-from ccf_operator.domain.presentation.phase_summary import summarize
-from ccf_operator.domain.presentation.summary import PhaseSummary
 from ccf_operator.domain.quorum.unheard_by_primary import nodes_unheard_by_primary
 from ccf_operator.domain.quorum.verdict import judge_quorum, judge_service_loss
 from unit.domain.given import (
@@ -32,6 +30,7 @@ from unit.domain.given import (
     status,
     view,
 )
+from unit.domain.presentation.summaries import Summary, summarize
 
 NODES = tuple(record(n, joined_at=at(0), command=Command.START if n == "a" else Command.JOIN) for n in "abc")
 
@@ -88,7 +87,7 @@ def test_it_is_in_the_evidence_and_the_next_step(wording) -> None:
     assert details == wording
     summary = summarize(ctx, service_view, None, MembershipChanges())
     assert summary.reason == "NodesSilent"
-    assert summary.step.required.kind is ActionKind.FIX_NETWORK
+    assert summary.required.kind is ActionKind.FIX_NETWORK
     assert "8081" in summary.next_step
     assert summary.next_step == wording
 
@@ -114,7 +113,7 @@ def test_a_joiner_that_was_trusted_and_never_heard_is_not_told_as_starting(wordi
     unopened = service(opened_at=None, status="Opening")
     of = status(*NODES[:2], joiner, service=unopened, quorum=QuorumStatus(verdict=Verdict.HEALTHY))
     ctx = context_with(of, heard(45_000))
-    summary: PhaseSummary = summarize(ctx, view(ctx), None, MembershipChanges())
+    summary: Summary = summarize(ctx, view(ctx), None, MembershipChanges())
     assert summary.message == wording
     assert "8081" in summary.next_step
     assert summary.next_step == wording

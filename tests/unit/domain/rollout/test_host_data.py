@@ -53,7 +53,7 @@ def told(ctx: Draft) -> tuple[str, str | None]:
     step = advise_on_rollout(ctx)
     assert step is not None
     assert step.required is not None
-    return step.words, step.required.command
+    return step.next_step, step.required.command
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""Who says what is in the way: each looks at one source's words in an observation."""
+"""Finds the obstacles in an observation. Each function reads one source, such as the scheduler or the kubelet."""
 
 from __future__ import annotations
 
@@ -8,7 +8,6 @@ from datetime import timedelta
 from ccf_operator.api.attempt_status import CandidateResult
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource, UnexpectedAnswer
-from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.failure_log import suggests_full_disk
 from ccf_operator.contract.layout import STAGE
 from ccf_operator.domain.cluster.newer_formats import newer_formats
@@ -20,11 +19,15 @@ from ccf_operator.domain.nodes import unresponsive
 from ccf_operator.domain.nodes.termination import describe_ccf_failure, found_no_room
 from ccf_operator.domain.nodes.unexpected_answers import as_unusable, overdue_answers, request_of
 from ccf_operator.domain.nodes.unresponsive import REPORTED_AFTER
-from ccf_operator.domain.nodes.volume_use import is_measured_without_node, volume_use
+from ccf_operator.domain.nodes.volume_use import (
+    describe_use,
+    has_started_since_measured,
+    is_measured_without_node,
+    volume_use,
+)
 from ccf_operator.domain.observation import PodView, is_scrubber
+from ccf_operator.domain.obstacles import kubernetes_events
 from ccf_operator.domain.pending_events import Event
-from ccf_operator.domain.presentation import kubernetes_events
-from ccf_operator.domain.presentation.volume_summary import describe_use
 
 ON_ITS_WAY = frozenset({"PodInitializing", "ContainerCreating"})
 """Reasons for which a container waits that say nothing is wrong."""
@@ -282,7 +285,7 @@ def _nodes_without_room(context: ReadOnlyContext) -> Iterator[Obstacle]:
             full[record.volume] = f"{record.name} found no space left on it (ENOSPC)"
         elif record.node_id in parts and not is_current and _has_failed_to_write(context, record):
             full[record.volume] = f"{record.name} could not write its ledger: most likely no space is left (ENOSPC)"
-        elif use is None or not use.is_nearly_full or _has_started_since_measured(record, volume):
+        elif use is None or not use.is_nearly_full or has_started_since_measured(record, volume):
             continue
         elif record.ended is None and record.serving:
             full[record.volume] = f"no space will be left on it soon (ENOSPC): {describe_use(use)}"
@@ -294,12 +297,6 @@ def _nodes_without_room(context: ReadOnlyContext) -> Iterator[Obstacle]:
     for name, words in sorted(full.items()):
         about = f"PersistentVolumeClaim {name}"
         yield _obstacle(context, ObstacleSource.STORAGE, about, ObstacleReason.VOLUME_FULL, words)
-
-
-def _has_started_since_measured(record: NodeRecord, volume: VolumeRecord | None) -> bool:
-    """Return whether the volume was measured before this node existed. Its init container has found enough space."""
-    check = volume.check if volume is not None else None
-    return check is not None and bool(check.without_node) and check.generation != record.generation
 
 
 def _has_failed_to_write(context: ReadOnlyContext, record: NodeRecord) -> bool:

@@ -20,8 +20,8 @@ from ccf_operator.api.status import JoinFailures, NetworkStatus
 from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.domain.nodes.termination import prove_node_termination
 from ccf_operator.domain.observation import ContainerView, EventView, NamesView, NotReady, PodView, Resolution
-from ccf_operator.domain.presentation.obstacle_advice import advice
-from ccf_operator.domain.presentation.obstacle_sources import find_obstacles
+from ccf_operator.domain.obstacles.sources import find_obstacles
+from ccf_operator.domain.presentation.obstacle_advice import step_for
 from ccf_operator.model.labels import VOLUME
 from unit.domain import given
 
@@ -204,7 +204,7 @@ def test_a_container_that_was_put_before_ours_and_does_not_end_is_in_the_way(wor
     assert told(30, others={"mesh": replace(mesh, ready=True)}) == []
     assert told(30, stage=ContainerView(running=True)) == []
     find = given.context(of, pods=pods(stage=waits, ccf=waits, others={"mesh": mesh}), after=30)
-    assert "logs a -c mesh" in advice(find_obstacles(find), "default")
+    assert "logs a -c mesh" in str(step_for(find_obstacles(find)[0], "default"))
     assert [one.message for one in find_obstacles(find)] == wording
 
 

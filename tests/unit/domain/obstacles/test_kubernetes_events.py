@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.domain.observation import ContainerView, EventView, Terminated
-from ccf_operator.domain.presentation.kubernetes_events import FORGOTTEN, PATIENCE, claim_problems, pod_problems
+from ccf_operator.domain.obstacles.kubernetes_events import FORGOTTEN, PATIENCE, claim_problems, pod_problems
 from unit.domain import given
 
 WAITS = ContainerView(waiting_reason="PodInitializing")

@@ -1,0 +1,184 @@
+"""The facts about a network that the phase rules test.
+
+A fact is computed when a rule first needs it. The message for the chosen reason reads the same values, so it cannot
+disagree with the rule.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from functools import cached_property
+
+from ccf_operator.api.attempt_status import Attempt, AttemptPhase
+from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.rollout_status import RolloutPhase
+from ccf_operator.api.service_status import Verdict
+from ccf_operator.api.spec import RecoveryMode
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.ccf.versions.upgrades import Refused
+from ccf_operator.domain.cluster.deletions import Deletion, deletion_blocking_recovery
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.membership.first_node import first_node, is_tried_again, may_have_served
+from ccf_operator.domain.membership.scaling import MembershipChanges
+from ccf_operator.domain.nodes.image_refusals import candidate_refusal, first_node_refusal
+from ccf_operator.domain.nodes.liveness import is_running_unheard
+from ccf_operator.domain.nodes.operator_isolation import is_isolated
+from ccf_operator.domain.quorum.service import ServiceView
+from ccf_operator.domain.recovery.awaited_steps import AwaitedStep, awaited_step
+from ccf_operator.domain.recovery.next_attempt import unfinished_start
+from ccf_operator.domain.recovery.recovered_network import awaited_joiners, losers
+from ccf_operator.domain.recovery.volume_snapshots import awaited_volume_snapshots, is_overdue
+from ccf_operator.domain.restore.from_backup import awaits_backup
+
+_NO_SERVICE = ServiceView(key="", answers={}, primary=None)
+
+
+@dataclass(frozen=True)
+class Facts:
+    """The results of one reconcile. A reconcile that stops early leaves the later results at their defaults."""
+
+    context: ReadOnlyContext
+    deletion: Deletion | None = None
+    is_status_outdated: bool = False
+    """Whether this reconcile began with an outdated status, even if a decision has since resolved that."""
+    service: ServiceView = _NO_SERVICE
+    recovered_service: ServiceView | None = None
+    membership: MembershipChanges = field(default_factory=MembershipChanges)
+
+    @property
+    def status(self) -> NetworkStatus:
+        return self.context.status
+
+    @property
+    def attempt(self) -> Attempt:
+        return self.context.attempt
+
+    @property
+    def verdict(self) -> Verdict:
+        return self.status.quorum.verdict
+
+    @property
+    def has_service(self) -> bool:
+        return self.status.service.public_key is not None
+
+    @property
+    def was_opened(self) -> bool:
+        return self.status.service.opened_at is not None
+
+    @property
+    def is_operator_isolated(self) -> bool:
+        """Whether the operator reaches no network at all, and a node of this one is running."""
+        context = self.context
+        return is_isolated(context.observation.operator, context.now) and any(
+            is_running_unheard(context, record) for record in context.live_nodes()
+        )
+
+    # Creation
+
+    @cached_property
+    def first_node(self) -> NodeRecord | None:
+        return first_node(self.context)
+
+    @property
+    def lacks_inputs(self) -> bool:
+        """Whether a first node still needs inputs that are unusable. A backup has its members and constitution."""
+        first = self.first_node
+        needs_inputs = first is None or first.pod_uid is None or first.ended is not None
+        return bool(self.context.observation.inputs.problems) and needs_inputs and not awaits_backup(self.context)
+
+    @property
+    def is_first_node_retried(self) -> bool:
+        first = self.first_node
+        return first is not None and is_tried_again(first) and not may_have_served(first)
+
+    @property
+    def has_first_node_ended(self) -> bool:
+        return self.first_node is not None and self.first_node.ended is not None
+
+    @property
+    def joined_nodes(self) -> int:
+        return sum(record.joined_at is not None for record in self.context.live_nodes())
+
+    # The image
+
+    @property
+    def needs_first_node(self) -> bool:
+        return not self.has_service and all(record.stop is not None for record in self.context.live_nodes())
+
+    @property
+    def needs_candidates(self) -> bool:
+        """Whether an attempt still has to start candidates from `spec.image`."""
+        attempt = self.status.attempt
+        if not self.has_service or attempt is None or attempt.winner is not None:
+            return False
+        return self.context.fallback is None and not all(one.node or one.result for one in attempt.candidates)
+
+    @cached_property
+    def image_refusal(self) -> Refused | None:
+        """Why the first node or the candidates cannot use `spec.image`."""
+        return candidate_refusal(self.context) if self.has_service else first_node_refusal(self.context)
+
+    # Recovery
+
+    def is_attempt_in(self, *phases: AttemptPhase) -> bool:
+        return self.status.attempt is not None and self.status.attempt.phase in phases
+
+    @property
+    def awaits_volume_snapshots(self) -> bool:
+        attempt = self.attempt
+        is_fencing = attempt.phase is AttemptPhase.FENCING and attempt.reason is None
+        return is_fencing and bool(awaited_volume_snapshots(attempt))
+
+    @cached_property
+    def overdue_volume_snapshots(self) -> list[str]:
+        awaited = awaited_volume_snapshots(self.attempt) if self.awaits_volume_snapshots else ()
+        return [one.name for one in awaited if is_overdue(self.context, one)]
+
+    @property
+    def is_leaderless(self) -> bool:
+        """Whether the recovered service has had no primary for `spec.recovery.quorumLossWindow`."""
+        since = self.attempt.leaderless_since
+        return since is not None and self.context.now - since >= self.context.spec.recovery.quorum_loss_window
+
+    @cached_property
+    def awaited_joiners(self) -> list[str]:
+        return [record.name for record in awaited_joiners(self.context)]
+
+    @cached_property
+    def remaining_losers(self) -> list[str]:
+        return [record.name for record in losers(self.context) if record.ended is None]
+
+    @cached_property
+    def awaited_step(self) -> AwaitedStep | None:
+        """What the recovered service needs next in order to open, or None if it has no primary."""
+        service = self.recovered_service
+        if service is None or service.primary is None:
+            return None
+        return awaited_step(service) or AwaitedStep.ACCEPT_SERVICE
+
+    # An open service
+
+    @property
+    def is_recovery_disabled(self) -> bool:
+        return self.context.spec.recovery.mode is RecoveryMode.DISABLED and unfinished_start(self.context) is None
+
+    @cached_property
+    def blocking_deletion(self) -> Deletion | None:
+        """The deletion that leaves no volume to recover from."""
+        return deletion_blocking_recovery(self.context, [one.name for one in self.status.volumes if one.lineage])
+
+    @cached_property
+    def ended_nodes(self) -> list[str]:
+        """The nodes of the committed configuration that have terminated."""
+        configuration = self.status.configuration
+        records = map(self.context.by_node_id, configuration.nodes if configuration else ())
+        return [record.name for record in records if record is not None and record.ended is not None]
+
+    @property
+    def is_rolling_out(self) -> bool:
+        rollout = self.status.rollout
+        return rollout is not None and rollout.phase not in (RolloutPhase.COMPLETE, RolloutPhase.PAUSED)
+
+    @property
+    def has_rollout_failed(self) -> bool:
+        return self.is_rolling_out and self.status.rollout is not None and self.status.rollout.failure is not None

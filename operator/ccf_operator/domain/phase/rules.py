@@ -1,0 +1,186 @@
+"""The ordered table that decides the phase and the reason of a network.
+
+Read `RULES` from top to bottom: the first rule that applies wins. Rules that share a precondition form a group. If no
+rule of a group applies, the next group is tried.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from ccf_operator.api.attempt_status import AttemptPhase
+from ccf_operator.api.reasons import Reason
+from ccf_operator.api.service_status import Verdict
+from ccf_operator.api.status import NetworkStatus, Phase
+from ccf_operator.domain.nodes.image_probe import is_awaited as is_probe_awaited
+from ccf_operator.domain.phase.facts import Facts
+from ccf_operator.domain.recovery.awaited_steps import AwaitedStep
+from ccf_operator.domain.restore.from_backup import awaits_backup
+
+Test = Callable[[Facts], bool]
+
+UNCHANGED = None
+"""In place of a phase: the network stays in the phase that it had before the service was opened."""
+
+
+def _always(_: Facts) -> bool:
+    return True
+
+
+@dataclass(frozen=True)
+class Rule:
+    """A phase and a reason, and when they apply. A rule without a test is the default of its group."""
+
+    phase: Phase | None
+    reason: Reason
+    applies: Test = _always
+
+
+@dataclass(frozen=True)
+class PhaseState:
+    """The phase and the reason of a network, and the facts from which `presentation` builds the message."""
+
+    phase: Phase
+    reason: Reason
+    facts: Facts
+
+
+def _when(precondition: Test, *rules: Rule) -> tuple[Test, tuple[Rule, ...]]:
+    return precondition, rules
+
+
+def _from_attempt(phase: Phase, reason: Reason) -> Rule:
+    """Return the rule for a reason that the recovery logic has recorded in `status.attempt.reason`."""
+    return Rule(phase, reason, lambda f: f.attempt.reason is reason)
+
+
+RULES = (
+    _when(
+        _always,
+        Rule(Phase.DELETING, Reason.DELETED, lambda f: f.context.observation.deleting),
+        Rule(Phase.BLOCKED, Reason.STATUS_OUTDATED, lambda f: f.is_status_outdated),
+        Rule(Phase.BLOCKED, Reason.NAME_TAKEN, lambda f: bool(f.context.observation.name_taken) and not f.was_opened),
+    ),
+    _when(
+        lambda f: not f.has_service,
+        Rule(Phase.BLOCKED, Reason.VOLUMES_FOUND, lambda f: f.status.orphaned_volumes is not None),
+        Rule(Phase.CREATING, Reason.INPUTS_MISSING, lambda f: f.lacks_inputs),
+        Rule(Phase.CREATING, Reason.RESTORING, lambda f: awaits_backup(f.context)),
+    ),
+    _when(
+        lambda f: f.needs_first_node or f.needs_candidates,
+        Rule(Phase.CREATING, Reason.PROBING_IMAGE, lambda f: f.needs_first_node and is_probe_awaited(f.context)),
+        Rule(Phase.RECOVERING, Reason.PROBING_IMAGE, lambda f: is_probe_awaited(f.context)),
+        Rule(Phase.BLOCKED, Reason.IMAGE_REFUSED, lambda f: f.image_refusal is not None),
+    ),
+    # A recovery, before the winner is chosen.
+    _when(
+        lambda f: f.is_attempt_in(AttemptPhase.AWAITING_APPROVAL),
+        _from_attempt(Phase.BLOCKED, Reason.NOTHING_RECOVERED),
+        _from_attempt(Phase.BLOCKED, Reason.MAY_HAVE_OPENED),
+        _from_attempt(Phase.BLOCKED, Reason.TWO_SERVICES),
+        Rule(Phase.BLOCKED, Reason.APPROVAL_REQUIRED),
+    ),
+    _when(
+        lambda f: f.is_attempt_in(AttemptPhase.FENCING, AttemptPhase.RECOVERING),
+        _from_attempt(Phase.RECOVERING, Reason.LOSS_DOUBTED),
+        _from_attempt(Phase.RECOVERING, Reason.TRYING_AGAIN),
+        _from_attempt(Phase.RECOVERING, Reason.BEST_IS_SILENT),
+        Rule(Phase.BLOCKED, Reason.VOLUME_SNAPSHOT_REQUIRED, lambda f: bool(f.overdue_volume_snapshots)),
+        Rule(Phase.RECOVERING, Reason.TAKING_VOLUME_SNAPSHOTS, lambda f: f.awaits_volume_snapshots),
+        Rule(Phase.RECOVERING, Reason.FENCING, lambda f: f.is_attempt_in(AttemptPhase.FENCING)),
+        Rule(Phase.RECOVERING, Reason.CANDIDATES),
+    ),
+    # A recovery, after the winner is chosen.
+    _when(
+        lambda f: f.is_attempt_in(AttemptPhase.JOINING, AttemptPhase.AWAITING_MEMBERS),
+        _from_attempt(Phase.RECOVERING, Reason.LOSS_DOUBTED),
+        _from_attempt(Phase.BLOCKED, Reason.TWO_SERVICES),
+        Rule(Phase.RECOVERING, Reason.OPERATOR_ISOLATED, lambda f: f.is_leaderless and f.is_operator_isolated),
+        Rule(Phase.RECOVERING, Reason.NO_PRIMARY, lambda f: f.is_leaderless),
+    ),
+    _when(
+        lambda f: f.is_attempt_in(AttemptPhase.JOINING),
+        Rule(Phase.RECOVERING, Reason.LOSERS_REMAIN, lambda f: not f.awaited_joiners and bool(f.remaining_losers)),
+        Rule(Phase.RECOVERING, Reason.JOINING),
+    ),
+    _when(
+        lambda f: f.is_attempt_in(AttemptPhase.AWAITING_MEMBERS),
+        Rule(Phase.AWAITING_MEMBERS, Reason.ACCEPT_SERVICE, lambda f: f.awaited_step is AwaitedStep.ACCEPT_SERVICE),
+        Rule(Phase.AWAITING_MEMBERS, Reason.RECOVERY_SHARES, lambda f: f.awaited_step is AwaitedStep.RECOVERY_SHARES),
+        Rule(Phase.AWAITING_MEMBERS, Reason.DECRYPTING, lambda f: f.awaited_step is AwaitedStep.DECRYPTING),
+        Rule(Phase.AWAITING_MEMBERS, Reason.OPENING, lambda f: f.awaited_step is AwaitedStep.OPENING),
+        Rule(Phase.AWAITING_MEMBERS, Reason.DEAD_END_SUSPECTED, lambda f: f.awaited_step is AwaitedStep.DEAD_END),
+        Rule(Phase.AWAITING_MEMBERS, Reason.ELECTING),
+    ),
+    # An administrator has started a recovery.
+    _when(lambda f: f.status.start is not None, Rule(Phase.RECOVERING, Reason.ENDING_NODES)),
+    # A new network.
+    _when(
+        lambda f: not f.was_opened and not f.has_service,
+        Rule(Phase.CREATING, Reason.START_FAILED, lambda f: f.is_first_node_retried),
+        Rule(Phase.BLOCKED, Reason.START_FAILED, lambda f: f.has_first_node_ended),
+        Rule(Phase.CREATING, Reason.STARTING),
+    ),
+    _when(
+        lambda f: not f.was_opened,
+        Rule(Phase.BLOCKED, Reason.LOST_BEFORE_OPEN, lambda f: f.verdict is Verdict.LOST),
+        Rule(UNCHANGED, Reason.OPERATOR_ISOLATED, lambda f: f.verdict is Verdict.SUSPECTED and f.is_operator_isolated),
+        Rule(UNCHANGED, Reason.QUORUM_SUSPECTED, lambda f: f.verdict is Verdict.SUSPECTED),
+        Rule(Phase.CREATING, Reason.JOINING, lambda f: f.joined_nodes < f.context.spec.nodes),
+        Rule(Phase.AWAITING_OPEN, Reason.MEMBERS_MUST_OPEN),
+    ),
+    # A service that has been opened.
+    _when(
+        lambda f: f.verdict is Verdict.LOST,
+        Rule(Phase.BLOCKED, Reason.RECOVERY_DISABLED, lambda f: f.is_recovery_disabled),
+        Rule(Phase.BLOCKED, Reason.RECOVERY_PAUSED, lambda f: f.status.paused is not None),
+        Rule(Phase.BLOCKED, Reason.VOLUMES_TAKEN, lambda f: f.blocking_deletion is not None),
+        Rule(Phase.RECOVERING, Reason.BETWEEN_ATTEMPTS),
+    ),
+    _when(
+        lambda f: f.verdict is Verdict.SUSPECTED,
+        Rule(Phase.DEGRADED, Reason.OPERATOR_ISOLATED, lambda f: f.is_operator_isolated),
+        Rule(Phase.DEGRADED, Reason.QUORUM_SUSPECTED),
+    ),
+    _when(
+        _always,
+        Rule(Phase.DEGRADED, Reason.NODES_ENDED, lambda f: bool(f.ended_nodes)),
+        Rule(Phase.DEGRADED, Reason.NODES_SILENT, lambda f: f.verdict is Verdict.DEGRADED),
+        Rule(Phase.RUNNING, Reason.ROLLOUT_STOPPED, lambda f: f.has_rollout_failed),
+        Rule(Phase.RUNNING, Reason.ROLLING_OUT, lambda f: f.is_rolling_out),
+        Rule(Phase.RUNNING, Reason.RUNNING),
+    ),
+)
+
+OUTCOMES: frozenset[tuple[Phase, str]] = frozenset(
+    (phase, rule.reason)
+    for _, rules in RULES
+    for rule in rules
+    for phase in ((Phase.CREATING, Phase.AWAITING_OPEN) if rule.phase is None else (rule.phase,))
+)
+"""The pairs of phase and reason that the rules produce."""
+
+
+def decide_phase(facts: Facts) -> PhaseState:
+    """Return the result of the first rule that applies."""
+    rule = next(rule for applies, rules in RULES if applies(facts) for rule in rules if rule.applies(facts))
+    return PhaseState(rule.phase or facts.status.phase, rule.reason, facts)
+
+
+def keeps_last_phase(status: NetworkStatus) -> bool:
+    """Return whether the quorum has been unseen for less than `spec.recovery.quorumLossWindow`.
+
+    The last phase and message stay in that time, so that an election does not change them. A phase and reason that no
+    rule produces were edited, and do not stay.
+    """
+    return (
+        status.phase is not Phase.CREATING
+        and (status.phase, status.reason) in OUTCOMES
+        and status.service.opened_at is not None
+        and status.attempt is None
+        and status.start is None
+        and status.quorum.unseen_since is not None
+        and status.quorum.verdict not in (Verdict.LOST, Verdict.SUSPECTED)
+    )

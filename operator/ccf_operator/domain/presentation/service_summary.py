@@ -1,0 +1,186 @@
+"""The messages for a service that has been opened, while no recovery is in progress."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from ccf_operator.api.decision import Action
+from ccf_operator.api.operator_member_status import AwaitedProposal
+from ccf_operator.api.required_action import ActionKind
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.domain.cluster.deletions import Deletion, in_the_way
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.membership.abandoned_rows import rows_for_members
+from ccf_operator.domain.membership.scaling import MembershipChanges
+from ccf_operator.domain.membership.trust_objections import trust_objection
+from ccf_operator.domain.nodes.unreported import describe_excluded, excluded_from_service
+from ccf_operator.domain.obstacles.tracking import obstacles_of
+from ccf_operator.domain.presentation.machine_advice import advise_replacement
+from ccf_operator.domain.presentation.message import Message, Step, commands_for, for_decision, for_members, for_person
+from ccf_operator.domain.presentation.obstacles import advise_on_obstacles
+from ccf_operator.domain.presentation.rollout_summary import advise_on_rollout, describe_rollout
+from ccf_operator.domain.presentation.silent_nodes_advice import (
+    advise_on_degraded_service,
+    advise_on_silent_nodes,
+    advise_on_suspected_loss,
+    describe_join_failures,
+    describe_problems,
+)
+from ccf_operator.domain.presentation.volume_summary import advise_on_backfills, describe_backfills
+from ccf_operator.domain.quorum.service import ServiceView
+from ccf_operator.model import labels
+from ccf_operator.model.command_lines import NetworkCommands
+from ccf_operator.model.plurals import counted
+
+
+def running(context: ReadOnlyContext, service: ServiceView, membership: MembershipChanges) -> Message:
+    status, nodes = context.status, context.service_nodes()
+    excluded = excluded_from_service(context, nodes)
+    message = Message("the service is open").with_details(
+        status.quorum.message,
+        describe_problems(context, nodes),
+        describe_excluded(context, excluded),
+        describe_backfills(context),
+        status.service.approved_loss,
+        describe_rollout(status.rollout),
+        describe_join_failures(status),
+    )
+    return message.with_advice(
+        _ask_members(context, membership)
+        or advise_on_backfills(context)
+        or advise_on_rollout(context)
+        or advise_on_silent_nodes(context)
+        or advise_replacement(context, excluded, service.primary)
+        or ask_to_remove_rows(context, membership)
+    )
+
+
+def nodes_ended(
+    context: ReadOnlyContext, service: ServiceView, membership: MembershipChanges, ended: Sequence[str]
+) -> Message:
+    is_held_up = any(trust_objection(context.status, joiner) for joiner in membership.waiting)
+    advice = _ask_members(context, membership) or (advise_on_degraded_service(context, service) if is_held_up else None)
+    return (
+        Message(f"{', '.join(ended)} ended; quorum holds")
+        .with_details(describe_backfills(context), describe_join_failures(context.status))
+        .with_advice(advice)
+    )
+
+
+def nodes_silent(context: ReadOnlyContext, service: ServiceView) -> Message:
+    """Also report nodes of the configuration that have no known pod, as after a loss of the status."""
+    status = context.status
+    advice = advise_on_degraded_service(context, service)
+    nodes = status.configuration.nodes if status.configuration else []
+    if unknown := [node for node in nodes if context.by_node_id(node) is None]:
+        actions = "; ".join(f"remove_node {node}" for node in unknown)
+        remove = Step(
+            f"{len(unknown)} node(s) of the service have no known pod; if they run nowhere, members propose: {actions}"
+        )
+        others = advice.steps if advice is not None else ()
+        advice = for_person(ActionKind.TRUST_OR_REMOVE_NODES, remove, *others, targets=unknown)
+    return Message(status.quorum.message).with_details(describe_join_failures(status)).with_advice(advice)
+
+
+def quorum_suspected(context: ReadOnlyContext, service: ServiceView) -> Message:
+    advice = advise_on_suspected_loss(context, service, _start_command(context))
+    return Message(context.status.quorum.message).with_advice(advice)
+
+
+def recovery_disabled(context: ReadOnlyContext) -> Message:
+    enable = commands_for(context).patch('{"spec":{"recovery":{"mode":"Automatic"}}}')
+    message = Message(f"quorum is lost for good ({context.status.quorum.message}) and spec.recovery.mode is Disabled")
+    return message.with_advice(
+        for_decision(
+            Action.START,
+            Step("to have it recovered once", _start_command(context)),
+            Step("To have every loss recovered", enable),
+        )
+    )
+
+
+def recovery_paused(context: ReadOnlyContext) -> Message:
+    paused, quorum = context.status.paused, context.status.quorum
+    assert paused is not None
+    why = f": {paused.reason}" if paused.reason else ""
+    resume = commands_for(context).decide(Action.RESUME, paused.token)
+    return Message(
+        f"quorum is lost for good ({quorum.message}); attempt {paused.attempt} was ended by {paused.decision}{why}"
+    ).with_advice(for_decision(Action.RESUME, Step("to have it recovered", resume)))
+
+
+def volumes_taken(context: ReadOnlyContext, deletion: Deletion) -> Message:
+    quorum = context.status.quorum
+    advice = for_person(ActionKind.KEEP_VOLUMES, Step(deletion.remedy)) if deletion.remedy else _free_claims(context)
+    return Message(
+        f"quorum is lost for good ({quorum.message}), and no volume is left to recover from: {deletion.message}"
+    ).with_advice(advice)
+
+
+def between_attempts(status: NetworkStatus) -> Message:
+    past = status.history[0].message if status.history else status.quorum.message
+    return Message(f"quorum is lost for good; a new attempt follows shortly ({past})")
+
+
+def _free_claims(context: ReadOnlyContext) -> Message:
+    """Advise on PVCs whose volumes are retained, but which nodes that can never commit again still use."""
+    commands = commands_for(context)
+    about_namespace = obstacles_of(context.status.obstacles, {context.namespace})
+    if (advice := advise_on_obstacles(about_namespace, context.namespace)) is not None:
+        return advice
+    if pods := in_the_way(context):
+        delete = commands.delete_pods(pods)
+        step = Step("to have the claims made anew", delete)
+        return for_person(ActionKind.END_NODES, step, targets=pods, command=delete)
+    step = Step(
+        "wait: the operator makes claims anew and reads their volumes by itself; bring back what else is missing",
+        commands.kubectl("get", "pvc", "-l", f"{labels.NETWORK}={context.name}"),
+    )
+    return for_person(ActionKind.KEEP_VOLUMES, step)
+
+
+def _start_command(context: ReadOnlyContext) -> str:
+    return commands_for(context).decide(Action.START, context.status.recovery_token or "")
+
+
+def ask_to_remove_rows(context: ReadOnlyContext, membership: MembershipChanges) -> Message | None:
+    """Ask the members to remove the rows of terminated joiners, unless the operator member proposes that."""
+    own, rows = context.status.operator_member, rows_for_members(membership.abandoned)
+    if not rows or membership.waiting or (own is not None and own.usable):
+        return None
+    trust = commands_for(context).plugin("trust")
+    step = Step(
+        f"The node table has {len(rows)} Pending rows of nodes that terminated before they were trusted. This is not "
+        "urgent. To remove the rows, each member runs",
+        trust,
+    )
+    return for_members(ActionKind.TRUST_OR_REMOVE_NODES, step, targets=rows, command=trust)
+
+
+def _ask_members(context: ReadOnlyContext, membership: MembershipChanges) -> Message | None:
+    """Ask the members to trust or remove nodes. If the operator member proposes that, ask only for missing votes."""
+    own, commands = context.status.operator_member, commands_for(context)
+    if own is not None and own.usable:
+        return _ask_for_votes(commands, own.proposal) if own.proposal is not None else None
+    actions = [
+        *(f"transition_node_to_trusted {r.node_id} ({r.name})" for r in membership.trust),
+        *(f"remove_node {node} ({context.node_title(node)})" for node in membership.remove),
+    ]
+    if not actions:
+        return None
+    together = " in one proposal" if len(actions) > 1 else ""
+    return for_members(
+        ActionKind.TRUST_OR_REMOVE_NODES,
+        Step(f"members: propose and vote{together}: {'; '.join(actions)}"),
+        targets=[*(record.name for record in membership.trust), *map(context.node_title, membership.remove)],
+        command=commands.plugin("trust") if membership.trust or membership.ended or membership.replaced else None,
+    )
+
+
+def _ask_for_votes(commands: NetworkCommands, proposal: AwaitedProposal) -> Message:
+    vote = commands.plugin("vote", proposal.id[:8], "yes")
+    step = Step(
+        f"members: vote for proposal {proposal.id} ({vote}), {counted(proposal.ballots, 'ballot')} in, to "
+        f"{'; '.join(proposal.what)}"
+    )
+    return for_members(ActionKind.VOTE_ON_PROPOSAL, step, targets=[proposal.id], command=vote)

@@ -1,0 +1,72 @@
+"""Builds the kubectl and `kubectl ccf` commands that the operator and the plugin suggest to users.
+
+Each command is one line that you can paste into a POSIX shell. Arguments are quoted where the shell requires it.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+from ccf_operator.model import labels
+
+_PLACEHOLDER = re.compile(r"\{\w+\}")
+
+
+def kubectl_command(*words: str, namespace: str | None = None) -> str:
+    """Return a kubectl command. A word such as `{name}` stays unquoted, so that the result can be a template."""
+    line = ["kubectl", *(("-n", namespace) if namespace else ()), *words]
+    return " ".join(word if _PLACEHOLDER.fullmatch(word) else shlex.quote(word) for word in line)
+
+
+def plugin_command(*words: str) -> str:
+    """Return a `kubectl ccf` command."""
+    return kubectl_command("ccf", *words)
+
+
+def _echo(value: object) -> str:
+    return f"echo {shlex.quote(json.dumps(value))}"
+
+
+@dataclass(frozen=True)
+class NetworkCommands:
+    """The commands for one CCFNetwork. Each names the namespace, so it works in any kubectl context."""
+
+    network: str
+    namespace: str
+
+    def kubectl(self, *words: str) -> str:
+        """Return a kubectl command in the network's namespace."""
+        return kubectl_command(*words, namespace=self.namespace)
+
+    def plugin(self, command: str, *arguments: str) -> str:
+        """Return a plugin command for the network. `command` may include a group, as in `rollout abort`."""
+        return plugin_command(*command.split(), self.network, *arguments, "-n", self.namespace)
+
+    def delete_pods(self, pods: Iterable[str]) -> str:
+        """Return the command that deletes these pods."""
+        return self.kubectl("delete", "pod", *pods)
+
+    def patch(self, merge_patch: str) -> str:
+        """Return the command that applies a JSON merge patch to the CCFNetwork."""
+        return self.kubectl("patch", "ccf", self.network, "--type", "merge", "-p", merge_patch)
+
+    def propose(self, proposal: object, file: str) -> str:
+        """Return the command that writes a proposal to a file and submits it."""
+        return f"{_echo(proposal)} > {shlex.quote(file)} && {self.plugin('propose', file)}"
+
+    def decide(self, action: str, token: str, *, volume: str | None = None) -> str:
+        """Return the command that creates a CCFRecoveryDecision."""
+        spec = {"network": self.network, "token": token, "action": action}
+        if volume is not None:
+            spec["volume"] = volume
+        decision = {
+            "apiVersion": labels.API_VERSION,
+            "kind": labels.DECISION_KIND,
+            "metadata": {"generateName": f"{self.network}-{action.lower()}-"},
+            "spec": spec,
+        }
+        return f"{_echo(decision)} | {self.kubectl('create', '-f', '-')}"

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Sequence
 from dataclasses import dataclass
 
@@ -16,6 +15,7 @@ from ccf_operator.cli.formatting import sentence
 from ccf_operator.cli.network import Network
 from ccf_operator.domain.presentation.member_instructions import opening, yet_to_submit
 from ccf_operator.kube.parsing import OUT_OF_SERVICE_TAINT
+from ccf_operator.model.command_lines import kubectl_command, plugin_command
 
 NOBODY = "nobody"
 SEE_SENTENCE = ""
@@ -44,7 +44,7 @@ def advise(network: Network, flags: Sequence[str] = ()) -> Advice:
     """The advice for the network's present phase. `flags` say where it is, as kubectl takes them."""
 
     def command(*words: str) -> str:
-        return shlex.join(["kubectl", "ccf", *words, *flags])
+        return plugin_command(*words, *flags)
 
     name, status = network.name, network.status
     phase, governance = status.phase, status.governance
@@ -143,6 +143,5 @@ def about_silent_machines(network: Network, flags: Sequence[str]) -> tuple[tuple
     machines = [r.machine.name for r in dark if r.machine is not None]
     taint = f"{OUT_OF_SERVICE_TAINT}=nodeshutdown:NoExecute"
     return tuple(
-        (shlex.join(["kubectl", "taint", "node", it, taint, *flags]), f"only if {it} is off for good")
-        for it in machines
+        (kubectl_command("taint", "node", it, taint, *flags), f"only if {it} is off for good") for it in machines
     )

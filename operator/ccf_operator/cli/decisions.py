@@ -13,6 +13,7 @@ from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.formatting import sentence
 from ccf_operator.cli.network import Network
 from ccf_operator.model import labels
+from ccf_operator.model.command_lines import plugin_command
 
 
 @dataclass(frozen=True)
@@ -50,7 +51,7 @@ def approve_decision(network: Network, reason: str | None) -> Decision:
         raise Failure(
             Exit.NOT_NOW,
             f"nothing waits for approval: the network is {network.status.phase.value}",
-            f"kubectl ccf recovery plan {network.name} says what the operator does now",
+            f"{plugin_command('recovery', 'plan', network.name)} says what the operator does now",
         )
     return Decision(Action.APPROVE, attempt.token, reason=reason)
 
@@ -81,7 +82,8 @@ def abort_decision(network: Network, reason: str | None) -> Decision:
             raise Failure(
                 Exit.NOT_NOW,
                 f"the nodes are being ended, as {start.decision} says, which Kubernetes cannot take back",
-                f"abort attempt {start.attempt} when it has begun: kubectl ccf status {network.name} --watch shows it",
+                f"abort attempt {start.attempt} when it has begun: "
+                f"{plugin_command('status', network.name, '--watch')} shows it",
             )
         return Decision(Action.ABORT, start.token, reason=reason)
     return Decision(Action.ABORT, _attempt_token(network.status, network.name), reason=reason)
@@ -93,7 +95,7 @@ def resume_decision(network: Network, reason: str | None) -> Decision:
         raise Failure(
             Exit.NOT_NOW,
             "recovery is not paused",
-            f"kubectl ccf recovery plan {network.name} says what the operator does now",
+            f"{plugin_command('recovery', 'plan', network.name)} says what the operator does now",
         )
     return Decision(Action.RESUME, network.status.paused.token, reason=reason)
 
@@ -109,7 +111,9 @@ def start_decision(network: Network, reason: str | None) -> Decision:
         why = f"{status.start.decision} has started recovery attempt {status.start.attempt} already"
     else:
         why = "the service has never been open: there is nothing to recover"
-    raise Failure(Exit.NOT_NOW, why, f"kubectl ccf recovery plan {network.name} says what the operator does now")
+    raise Failure(
+        Exit.NOT_NOW, why, f"{plugin_command('recovery', 'plan', network.name)} says what the operator does now"
+    )
 
 
 def adopt_decision(network: Network, volume: str | None, reason: str | None) -> Decision:
@@ -128,7 +132,7 @@ def _orphaned_volumes_token(network: Network) -> str:
         raise Failure(
             Exit.NOT_NOW,
             "no volumes of an earlier network of this name wait for a decision",
-            f"kubectl ccf status {network.name} says where the network is",
+            f"{plugin_command('status', network.name)} says where the network is",
         )
     if found.token is None:
         raise Failure(Exit.NOT_NOW, "nothing can be decided about the volumes yet", sentence(network.status.next_step))
@@ -140,6 +144,6 @@ def _attempt_token(status: NetworkStatus, name: str) -> str:
         raise Failure(
             Exit.NOT_NOW,
             f"no recovery is in progress: the network is {status.phase.value}",
-            f"kubectl ccf recovery plan {name} says what the operator does now",
+            f"{plugin_command('recovery', 'plan', name)} says what the operator does now",
         )
     return status.attempt.token

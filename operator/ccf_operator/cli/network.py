@@ -12,6 +12,7 @@ from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.kubectl import Kubectl, KubectlFailed, Object, cluster_failure
 from ccf_operator.cli.tolerant_reading import read_status
 from ccf_operator.model import labels
+from ccf_operator.model.command_lines import plugin_command
 
 
 @dataclass(frozen=True)
@@ -75,7 +76,7 @@ async def with_pod(kubectl: Kubectl, network: Network, name: str) -> Network:
         raise Failure(
             Exit.NOT_FOUND,
             f"there is no pod {name!r} in namespace {network.namespace}",
-            f"kubectl ccf status {network.name} lists the nodes there are",
+            f"{plugin_command('status', network.name)} lists the nodes there are",
         )
     return replace(network, pods={**network.pods, name: _pod(raw)})
 

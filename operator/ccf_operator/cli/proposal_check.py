@@ -12,6 +12,7 @@ from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.network import Network
 from ccf_operator.cli.service import Expected
 from ccf_operator.domain.membership.trust_objections import TrustObjection, trust_objections
+from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.identity import shorten
 
 _OBJECTIONS = {
@@ -66,5 +67,9 @@ def insist_on_able_joiners(network: Network, actions: Iterable[Action]) -> None:
         why = f"{joiner.name} {_OBJECTIONS[objection].format(target=joiner.join_target)}"
         problem = f"{why}: it could count in the quorum without taking part"
         if objection in (TrustObjection.TARGET_SILENT, TrustObjection.TARGET_UNKNOWN, TrustObjection.NO_QUORUM):
-            raise Failure(Exit.NOT_NOW, problem, f"wait until kubectl ccf status {network.name} asks for it again")
-        raise Failure(Exit.UNSAFE, problem, f"tell the others; kubectl ccf trust {network.name} proposes what is due")
+            raise Failure(
+                Exit.NOT_NOW, problem, f"wait until {plugin_command('status', network.name)} asks for it again"
+            )
+        raise Failure(
+            Exit.UNSAFE, problem, f"tell the others; {plugin_command('trust', network.name)} proposes what is due"
+        )

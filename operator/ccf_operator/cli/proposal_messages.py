@@ -25,6 +25,7 @@ from ccf_operator.cli.session import Session
 from ccf_operator.cli.signing import SigningRequest, Then
 from ccf_operator.domain.membership.abandoned_rows import abandoned_rows, rows_for_members
 from ccf_operator.domain.membership.trust_objections import trust_objection
+from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.plurals import counted
 
 
@@ -53,7 +54,7 @@ async def proposal(session: Session, proposal_id: str) -> Proposed:
     raise Failure(
         Exit.NOT_FOUND,
         f"{'no proposal has' if not found else 'several proposals have'} an id that begins with {proposal_id}",
-        f"kubectl ccf proposals {session.network.name} lists them",
+        f"{plugin_command('proposals', session.network.name)} lists them",
     )
 
 
@@ -70,13 +71,13 @@ async def insist_on_member(session: Session, member: str, *states: str) -> Membe
         raise Failure(
             Exit.REFUSED,
             f"the service has no member with this certificate ({member[:8]}…)",
-            f"check --cert; kubectl ccf members {session.network.name} lists the members",
+            f"check --cert; {plugin_command('members', session.network.name)} lists the members",
         )
     if found.status not in states:
         raise Failure(
             Exit.NOT_NOW,
             f"the member is {found.status}, not {' or '.join(states)}",
-            f"acknowledge the state first: kubectl ccf ack {session.network.name}",
+            f"acknowledge the state first: {plugin_command('ack', session.network.name)}",
         )
     return found
 
@@ -102,7 +103,9 @@ async def open_service(session: Session, member: str) -> SigningRequest | str:
     if status == ServiceState.OPEN:
         return "the service is open already"
     if status == ServiceState.WAITING_FOR_RECOVERY_SHARES:
-        return f"the recovered service is accepted already; next: kubectl ccf submit-share {session.network.name}"
+        return (
+            f"the recovered service is accepted already; next: {plugin_command('submit-share', session.network.name)}"
+        )
     await insist_on_member(session, member, MemberStatus.ACTIVE)
     return await propose_or_vote(session, [await _opening(session)], member)
 
@@ -192,7 +195,9 @@ def propose_actions(session: Session, actions: Sequence[Action]) -> SigningReque
     _insist_on_offer(session, actions)
     if problem := proposal_problem(actions, session.expected, names(session)):
         network = session.network.name
-        right = f"kubectl ccf open {network} and kubectl ccf trust {network} propose what the operator offers"
+        right = (
+            f"{plugin_command('open', network)} and {plugin_command('trust', network)} propose what the operator offers"
+        )
         raise Failure(Exit.UNSAFE, problem, right)
     first, *others = describe_actions(actions, names(session)) or ["do nothing"]
     return SigningRequest(
@@ -214,7 +219,7 @@ def vote(session: Session, one: Proposed, member: str, source: str, words: str) 
         raise Failure(
             Exit.NOT_NOW,
             f"proposal {one.proposal_id[:8]}… is {one.state}: no more ballots are taken",
-            f"kubectl ccf proposals {session.network.name} lists open ones",
+            f"{plugin_command('proposals', session.network.name)} lists open ones",
         )
     if source != messages.NO:
         _insist_on_offer(session, one.actions)
@@ -256,7 +261,7 @@ def withdraw(session: Session, one: Proposed, member: str) -> SigningRequest:
         raise Failure(
             Exit.REFUSED,
             f"proposal {one.proposal_id[:8]}… was made by member {one.proposer[:8]}…, not by you",
-            f"vote against it: kubectl ccf vote {session.network.name} {one.proposal_id[:8]} no",
+            f"vote against it: {plugin_command('vote', session.network.name, one.proposal_id[:8], 'no')}",
         )
     lines = ("the withdrawal of your proposal, which would:", *describe_actions(one.actions, names(session)))
     return SigningRequest("You would sign", lines, messages.withdrawal(one.proposal_id, session.now()))
@@ -284,7 +289,7 @@ async def insist_on_waiting_for_shares(session: Session) -> str | None:
         raise Failure(
             Exit.NOT_NOW,
             f"the service does not take shares while it is {status}",
-            f"first the members accept it: kubectl ccf open {session.network.name}",
+            f"first the members accept it: {plugin_command('open', session.network.name)}",
         )
     return None
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
@@ -22,6 +21,7 @@ from ccf_operator.cli.network import Network
 from ccf_operator.cli.output import Commands, Rows, marked, titled
 from ccf_operator.domain.quorum.loss import deciding_minority
 from ccf_operator.domain.recovery.ranking import best_candidate, recovered_candidates
+from ccf_operator.model.command_lines import plugin_command
 
 
 @dataclass(frozen=True)
@@ -39,10 +39,10 @@ def plan(network: Network, flags: Sequence[str] = ()) -> RecoveryPlan:
     status = network.status
 
     def command(*words: str) -> str:
-        return shlex.join(["kubectl", "ccf", "recovery", *words, network.name, *flags])
+        return plugin_command("recovery", *words, network.name, *flags)
 
     def about(action: str, volume: str) -> str:
-        return shlex.join(["kubectl", "ccf", "recovery", action, network.name, volume, *flags])
+        return plugin_command("recovery", action, network.name, volume, *flags)
 
     if status.outdated is not None:
         found = status.orphaned_volumes

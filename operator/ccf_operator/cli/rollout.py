@@ -14,6 +14,7 @@ from ccf_operator.cli.network import Network
 from ccf_operator.cli.tolerant_reading import UPGRADE, known_parts, read_spec
 from ccf_operator.domain.image_versions import refused_return
 from ccf_operator.domain.spec_digests import with_settings
+from ccf_operator.model.command_lines import kubectl_command, plugin_command
 
 Patch = dict[str, Any]
 
@@ -63,7 +64,7 @@ def abort_patch(network: Network) -> Patch:
         raise Failure(
             Exit.REFUSED,
             "neither the image nor the command has changed, and the operator knows no more of what was before",
-            f"take the last change of the spec back: kubectl edit ccf {network.name}",
+            f"take the last change of the spec back: {kubectl_command('edit', 'ccf', network.name)}",
         )
     return {"spec": {**changed, "rollout": {"paused": False}}}
 
@@ -83,7 +84,7 @@ def _goes_back_already(network: Network, to: str) -> Failure:
     return Failure(
         Exit.REFUSED,
         f"the rollout of {network.name} goes back already, to {to}",
-        f"see how far it is: kubectl ccf rollout status {network.name}",
+        f"see how far it is: {plugin_command('rollout', 'status', network.name)}",
     )
 
 
@@ -104,8 +105,9 @@ def _no_way_back(network: Network, rollout: RolloutStatus, refused: Refused) -> 
     return (
         f"nodes of CCF {newest} have joined {name}: those of {image} can neither join them nor read what they write "
         f"({refused.why})",
-        f"go on to another image of CCF {newest.partition('.')[0]}: set spec.image (kubectl edit ccf {name}); "
-        f"meanwhile the nodes can stay as they are: kubectl ccf rollout pause {name}",
+        f"go on to another image of CCF {newest.partition('.')[0]}: set spec.image "
+        f"({kubectl_command('edit', 'ccf', name)}); "
+        f"meanwhile the nodes can stay as they are: {plugin_command('rollout', 'pause', name)}",
     )
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Mapping, Sequence
 from datetime import datetime
 
@@ -23,6 +22,7 @@ from ccf_operator.cli.network import Network
 from ccf_operator.cli.output import Cell, Commands, Rows, marked, titled
 from ccf_operator.domain.presentation.conditions import ConditionType
 from ccf_operator.domain.presentation.restore_summary import describe_volumes
+from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.txid import TxID
 
 _PHASES = {
@@ -269,5 +269,5 @@ def _history(network: Network, flags: Sequence[str]) -> RenderableType:
     section = history_section(network.name, history[:_LAST_ATTEMPTS])
     if len(history) <= _LAST_ATTEMPTS:
         return section
-    more = shlex.join(["kubectl", "ccf", "recovery", "history", network.name, *flags])
+    more = plugin_command("recovery", "history", network.name, *flags)
     return Group(section, Commands(((more, f"the {len(history) - _LAST_ATTEMPTS} before"),)))

@@ -19,6 +19,7 @@ from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.formatting import shorten
 from ccf_operator.cli.network import Network
 from ccf_operator.cli.tolerant_reading import UPGRADE, is_unknown
+from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.identity import BadCertificate, key_fingerprint
 from ccf_operator.model.txid import TxID, recovered_tx_id
 
@@ -73,7 +74,7 @@ def expected_service(network: Network) -> Expected:
                 Exit.NOT_NOW,
                 f"the network is being recovered and no ledger has been chosen yet ({status.phase.value}: "
                 f"{shorten(status.message)})",
-                f"wait until kubectl ccf status {network.name} says AwaitingMembers",
+                f"wait until {plugin_command('status', network.name)} says AwaitingMembers",
             )
         return Expected(attempt.winner.service_certificate, attempt.winner.public_key, attempt.base_service)
     service = status.service
@@ -81,7 +82,7 @@ def expected_service(network: Network) -> Expected:
         raise Failure(
             Exit.NOT_NOW,
             f"the service has not been created yet ({shorten(status.message)})",
-            f"wait until kubectl ccf status {network.name} says AwaitingOpen",
+            f"wait until {plugin_command('status', network.name)} says AwaitingOpen",
         )
     return Expected(service.certificate, service.public_key)
 
@@ -99,7 +100,7 @@ def insist_on_asked(network: Network) -> None:
             Exit.NOT_NOW,
             f"the members are not asked to go on with it yet ({network.status.phase.value}: "
             f"{shorten(network.status.message)})",
-            f"wait until kubectl ccf status {network.name} says AwaitingMembers",
+            f"wait until {plugin_command('status', network.name)} says AwaitingMembers",
         )
 
 

@@ -28,6 +28,7 @@ from ccf_operator.cli.kubectl import Kubectl
 from ccf_operator.cli.network import Network, Pod, load, with_pod
 from ccf_operator.cli.node_queries import ask_nodes
 from ccf_operator.cli.service import NOTHING, Check, Expected, KnownService, ServiceFinding, check, expected_service
+from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.identity import BadCertificate
 from ccf_operator.model.names import CLIENT_PORT
 
@@ -236,7 +237,7 @@ def _failure(error: GovernanceError, network: str) -> Failure:
             Exit.UNREACHABLE,
             f"the plugin cannot use the node's answer: {error}",
             "choose another node with --node. If you sent a message, first check whether it took effect: "
-            f"kubectl ccf proposals {network}",
+            f"{plugin_command('proposals', network)}",
         )
     if error.status == 0:
         return _unreachable(str(error))
@@ -244,8 +245,8 @@ def _failure(error: GovernanceError, network: str) -> Failure:
         return Failure(
             Exit.UNREACHABLE,
             f"the primary did not answer in time, and may have done it all the same: {error}",
-            f"look at kubectl ccf proposals {network} and kubectl ccf status {network}; if it was not done, give the "
-            "same command again",
+            f"look at {plugin_command('proposals', network)} and {plugin_command('status', network)}; if it was not "
+            "done, give the same command again",
         )
     do = _HELP.get(error.refusal, "kubectl ccf status NETWORK says where it stands")
     return Failure(Exit.REFUSED, f"CCF refused: {error}", do.replace("NETWORK", network))

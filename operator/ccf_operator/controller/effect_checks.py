@@ -22,6 +22,7 @@ from ccf_operator.kube.gateway import Confirm, Gateway, Raw
 from ccf_operator.kube.ownership import config_digest
 from ccf_operator.kube.parsing import identity_view, persistent_volume_view
 from ccf_operator.model import names
+from ccf_operator.model.command_lines import kubectl_command
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.node_spec import NotRenderable
 
@@ -59,10 +60,9 @@ def check_restore_source(network: NetworkRef, existing: Raw | None, wanted: Mapp
     """Raise NotRenderable if an existing PVC has a different `dataSource`, because that field is immutable."""
     if existing is not None and existing["spec"].get("dataSource") != wanted["spec"].get("dataSource"):
         pod = names.restorer(network.name, network.uid)
-        raise NotRenderable(
-            f"it was made for another spec.restore.source: kubectl -n {network.namespace} delete pod/{pod} "
-            f"pvc/{wanted['metadata']['name']} --ignore-not-found"
-        )
+        objects = f"pod/{pod}", f"pvc/{wanted['metadata']['name']}"
+        delete = kubectl_command("delete", *objects, "--ignore-not-found", namespace=network.namespace)
+        raise NotRenderable(f"it was made for another spec.restore.source: {delete}")
 
 
 async def check_no_second_service(

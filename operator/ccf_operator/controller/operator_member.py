@@ -27,6 +27,7 @@ from ccf_operator.domain.observation import OperatorMemberView
 from ccf_operator.kube.errors import Forbidden, KubeError
 from ccf_operator.kube.gateway import Confirm, Raw
 from ccf_operator.model import names
+from ccf_operator.model.command_lines import kubectl_command
 from ccf_operator.model.identity import BadCertificate
 from ccf_operator.model.user_keys import read_member_identity
 from ccf_operator.model.user_text import BadInput
@@ -145,11 +146,9 @@ class OperatorMember:
         except KubeError as error:
             raise _Unusable(MemberReason.SECRET_UNUSABLE, f"Secret {secret} cannot be read: {error}") from error
         if raw is None:
-            raise _Unusable(
-                MemberReason.SECRET_MISSING,
-                f"Secret {secret} does not exist: kubectl -n {namespace} create secret tls {secret} --cert FILE --key "
-                "FILE",
-            )
+            files = "--cert", "FILE", "--key", "FILE"
+            create = kubectl_command("create", "secret", "tls", secret, *files, namespace=namespace)
+            raise _Unusable(MemberReason.SECRET_MISSING, f"Secret {secret} does not exist: {create}")
         return _member_in(raw, secret)
 
 

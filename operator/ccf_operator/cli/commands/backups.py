@@ -23,6 +23,7 @@ from ccf_operator.cli.tolerant_reading import read_spec, read_status
 from ccf_operator.domain.backups.conditions import is_finished
 from ccf_operator.domain.backups.verification import is_verification_pending
 from ccf_operator.model import labels
+from ccf_operator.model.command_lines import kubectl_command, plugin_command
 
 _RESOURCE = f"{labels.BACKUP_PLURAL}.{labels.GROUP}"
 _POLL_SECONDS = 1.0
@@ -162,7 +163,7 @@ async def restore(
         out.print((await kubectl.create(network)).strip())
     except KubectlFailed as error:
         raise cluster_failure(error) from error
-    out.print(f"once the backup is on a volume: kubectl ccf recovery adopt {name}")
+    out.print(f"once the backup is on a volume: {plugin_command('recovery', 'adopt', name)}")
 
 
 def _new_network(name: str, manifest: Path) -> dict[str, Any]:
@@ -233,7 +234,7 @@ def _show_result(name: str, status: CCFBackupStatus, output: Format) -> None:
     """Raises Failure unless the backup was just found whole."""
     if output is not Format.TEXT:
         write({"backup": name, **status.model_dump(mode="json", by_alias=True, exclude_none=True)}, output)
-    do = f"correct what it names; kubectl describe ccfb {name} says all"
+    do = f"correct what it names; {kubectl_command('describe', 'ccfb', name)} says all"
     if status.verification.problem is not None:
         raise Failure(Exit.REFUSED, f"it could not be read: {status.verification.problem}", do)
     for condition in status.conditions:

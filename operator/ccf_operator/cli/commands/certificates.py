@@ -18,6 +18,7 @@ from ccf_operator.cli.output import Rows, say, titled, write
 from ccf_operator.cli.terminal import console
 from ccf_operator.domain.governance.certificates import operator_renews, renewal_provisos
 from ccf_operator.domain.presentation.conditions import ConditionType
+from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.identity import BadCertificate, expires_at
 
 
@@ -40,7 +41,7 @@ async def certificates(kubectl: Kubectl, name: NetworkName, output: Output = For
     found = list(certificate_ends(status))
     if not found:
         why = "no certificate of the network is known yet"
-        raise Failure(Exit.NOT_NOW, why, f"kubectl ccf status {name} says where the network is")
+        raise Failure(Exit.NOT_NOW, why, f"{plugin_command('status', name)} says where the network is")
     if output is not Format.TEXT:
         write([one.document() for one in found], output)
         return
@@ -67,5 +68,5 @@ def _who_renews(status: NetworkStatus, name: str) -> Text:
         return Text(words + renewal_provisos(status), style="dim")
     expiring = next((one for one in status.conditions if one.type == ConditionType.CERTIFICATES_EXPIRING), None)
     due = expiring is not None and expiring.status == "True"
-    words = f"members renew them, each with: kubectl ccf renew {name}"
+    words = f"members renew them, each with: {plugin_command('renew', name)}"
     return Text(f"now {words}" if due else words, style="ask" if due else "dim")

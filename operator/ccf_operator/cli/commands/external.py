@@ -34,6 +34,7 @@ from ccf_operator.cli.options import (
 from ccf_operator.cli.output import for_people, write
 from ccf_operator.cli.share_report import report_share
 from ccf_operator.cli.signing import Then, document, follow_up
+from ccf_operator.model.command_lines import plugin_command
 
 prepare = typer.Typer(
     no_args_is_help=True,
@@ -171,8 +172,8 @@ def _save(out: Console, unsigned: UnsignedMessage, file: Path, service: ServiceO
     out.print(f"  {shlex.join(signing)}", soft_wrap=True)
     checks = {"--known-service": service.known_service, "--known-txid": service.known_txid}
     flags = "".join(f" {flag} {shlex.quote(str(value))}" for flag, value in checks.items() if value is not None)
-    finishing = ["kubectl", "ccf", "finish", unsigned.network, str(file), "--signature", signature]
-    out.print(f"  {shlex.join(finishing)}{flags}", soft_wrap=True)
+    finishing = plugin_command("finish", unsigned.network, str(file), "--signature", signature)
+    out.print(f"  {finishing}{flags}", soft_wrap=True)
     if unsigned.is_secret:
         out.print("Both hold your share in the clear: keep them to yourself; 'finish' removes them.", style="warn")
     return {"file": str(file), "toBeSigned": str(to_be_signed), "digest": unsigned.digest_name}

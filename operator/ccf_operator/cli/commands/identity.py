@@ -11,6 +11,7 @@ from ccf_operator.cli.kubectl import Kubectl
 from ccf_operator.cli.network import load
 from ccf_operator.cli.options import Format, NetworkName, Output, on_cluster
 from ccf_operator.cli.output import write
+from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.identity import BadCertificate, key_fingerprint, load_certificate
 from ccf_operator.model.user_keys import certificate_pem
 
@@ -24,12 +25,13 @@ async def cert(kubectl: Kubectl, name: NetworkName, previous: Previous = False, 
     found = service.previous_certificate if previous else service.certificate
     if found is None:
         why = "the service has not been recovered yet" if previous else "the service has not been created yet"
-        raise Failure(Exit.NOT_NOW, why, f"kubectl ccf status {name} says where the network is")
+        raise Failure(Exit.NOT_NOW, why, f"{plugin_command('status', name)} says where the network is")
     try:
         pem, key = certificate_pem(load_certificate(found)), key_fingerprint(found)
     except BadCertificate as error:
         field = f"status.service.{'previousCertificate' if previous else 'certificate'}"
-        fix = f"Check whether the status was edited. To see the state of the network, run: kubectl ccf status {name}"
+        show = plugin_command("status", name)
+        fix = f"Check whether the status was edited. To see the state of the network, run: {show}"
         raise Failure(Exit.UNSAFE, f"{field} of CCFNetwork {name} is not a certificate", fix) from error
     if output is Format.TEXT:
         print(pem, end="")

@@ -40,6 +40,7 @@ from ccf_operator.cli.session import Session, open_session
 from ccf_operator.cli.share_report import report_share
 from ccf_operator.cli.signing import document
 from ccf_operator.cli.terminal import console
+from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.txid import TxID
 
 Show = Callable[[Console, Session], None]
@@ -198,7 +199,7 @@ async def fetch_share(
     shown.print(
         f"  openssl pkeyutl -decrypt -inkey KEY -in {shlex.quote(str(out))} "
         "-pkeyopt rsa_padding_mode:oaep -pkeyopt rsa_oaep_md:sha256 | "
-        f"kubectl ccf prepare submit-share {name} --share - --out submit",
+        f"{plugin_command('prepare', 'submit-share', name, '--share', '-', '--out', 'submit')}",
         soft_wrap=True,
     )
 

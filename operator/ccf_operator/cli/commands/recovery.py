@@ -28,6 +28,7 @@ from ccf_operator.cli.options import DecidingOptions, Format, NetworkName, Outpu
 from ccf_operator.cli.output import for_people, marked, say, titled, write
 from ccf_operator.cli.terminal import console
 from ccf_operator.model import labels
+from ccf_operator.model.command_lines import kubectl_command
 
 ANSWER_TIMEOUT = 30.0
 UNANSWERED = "Unanswered"
@@ -208,7 +209,8 @@ async def _carry_out(out: Console, kubectl: Kubectl, manifest: dict[str, Any], o
         raise Failure(
             Exit.REFUSED,
             f"{name} has not been answered: {message}",
-            f"do not decide again: it holds as soon as the operator runs; kubectl get ccfrd {name} shows its state",
+            f"do not decide again: it holds as soon as the operator runs; "
+            f"{kubectl_command('get', 'ccfrd', name)} shows its state",
         )
     if state != DecisionState.APPLIED:
         raise Failure(

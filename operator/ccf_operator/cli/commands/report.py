@@ -30,6 +30,7 @@ from ccf_operator.cli.redaction import redact
 from ccf_operator.cli.screen import screen
 from ccf_operator.cli.terminal import complaints, harmless, plain
 from ccf_operator.model import labels
+from ccf_operator.model.command_lines import plugin_command
 
 KINDS = (
     "pods",
@@ -40,8 +41,6 @@ KINDS = (
     "configmaps",
 )
 """What bears the network's label. Secrets are never asked for."""
-
-_NO_PODS = "wait for one: it has none; kubectl ccf status {} says where the network is"
 
 _SUBJECT = re.compile(r"\b(namespace|network)=(\S+)")
 
@@ -66,7 +65,9 @@ async def logs(
         raise Failure(
             Exit.NOT_FOUND,
             f"there is no pod {node} of network {name}",
-            f"name one of {', '.join(sorted(network.pods))}" if network.pods else _NO_PODS.format(name),
+            f"name one of {', '.join(sorted(network.pods))}"
+            if network.pods
+            else f"wait for one: it has none; {plugin_command('status', name)} says where the network is",
         )
     await asyncio.gather(*(_print_logs(within, pod, tail, follow) for pod in chosen))
 

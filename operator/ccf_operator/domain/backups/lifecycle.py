@@ -5,6 +5,7 @@ from __future__ import annotations
 from datetime import datetime
 
 from ccf_operator.api.backup import BackupCondition, BackupReason, CCFBackupSpec, CCFBackupStatus
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.contract.backup_report import BackupReport, Failure
 from ccf_operator.domain.backups.conditions import is_finished, record_failure
 from ccf_operator.domain.backups.copies import decide_copy
@@ -50,11 +51,11 @@ def record_refusal(status: CCFBackupStatus, why: str, now: datetime) -> CCFBacku
 def backup_events(before: CCFBackupStatus, after: CCFBackupStatus) -> list[Event]:
     """What is told: that a copy is there, whether it is whole, and each failure."""
     events = [
-        Event(now.reason, now.message, warning=now.status == "False")
+        Event(EventReason(now.reason), now.message, warning=now.status == "False")
         for now in after.conditions
         if now.reason in _PUBLISHED
         and (now != before.condition(BackupCondition(now.type)) or after.failures > before.failures)
     ]
     if after.verification.failures > before.verification.failures:
-        events.append(Event("VerificationFailed", after.verification.problem or "", warning=True))
+        events.append(Event(EventReason.VERIFICATION_FAILED, after.verification.problem or "", warning=True))
     return events

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 
 from ccf_operator.api.attempt_status import CandidateResult
 from ccf_operator.api.deletion_status import DeletionReason, ReportedDeletion
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.cluster.pod_release import RETAIN, hinders_recreation, outlives_its_claim, pods_holding_claims
@@ -67,7 +68,7 @@ def _gravest(context: ReadOnlyContext, kinds: Iterable[_Kind]) -> Deletion | Non
 def deletion_events(before: ReportedDeletion | None, taken: Deletion | None) -> Iterator[Event]:
     """What is being taken away, once, and again when it is something else."""
     if taken is not None and taken.reported() != before:
-        yield Event(taken.reason.value, f"{taken.message}. {taken.remedy}".rstrip(". "), warning=True)
+        yield Event(EventReason(taken.reason), f"{taken.message}. {taken.remedy}".rstrip(". "), warning=True)
 
 
 def deletion_blocking_recovery(context: ReadOnlyContext, volumes: Iterable[str]) -> Deletion | None:

@@ -11,6 +11,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from ccf_operator.api.attempt_status import AttemptPhase
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.operator_member_status import AwaitedProposal, LastSigned, OperatorMemberStatus
 from ccf_operator.api.reasons import MemberReason
@@ -349,7 +350,10 @@ def _sign(
         own.snapshot = proposed_snapshot(context)
     if again is not None:
         return own, [message]
-    return own, [message, Event("OperatorMemberSigns", f"as member {message.member_id[:8]}…: {'; '.join(what)}")]
+    return own, [
+        message,
+        Event(EventReason.OPERATOR_MEMBER_SIGNS, f"as member {message.member_id[:8]}…: {'; '.join(what)}"),
+    ]
 
 
 def _in_words(context: ReadOnlyContext, message: SignAsMember) -> list[str]:

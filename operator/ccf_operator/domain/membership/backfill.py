@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import Backfill, NodeRecord
 from ccf_operator.contract.stage_report import ExitCode, parse_report
 from ccf_operator.domain.context import ReadOnlyContext
@@ -75,9 +76,9 @@ def updated_backfill(context: ReadOnlyContext, record: NodeRecord) -> Backfill |
 def backfill_events(record: NodeRecord, now: Backfill | None) -> Iterator[Event]:
     """What people should know of a node's backfill that has become `now`."""
     if record.backfill is not None and now is None:
-        yield Event("BackfillComplete", f"{record.volume} holds the whole ledger")
+        yield Event(EventReason.BACKFILL_COMPLETE, f"{record.volume} holds the whole ledger")
     elif record.backfill is not None and now is not None and now.failures > record.backfill.failures:
-        yield Event("BackfillFailed", f"{record.volume}: {now.message}; it is tried again", warning=True)
+        yield Event(EventReason.BACKFILL_FAILED, f"{record.volume}: {now.message}; it is tried again", warning=True)
 
 
 def backfill_changes(context: ReadOnlyContext) -> Iterator[Effect]:

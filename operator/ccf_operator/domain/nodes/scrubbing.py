@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from datetime import datetime, timedelta
 
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.spec import AccessMode, CCFNetworkSpec, Retention, Storage
 from ccf_operator.api.status import Phase
@@ -86,13 +87,17 @@ def removed_generations(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord
             continue
         removed = sorted({*volume.removed, *report.removed})[-MOST_REMOVED:]
         if gone := ", ".join(f"gen-{number}" for number in removed if number not in volume.removed):
-            event = Event("GenerationsRemoved", f"{volume.name}: {gone}, which its ledger does not need")
+            event = Event(EventReason.GENERATIONS_REMOVED, f"{volume.name}: {gone}, which its ledger does not need")
             yield volume, removed, event
 
 
 def damage_events(before: Mapping[str, str], damaged: Mapping[str, str]) -> list[Event]:
     """Of each volume that was not known to be damaged before."""
-    return [Event("LedgerDamaged", f"{name}: {it}", warning=True) for name, it in damaged.items() if name not in before]
+    return [
+        Event(EventReason.LEDGER_DAMAGED, f"{name}: {it}", warning=True)
+        for name, it in damaged.items()
+        if name not in before
+    ]
 
 
 def _damage_found_by_copiers(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, datetime, str]]:

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from datetime import timedelta
 
 from ccf_operator.api.attempt_status import CandidateResult
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource, UnexpectedAnswer
 from ccf_operator.ccf.failure_log import suggests_full_disk
@@ -56,7 +57,8 @@ def refusal_events(context: ReadOnlyContext) -> Iterator[Event]:
     for one in (*_refusals(context), *_unexpected_answers(context)):
         if (one.source, one.object, one.reason) not in published:
             published.add((one.source, one.object, one.reason))
-            reason = one.reason if one.reason == ObstacleReason.UNEXPECTED_ANSWER else "Refused"
+            is_answer = one.reason == ObstacleReason.UNEXPECTED_ANSWER
+            reason = EventReason.UNEXPECTED_ANSWER if is_answer else EventReason.REFUSED
             yield Event(reason, f"{one.object}: {one.reason}: {one.message}", warning=True)
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from datetime import datetime
 
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import Command
 from ccf_operator.api.service_status import Participation, QuorumEvidence, QuorumStatus, Verdict
 from ccf_operator.domain.context import ReadOnlyContext
@@ -77,7 +78,7 @@ def verdict_events(before: QuorumStatus, quorum: QuorumStatus) -> Iterator[Event
     """That the verdict is another than before; that all is well only where something was known before."""
     if quorum.verdict is before.verdict or (before.verdict, quorum.verdict) == (Verdict.UNKNOWN, Verdict.HEALTHY):
         return
-    yield Event(f"Quorum{quorum.verdict}", quorum.message, warning=quorum.verdict is not Verdict.HEALTHY)
+    yield Event(EventReason(f"Quorum{quorum.verdict}"), quorum.message, warning=quorum.verdict is not Verdict.HEALTHY)
 
 
 def _silent(context: ReadOnlyContext) -> str:

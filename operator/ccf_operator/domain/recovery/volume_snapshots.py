@@ -6,6 +6,7 @@ It only ever delays a candidate. No volume is given up for want of one: it may b
 from __future__ import annotations
 
 from ccf_operator.api.attempt_status import Attempt, Candidate, VolumeSnapshotRecord, VolumeSnapshotState
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.spec import SnapshotBefore, SnapshotPolicy
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import CreateVolumeSnapshot, Effect
@@ -26,9 +27,11 @@ def updated_volume_snapshot(
     record = known.model_copy(update={"state": state, "problem": problem})
     about = f"attempt {context.attempt.number}: VolumeSnapshot {record.name}"
     if state is VolumeSnapshotState.TAKEN:
-        return record, [Event("VolumeSnapshotTaken", about)]
+        return record, [Event(EventReason.VOLUME_SNAPSHOT_TAKEN, about)]
     if state is VolumeSnapshotState.SKIPPED:
-        return record, [Event("VolumeSnapshotSkipped", f"{about} is not waited for: {problem}", warning=True)]
+        return record, [
+            Event(EventReason.VOLUME_SNAPSHOT_SKIPPED, f"{about} is not waited for: {problem}", warning=True)
+        ]
     if wanted is not None and record.name not in context.observation.volume_snapshots:
         return record, [CreateVolumeSnapshot(record.name, candidate.volume, wanted.class_name)]
     return record, []

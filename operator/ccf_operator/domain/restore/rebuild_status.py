@@ -10,6 +10,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from ccf_operator.api.base import MalformedTxID
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import Backfill, Command, LedgerHistory, NodeRecord
 from ccf_operator.api.service_status import HighWaterMark, ServiceStatus
 from ccf_operator.api.status import Counters
@@ -259,7 +260,7 @@ def _rebuilt(
         counters=counters.model_copy(update={"next_attempt": next_attempt}),
         ignored=[*status.ignored, *others] if gone else status.ignored,
         event=Event(
-            "StatusResumed",
+            EventReason.STATUS_RESUMED,
             f"{what}; {observed.primary} leads the open service, and the status is rebuilt from what its "
             "nodes and their claims say",
             warning=True,

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from ccf_operator.api.base import MalformedTxID
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import Command, NodeRecord
 from ccf_operator.api.restore_status import Outdated, OutdatedEvidence
 from ccf_operator.api.service_status import Configuration
@@ -55,9 +56,11 @@ class Evidence:
 def staleness_events(before: Outdated | None, found: list[Evidence]) -> Iterator[Event]:
     """That the status is out of date, or is not any more."""
     if found and before is None:
-        yield Event("StatusOutdated", f"nothing is decided from it: {describe_evidence(found)}", warning=True)
+        yield Event(
+            EventReason.STATUS_OUTDATED, f"nothing is decided from it: {describe_evidence(found)}", warning=True
+        )
     elif before is not None and not found:
-        yield Event("StatusCurrent", "nothing is found any more that is newer than the status: it goes on")
+        yield Event(EventReason.STATUS_CURRENT, "nothing is found any more that is newer than the status: it goes on")
 
 
 def updated_staleness(context: ReadOnlyContext, found: list[Evidence]) -> Outdated | None:

@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from datetime import timedelta
 
 from ccf_operator.api.attempt_status import CandidateResult
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.rollout_status import (
@@ -51,7 +52,7 @@ def fallback_events(context: ReadOnlyContext, before: Fallback | None) -> list[E
         or (before is not None and before.made_of == fallback.made_of)
     ):
         return []
-    return [Event("FallbackImage", describe_fallback(fallback), warning=True)]
+    return [Event(EventReason.FALLBACK_IMAGE, describe_fallback(fallback), warning=True)]
 
 
 def describe_fallback(fallback: Fallback) -> str:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.rollout_status import Revision, RolloutFailure, RolloutPhase, RolloutStatus
 from ccf_operator.api.service_status import Verdict
@@ -187,11 +188,11 @@ def updated_rollout(
         unhealthy = "".join(f"; {r.name} is unhealthy: {r.unhealthy.reason}" for r in old if r.unhealthy is not None)
         disrupted = "".join(f"; {r.name}: {why}" for r in old if (why := describe_disruption(context, r)) is not None)
         words = f"{len(old)} nodes are replaced, one at a time: {describe_revisions(rollout)}{unhealthy}{disrupted}"
-        events.append(Event("RolloutStarted", words))
+        events.append(Event(EventReason.ROLLOUT_STARTED, words))
     rollout.from_storage_class = rollout.from_storage_class or _other_storage_class(context, observed.trusted)
     if _is_resumed(context, rollout):
         rollout.failure, rollout.started_at = None, context.now
-        events.append(Event("RolloutResumed", "new nodes are tried again"))
+        events.append(Event(EventReason.ROLLOUT_RESUMED, "new nodes are tried again"))
     if rollout.failure is None and (failure := _new_failure(context, rollout, observed.trusted)) is not None:
         rollout.failure = failure
         events.append(_stopped(failure))
@@ -256,7 +257,7 @@ def _new_failure(context: ReadOnlyContext, rollout: RolloutStatus, trusted: froz
 
 
 def _stopped(failure: RolloutFailure) -> Event:
-    return Event("RolloutStopped", failure.message, warning=True)
+    return Event(EventReason.ROLLOUT_STOPPED, failure.message, warning=True)
 
 
 def _without_old_nodes(
@@ -277,7 +278,7 @@ def _without_old_nodes(
     if len(observed.configs) > 1:
         last.phase, last.message = _RECONFIGURING
         return last, []
-    complete = Event("RolloutComplete", f"no node is left to replace: {describe_revisions(before)}")
+    complete = Event(EventReason.ROLLOUT_COMPLETE, f"no node is left to replace: {describe_revisions(before)}")
     over = {"phase": RolloutPhase.COMPLETE, "message": "", "paused": False, "failure": None}
     return last.model_copy(update={**over, "to": wanted_revision(context)}), [complete]
 

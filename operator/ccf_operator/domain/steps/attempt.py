@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import assert_never
 
 from ccf_operator.api.attempt_status import AttemptPhase, CandidateResult, Opening, Winner
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import StopReason
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.spec import RecoveryMode
@@ -125,14 +126,14 @@ def _make_choice(draft: Draft) -> None:
     attempt.possible_loss = describe_assessment(assessment)
     if (forks := find_forks(attempt)) != attempt.forks:
         attempt.forks = forks
-        draft.add(*(Event("Fork", f"attempt {attempt.number}: {fork}", warning=True) for fork in forks))
+        draft.add(*(Event(EventReason.FORK, f"attempt {attempt.number}: {fork}", warning=True) for fork in forks))
     match choose(draft, assessment):
         case Winner() as winner:
             _record_winner(draft, winner)
         case AttemptState(phase, reason, message) as state:
             is_news = (phase, reason) != (attempt.phase, attempt.reason)
             if phase is AttemptPhase.AWAITING_APPROVAL and reason is not None and is_news:
-                draft.add(Event(reason.value, f"attempt {attempt.number}: {message}", warning=True))
+                draft.add(Event(EventReason(reason), f"attempt {attempt.number}: {message}", warning=True))
             enter(attempt, state)
         case RecoverInstead(opened, why):
             opened.opening = Opening.POSSIBLE
@@ -156,7 +157,7 @@ def _record_winner(draft: Draft, winner: Winner) -> None:
     attempt.winner, attempt.approved_loss = winner, list(attempt.possible_loss)
     enter(attempt, AttemptState(AttemptPhase.JOINING))
     attempt.timeline.chosen_at = draft.now
-    draft.add(Event("WinnerChosen", f"attempt {attempt.number}: {winner.volume} with {winner.tx_id}"))
+    draft.add(Event(EventReason.WINNER_CHOSEN, f"attempt {attempt.number}: {winner.volume} with {winner.tx_id}"))
 
 
 def reconcile_recovered_network(draft: Draft, base: ServiceView, loss: QuorumLoss) -> ServiceView:
@@ -206,7 +207,7 @@ def _track_dead_end(draft: Draft, observed: ServiceView) -> None:
     elif attempt.stuck_at is None or attempt.stuck_at.view != commit.view:
         attempt.stuck_since, attempt.stuck_at = draft.now, commit
         message = f"attempt {attempt.number}: it awaits shares that it cannot take"
-        draft.add(Event("DeadEndSuspected", message, warning=True))
+        draft.add(Event(EventReason.DEAD_END_SUSPECTED, message, warning=True))
 
 
 def reconcile_joiners(draft: Draft, observed: ServiceView, base: ServiceView, loss: QuorumLoss) -> None:
@@ -242,7 +243,7 @@ def reconcile_joiners(draft: Draft, observed: ServiceView, base: ServiceView, lo
         move(attempt, AttemptPhase.AWAITING_MEMBERS)
         attempt.timeline.joined_at = draft.now
         message = f"attempt {attempt.number}: the members must accept the recovered service"
-        draft.add(Event("AwaitingMembers", message))
+        draft.add(Event(EventReason.AWAITING_MEMBERS, message))
 
 
 def _stop_old_nodes(draft: Draft) -> None:

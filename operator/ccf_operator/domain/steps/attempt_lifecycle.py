@@ -19,6 +19,7 @@ from ccf_operator.api.attempt_status import (
     Start,
 )
 from ccf_operator.api.decision import Action, DecisionState
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import Command, EndEvidence, NodeRecord, StopReason
 from ccf_operator.api.service_status import Configuration, QuorumStatus, ServiceStatus
 from ccf_operator.ccf.states import ServiceState
@@ -45,7 +46,7 @@ def begin_attempt(draft: Draft) -> Attempt:
     status.service.status = None
     volumes = counted(len(attempt.candidates), "volume")
     message = f"attempt {attempt.number}: the loss of quorum is proven; recovering from {volumes}"
-    draft.add(Event("RecoveryStarted", message, warning=True), *fallback_events(draft, before=None))
+    draft.add(Event(EventReason.RECOVERY_STARTED, message, warning=True), *fallback_events(draft, before=None))
     return attempt
 
 
@@ -137,7 +138,10 @@ def adopt_prior_network(draft: Draft) -> None:
     forget_prior_network(draft, Opening.POSSIBLE)
     status.recoveries += 1
     draft.add(
-        Event("RecoverySettled", f"the members had opened the network of attempt {found.attempt} before it was lost")
+        Event(
+            EventReason.RECOVERY_SETTLED,
+            f"the members had opened the network of attempt {found.attempt} before it was lost",
+        )
     )
 
 
@@ -154,14 +158,16 @@ def abandon_attempt(draft: Draft, why: str) -> None:
     """End an attempt that is no longer needed or wanted, and stop its nodes."""
     attempt = draft.attempt
     _end(draft, AttemptResult.ABANDONED, why)
-    draft.add(Event("RecoveryAbandoned", f"attempt {attempt.number}: {why}"))
+    draft.add(Event(EventReason.RECOVERY_ABANDONED, f"attempt {attempt.number}: {why}"))
 
 
 def supersede_attempt(draft: Draft, why: str) -> None:
     """End an attempt that cannot succeed, so that another one begins."""
     attempt = draft.attempt
     _end(draft, AttemptResult.SUPERSEDED, why)
-    draft.add(Event("RecoverySuperseded", f"attempt {attempt.number}: {why}; a new attempt follows", warning=True))
+    draft.add(
+        Event(EventReason.RECOVERY_SUPERSEDED, f"attempt {attempt.number}: {why}; a new attempt follows", warning=True)
+    )
 
 
 def complete_attempt(draft: Draft) -> None:
@@ -194,7 +200,7 @@ def complete_attempt(draft: Draft) -> None:
         if record.attempt == attempt.number and record.stop is None:
             record.attempt = None
     _end(draft, AttemptResult.SUCCEEDED, f"recovered {winner.tx_id} from {winner.volume}")
-    draft.add(Event("RecoverySucceeded", f"attempt {attempt.number}: open again, recovered {winner.tx_id}"))
+    draft.add(Event(EventReason.RECOVERY_SUCCEEDED, f"attempt {attempt.number}: open again, recovered {winner.tx_id}"))
 
 
 def _end(draft: Draft, result: AttemptResult, message: str) -> None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 from datetime import datetime
 
 from ccf_operator.api.attempt_status import Candidate, CandidateResult, CandidateStage
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import NodeRecord, StopReason
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.draft import Draft
@@ -36,7 +37,7 @@ def retry_corrected_candidates(draft: Draft) -> None:
         record = draft.status.node(candidate.node or "")
         if record is not None and has_outdated_spec(draft, record):
             message = f"{record.name} had not started and the spec was corrected: it is made anew"
-            draft.add(Event("NodeReplaced", message))
+            draft.add(Event(EventReason.NODE_REPLACED, message))
         elif not candidates.failed_with_earlier_spec(draft, candidate, record):
             continue
         if record is not None:
@@ -73,7 +74,7 @@ def _yield_to_writers(draft: Draft, candidate: Candidate, record: NodeRecord) ->
     for writer in writers:
         writer.ended, writer.released, writer.alive_evidence = None, False, evidence
         writer.machine = machine_of_live_node(writer.machine, draft.observation.machines)
-        draft.add(Event("NodeReturned", f"{writer.name}: {evidence}; it has not ended", warning=True))
+        draft.add(Event(EventReason.NODE_RETURNED, f"{writer.name}: {evidence}; it has not ended", warning=True))
     record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, evidence))
     candidate.retry_at = None
     _detach_node(candidate)
@@ -172,7 +173,7 @@ def record_result(draft: Draft, candidate: Candidate, found: Judgement) -> None:
     what = candidate.tx_id or candidate.detail or ""
     message = f"attempt {draft.attempt.number}: {candidate.volume}: {found.result.value} {what}".rstrip()
     failed = found.result not in (CandidateResult.RECOVERED, CandidateResult.SURPASSED)
-    draft.add(Event("CandidateResult", message, warning=failed))
+    draft.add(Event(EventReason.CANDIDATE_RESULT, message, warning=failed))
 
 
 def skip_if_refused(draft: Draft, candidate: Candidate) -> None:

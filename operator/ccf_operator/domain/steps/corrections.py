@@ -5,6 +5,7 @@ Each correction runs as soon as its evidence is available, and before any step t
 
 from __future__ import annotations
 
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.observation import PodView
@@ -35,7 +36,7 @@ def correct_adoption(draft: Draft) -> None:
     """Forget an adoption whose service has been reopened."""
     if (why := edited_status.why_adoption_is_over(draft.status)) is not None:
         draft.status.adopted = None
-        draft.add(Event("AdoptionTakenBack", why, warning=True))
+        draft.add(Event(EventReason.ADOPTION_TAKEN_BACK, why, warning=True))
 
 
 def correct_node_ids(draft: Draft) -> None:
@@ -43,7 +44,7 @@ def correct_node_ids(draft: Draft) -> None:
     for record, node_id in edited_status.corrected_node_ids(draft):
         before = f"not {record.node_id[:8]}" if record.node_id is not None else "which was not on record"
         record.node_id = node_id
-        draft.add(Event("NodeIdCorrected", f"{record.name} is node {node_id[:8]}, {before}", warning=True))
+        draft.add(Event(EventReason.NODE_ID_CORRECTED, f"{record.name} is node {node_id[:8]}, {before}", warning=True))
 
 
 def correct_start(draft: Draft) -> None:
@@ -51,7 +52,7 @@ def correct_start(draft: Draft) -> None:
     start = draft.status.start
     if start is not None and (why := edited_status.why_not_to_start(draft, start)) is not None:
         draft.status.start = None
-        draft.add(Event("StartTakenBack", f"{why}: no node is ended for it", warning=True))
+        draft.add(Event(EventReason.START_TAKEN_BACK, f"{why}: no node is ended for it", warning=True))
 
 
 def correct_terminations(draft: Draft) -> None:
@@ -60,7 +61,11 @@ def correct_terminations(draft: Draft) -> None:
         ended = record.ended
         if ended is not None and (how := edited_status.sign_of_life(draft, record, ended)) is not None:
             record.ended, record.released = None, False
-            draft.add(Event("EndTakenBack", f"{record.name} has not ended ({ended.evidence}): {how}", warning=True))
+            draft.add(
+                Event(
+                    EventReason.END_TAKEN_BACK, f"{record.name} has not ended ({ended.evidence}): {how}", warning=True
+                )
+            )
 
 
 def correct_stops(draft: Draft, service: ServiceView) -> None:
@@ -68,7 +73,7 @@ def correct_stops(draft: Draft, service: ServiceView) -> None:
     for record, reason in edited_status.mistaken_stops(draft, service):
         record.stop = None
         why = f"{record.name} was to end ({reason.value}), and is part of the service: it is left alone"
-        draft.add(Event("StopTakenBack", why, warning=True))
+        draft.add(Event(EventReason.STOP_TAKEN_BACK, why, warning=True))
 
 
 def correct_high_water_mark(draft: Draft, service: ServiceView) -> None:
@@ -77,11 +82,11 @@ def correct_high_water_mark(draft: Draft, service: ServiceView) -> None:
     if mark is not None and (commit := edited_status.commit_below_mark(draft, service, mark)) is not None:
         draft.status.high_water_mark = mark.model_copy(update={"tx_id": commit, "seen_at": draft.now})
         why = f"{mark.tx_id} was never committed: the primary and all nodes of the service say {commit}"
-        draft.add(Event("HighWaterMarkCorrected", why, warning=True))
+        draft.add(Event(EventReason.HIGH_WATER_MARK_CORRECTED, why, warning=True))
 
 
 def correct_configuration(draft: Draft, service: ServiceView) -> None:
     """Forget a configuration that cannot have been committed, so that the primary's answer replaces it."""
     if (why := edited_status.why_configuration_is_wrong(draft, service)) is not None:
         draft.status.configuration = None
-        draft.add(Event("ConfigurationCorrected", why, warning=True))
+        draft.add(Event(EventReason.CONFIGURATION_CORRECTED, why, warning=True))

@@ -10,6 +10,7 @@ from typing import assert_never
 
 from ccf_operator.api.attempt_status import CandidateResult, CandidateStage, Opening
 from ccf_operator.api.decision import DecisionState
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import StopReason
 from ccf_operator.domain.cluster.deletions import Deletion
 from ccf_operator.domain.decisions import rulings
@@ -45,7 +46,9 @@ def apply_decisions(draft: Draft) -> None:
             if ruling is not None:
                 _carry_out(draft, ruling)
             message = f"{decision.name} ({decision.spec.action}): {record.message}"
-            draft.add(Event(f"Decision{record.state.value}", message, warning=record.state is DecisionState.REFUSED))
+            draft.add(
+                Event(EventReason(f"Decision{record.state}"), message, warning=record.state is DecisionState.REFUSED)
+            )
             draft.status.decisions.insert(0, record)
         if not is_answered(decision, record):
             draft.add(AnswerDecision(record.name, record.uid, record.state, record.message, record.at))

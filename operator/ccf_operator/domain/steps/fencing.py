@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from ccf_operator.api.attempt_status import Candidate, CandidateResult, CandidateStage, VolumeSnapshotState
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import Command, StopReason
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.nodes.image_refusals import may_start_candidate
@@ -38,7 +39,7 @@ def _stop_volume_users(draft: Draft, candidate: Candidate, loss: QuorumLoss) -> 
         draft.stop_node(record, StopReason.FENCED, stop_serving=is_running)
         if is_running:
             message = f"attempt {draft.attempt.number}: stopping {record.name} to free {candidate.volume}"
-            draft.add(Event("Fencing", message))
+            draft.add(Event(EventReason.FENCING, message))
 
 
 def _start_candidate(draft: Draft, candidate: Candidate) -> None:
@@ -75,6 +76,6 @@ def skip_if_silent(draft: Draft, candidate: Candidate) -> None:
 def _give_up(draft: Draft, candidate: Candidate, why: str) -> None:
     """Mark a candidate as unreachable. Only its first result causes an event."""
     if candidate.result is None:
-        draft.add(Event("CandidateResult", f"{candidate.volume}: Unreachable: {why}", warning=True))
+        draft.add(Event(EventReason.CANDIDATE_RESULT, f"{candidate.volume}: Unreachable: {why}", warning=True))
     candidate.result, candidate.detail, candidate.stage = CandidateResult.UNREACHABLE, why, CandidateStage.DONE
     candidate.retry_at = None

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import Command, StopReason
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.draft import Draft
@@ -33,7 +34,7 @@ def ensure_first_node(draft: Draft) -> None:
 def plan_first_node(draft: Draft) -> None:
     """Add the first node of a new service."""
     _add_first_node(draft, new_volume(draft))
-    draft.add(Event("Creating", f"starting a service of {counted(draft.spec.nodes, 'node')}"))
+    draft.add(Event(EventReason.CREATING, f"starting a service of {counted(draft.spec.nodes, 'node')}"))
 
 
 def retry_first_node(draft: Draft) -> None:
@@ -49,7 +50,13 @@ def retry_first_node(draft: Draft) -> None:
         draft.stop_node(last, StopReason.NOT_STARTED)
         if not first_node.will_free_volume(draft, last):
             why = describe_state(last.state) if last.ended is None else last.ended.reason or last.ended.evidence.value
-            draft.add(Event("StartFailed", f"{last.name} never started ({why}); another takes its place", warning=True))
+            draft.add(
+                Event(
+                    EventReason.START_FAILED,
+                    f"{last.name} never started ({why}); another takes its place",
+                    warning=True,
+                )
+            )
             _add_first_node(draft, volume, last.tries + 1)
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Set
 
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import Command, NodeRecord, PodState
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.node_responses import NodeAnswers
@@ -70,7 +71,11 @@ def stop_failed_joiners(draft: Draft, joiners: Iterable[NodeRecord], observed: S
             if what.stop_without_primary is not None:
                 record.stop = what.stop_without_primary
                 draft.add(
-                    Event("JoinFailed", f"{record.name} had not started ({why}), and is not waited for", warning=True)
+                    Event(
+                        EventReason.JOIN_FAILED,
+                        f"{record.name} had not started ({why}), and is not waited for",
+                        warning=True,
+                    )
                 )
         elif what.stop is not None:
             record.stop = what.stop
@@ -78,9 +83,9 @@ def stop_failed_joiners(draft: Draft, joiners: Iterable[NodeRecord], observed: S
                 failure = what.failure.format(volume=record.volume, why=why)
                 draft.status.join_failures = count_failure(draft, record, failure)
                 message = f"{record.name} did not join: {failure}; another takes its place"
-                draft.add(Event("JoinFailed", message, warning=True))
+                draft.add(Event(EventReason.JOIN_FAILED, message, warning=True))
             elif state in (JoinerState.OUTDATED, JoinerState.UNSCHEDULED):
-                draft.add(Event("NodeReplaced", f"{record.name} had not started and {why}: it is made anew"))
+                draft.add(Event(EventReason.NODE_REPLACED, f"{record.name} had not started and {why}: it is made anew"))
             if what.sets_volume_aside and (volume := draft.status.volume(record.volume)) is not None:
                 _set_volume_aside(volume, record)
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from datetime import datetime
 
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import NodeRecord, PodState
 from ccf_operator.api.spec import Recovery
 from ccf_operator.domain.draft import Draft
@@ -84,7 +85,7 @@ def _update_termination(draft: Draft, record: NodeRecord) -> None:
     before = record.ended
     if before is not None and responds and before.evidence in MACHINE_EVIDENCE:
         record.ended = None
-        draft.add(Event("NodeReturned", f"{record.name} answers: {before.reason} was not so", warning=True))
+        draft.add(Event(EventReason.NODE_RETURNED, f"{record.name} answers: {before.reason} was not so", warning=True))
         return
     if is_disproved(record):
         record.ended = None
@@ -103,7 +104,7 @@ def _update_termination(draft: Draft, record: NodeRecord) -> None:
     ended = ended.model_copy(update={"disruption": disruption})
     record.ended, record.serving = ended, False
     message = f"{record.name} has ended ({describe_termination(ended)})"
-    draft.add(Event("NodeEnded", message, warning=record.stop is None))
+    draft.add(Event(EventReason.NODE_ENDED, message, warning=record.stop is None))
 
 
 def update_progress(

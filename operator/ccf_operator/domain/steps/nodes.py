@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 
 from ccf_operator.api.attempt_status import Start
 from ccf_operator.api.decision import DecisionState
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import StopReason
 from ccf_operator.domain.decisions import start_recovery
 from ccf_operator.domain.draft import Draft
@@ -42,7 +43,7 @@ def reconcile_nodes(draft: Draft, service: ServiceView, loss: QuorumLoss) -> Nod
     elif status.paused is not None:  # A pause applies to one quorum loss, and that loss is over.
         status.paused = None
         message = f"the quorum is back ({service.primary} leads): recovery is not paused any more"
-        draft.add(Event("RecoveryResumed", message))
+        draft.add(Event(EventReason.RECOVERY_RESUMED, message))
     if may_begin_attempt(draft, loss):
         attempt_lifecycle.begin_attempt(draft)
     if status.attempt is not None or status.start is not None:
@@ -68,12 +69,12 @@ def _stop_service(draft: Draft, start: Start, service: ServiceView) -> None:
         if (problem := start_recovery.obstacle(draft)) is not None:
             why = f"not done: {problem}; no node was ended"
             attempt_lifecycle.forget_start(draft, start, DecisionState.REFUSED, why)
-            draft.add(Event("StartWithdrawn", f"{start.decision} is {why}", warning=True))
+            draft.add(Event(EventReason.START_WITHDRAWN, f"{start.decision} is {why}", warning=True))
             return
         start.ending_since = draft.now
         draft.status.high_water_mark = raised_high_water_mark(draft, service)
         message = f"attempt {start.attempt}: ending all nodes, as {start.decision} says"
-        draft.add(Event("EndingNodes", message, warning=True))
+        draft.add(Event(EventReason.ENDING_NODES, message, warning=True))
     for record in draft.service_nodes():
         if record.ended is None:
             draft.stop_node(record, StopReason.RECOVERY_STARTED)

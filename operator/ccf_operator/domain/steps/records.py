@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.domain.cluster.claims import bound_volume, claims_put_back, retained_since, why_not_accepted
 from ccf_operator.domain.cluster.expansion import grown_volumes
 from ccf_operator.domain.cluster.newer_formats import updated_newer_layout
@@ -77,7 +78,12 @@ def update_claims(draft: Draft) -> None:
                 if (candidate.volume, candidate.claim_uid) == (volume.name, volume.uid):
                     candidate.claim_uid = claim.uid
             volume.uid = claim.uid
-            draft.add(Event("ClaimAccepted", f"{volume.name} has its claim again: the volume shows that it is the one"))
+            draft.add(
+                Event(
+                    EventReason.CLAIM_ACCEPTED,
+                    f"{volume.name} has its claim again: the volume shows that it is the one",
+                )
+            )
 
 
 def update_image_records(draft: Draft) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import NodeRecord, StopReason
 from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.ccf.node_responses import NodeAnswers
@@ -102,4 +103,4 @@ def _retire_removable(draft: Draft, leader: NodeAnswers, target: NodeRecord) -> 
             draft.add(DeleteRetiredNode(through=target.name, node_id=node))
         elif record.stop is None:
             draft.stop_node(record, StopReason.RETIRED)
-            draft.add(Event("NodeRetired", f"the members have removed {record.name}; stopping it"))
+            draft.add(Event(EventReason.NODE_RETIRED, f"the members have removed {record.name}; stopping it"))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.first_node import identified_service
 from ccf_operator.domain.membership.joiner_planning import service_joiners
@@ -38,7 +39,7 @@ def update_service(draft: Draft, service: ServiceView) -> None:
     status, was_open = draft.status, draft.status.service.opened_at is not None
     status.service = updated_service(draft, service)
     if status.service.opened_at is not None and not was_open:
-        draft.add(Event("ServiceOpened", "the members have opened the service"))
+        draft.add(Event(EventReason.SERVICE_OPENED, "the members have opened the service"))
     corrections.correct_configuration(draft, service)
     status.configuration = updated_configuration(status.configuration, draft, service)
 

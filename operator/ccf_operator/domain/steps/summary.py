@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.status import Phase
 from ccf_operator.domain.cluster.deletions import Deletion
@@ -52,9 +53,9 @@ def write_summary(draft: Draft, facts: Facts) -> None:
         status.phase, status.phase_since = state.phase, draft.now
         if state.phase in (Phase.AWAITING_OPEN, Phase.RUNNING, Phase.DEGRADED, Phase.BLOCKED):
             warning = state.phase in (Phase.DEGRADED, Phase.BLOCKED)
-            draft.add(Event(state.phase.value, f"{state.reason}: {message.problem}", warning=warning))
+            draft.add(Event(EventReason(state.phase), f"{state.reason}: {message.problem}", warning=warning))
         elif state.phase is Phase.DELETING:
-            draft.add(Event("Deleting", DELETING))
+            draft.add(Event(EventReason.DELETING, DELETING))
     message = with_obstacles(state, message)
     status.reason, status.message = state.reason.value, message.problem
     status.next_step, status.required_action = message.next_step, message.required

@@ -16,7 +16,8 @@ from typing import Any
 import pytest
 
 from ccf_operator.ccf.governance import gov_api
-from ccf_operator.ccf.ledger.files import LedgerFile, read_lineage
+from ccf_operator.ccf.ledger.files import LedgerFile
+from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.contract.layout import INCOMING
 from ccf_operator.contract.stage_plan import StagePlan

@@ -15,7 +15,7 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
-from ccf_operator.ccf.ledger.files import read_lineage
+from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.contract.backup_order import AUTHORITIES, Location, RestoreOrder, dump_order
 from ccf_operator.contract.layout import VERIFIED
 from ccf_operator.stage.reading import Reading

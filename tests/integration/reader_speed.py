@@ -21,7 +21,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from ccf_operator.ccf.ledger.files import read_lineage
+from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.contract.layout import VERIFIED
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.surveying import survey_all_bytes

@@ -24,7 +24,8 @@ from ccf_operator.backup.verification import (
     service_chain,
     verify,
 )
-from ccf_operator.ccf.ledger.files import Lineage, chain, read_lineage
+from ccf_operator.ccf.ledger.files import chain
+from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
 from ccf_operator.ccf.ledger.snapshots import complete_snapshots
 from ccf_operator.ccf.ledger.survey import Survey
 from ccf_operator.contract.backup_order import CopyOrder

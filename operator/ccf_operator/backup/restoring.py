@@ -22,7 +22,8 @@ from ccf_operator.backup.verification import (
     unproven_snapshot,
     verify_volume,
 )
-from ccf_operator.ccf.ledger.files import LedgerFile, Lineage, read_lineage
+from ccf_operator.ccf.ledger.files import LedgerFile
+from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
 from ccf_operator.ccf.ledger.survey import Survey, survey_lineage
 from ccf_operator.contract.backup_order import RestoreOrder
 from ccf_operator.contract.layout import LEDGER, SNAPSHOTS, VERIFIED, generation

@@ -22,7 +22,8 @@ from ccf_operator.backup.object_store import BackupStore, Corrupted
 from ccf_operator.backup.parallel import map_in_parallel
 from ccf_operator.ccf.ledger.checkpoints import VerifiedLedger
 from ccf_operator.ccf.ledger.entries import Entry, read_entries
-from ccf_operator.ccf.ledger.files import LedgerFile, Lineage, chain, ledger_file, read_lineage
+from ccf_operator.ccf.ledger.files import LedgerFile, chain, ledger_file
+from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
 from ccf_operator.ccf.ledger.public_tables import SERVICE_TABLE, PublicState
 from ccf_operator.ccf.ledger.snapshots import is_proven, snapshot_file
 from ccf_operator.ccf.ledger.survey import Survey, survey_lineage

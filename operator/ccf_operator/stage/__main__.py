@@ -25,7 +25,7 @@ from collections.abc import Sequence
 from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
 
-from ccf_operator.ccf.ledger.files import read_lineage
+from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.contract.scrub_report import dump_report
 from ccf_operator.contract.stage_plan import BadPlan, StagePlan, parse_plan
 from ccf_operator.contract.stage_report import ExitCode, Outcome, Report, termination_message

@@ -13,7 +13,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from ccf_operator.ccf.ledger.files import LedgerFile, chain, read_lineage
+from ccf_operator.ccf.ledger.files import LedgerFile, chain
+from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.ccf.ledger.snapshots import SnapshotFile, chunks_up_to, complete_snapshots, is_proven
 from ccf_operator.contract.layout import HISTORY, INCOMING, LEDGER, SNAPSHOTS
 from ccf_operator.contract.layout import generation as directory_name

@@ -13,7 +13,8 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from ccf_operator.ccf.ledger.checkpoints import VerifiedLedger
-from ccf_operator.ccf.ledger.files import LedgerFile, Lineage, chain, read_lineage
+from ccf_operator.ccf.ledger.files import LedgerFile, chain
+from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
 from ccf_operator.ccf.ledger.survey import survey_lineage
 from ccf_operator.contract.layout import VERIFIED
 from ccf_operator.model.backoff import Backoff

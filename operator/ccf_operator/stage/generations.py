@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from ccf_operator.ccf.ledger.files import Lineage
+from ccf_operator.ccf.ledger.lineage import Lineage
 from ccf_operator.contract.layout import HISTORY, LEDGER, SNAPSHOTS, VERIFIED, generation_number
 from ccf_operator.contract.layout import generation as directory_name
 from ccf_operator.contract.stage_plan import StagePlan

@@ -13,7 +13,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ccf_operator.ccf.ledger.files import LedgerFile, Lineage, chain, read_lineage
+from ccf_operator.ccf.ledger.files import LedgerFile, chain
+from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
 from ccf_operator.contract.layout import HISTORY, LEDGER, SNAPSHOTS
 from ccf_operator.contract.layout import generation as directory_name
 from ccf_operator.stage.durable_files import NO_LINKS, copy_file, link_file, make_directory, sync_directory

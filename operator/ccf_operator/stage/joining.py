@@ -16,7 +16,8 @@ from itertools import accumulate
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ccf_operator.ccf.ledger.files import LedgerFile, Lineage, chain, read_lineage
+from ccf_operator.ccf.ledger.files import LedgerFile, chain
+from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
 from ccf_operator.contract.layout import HISTORY, INCOMING, LEDGER, SNAPSHOTS
 from ccf_operator.contract.layout import generation as directory_name
 from ccf_operator.contract.stage_plan import HistoryPlan, StagePlan

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ccf_operator.ccf.ledger.files import Lineage, read_lineage
+from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
 from ccf_operator.contract.layout import LEDGER
 from ccf_operator.contract.layout import generation as directory_name
 from ccf_operator.contract.stage_plan import StagePlan

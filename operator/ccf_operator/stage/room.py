@@ -14,7 +14,8 @@ from collections.abc import Iterable
 from contextlib import ExitStack
 from pathlib import Path
 
-from ccf_operator.ccf.ledger.files import LedgerFile, Lineage, chain, read_lineage
+from ccf_operator.ccf.ledger.files import LedgerFile, chain
+from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
 from ccf_operator.contract.layout import HISTORY
 from ccf_operator.contract.stage_plan import StagePlan
 from ccf_operator.contract.stage_report import Outcome, Report, RoomReport

@@ -8,7 +8,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-from ccf_operator.ccf.ledger.files import read_lineage
+from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.ccf.ledger.survey import Survey
 from ccf_operator.contract.scan_report import ManifestSummary, ScanReport
 from ccf_operator.contract.volume_annotation import VolumeAnnotation

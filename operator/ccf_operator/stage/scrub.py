@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import NamedTuple
 
-from ccf_operator.ccf.ledger.files import Lineage, read_lineage
+from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
 from ccf_operator.ccf.ledger.snapshots import complete_snapshots, unfinished_snapshots
 from ccf_operator.ccf.ledger.survey import Survey
 from ccf_operator.contract.layout import HISTORY, LEDGER, SNAPSHOTS, VERIFIED

@@ -8,7 +8,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ccf_operator.ccf.ledger.files import Lineage, read_lineage
+from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
 from ccf_operator.contract.layout import HISTORY
 from ccf_operator.contract.stage_plan import StagePlan
 from ccf_operator.contract.stage_report import Outcome, Report

@@ -11,7 +11,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from ccf_operator.ccf.ledger.files import LedgerFile, Lineage, chain
+from ccf_operator.ccf.ledger.files import LedgerFile, chain
+from ccf_operator.ccf.ledger.lineage import Lineage
 from ccf_operator.contract.layout import VERIFIED
 from ccf_operator.contract.stage_report import SurveyReport
 from ccf_operator.stage.checkpoint_file import forget_verified, read_verified, write_verified

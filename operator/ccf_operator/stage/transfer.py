@@ -22,7 +22,8 @@ from dataclasses import asdict, dataclass, field, replace
 from io import BufferedIOBase, BufferedReader
 from pathlib import Path
 
-from ccf_operator.ccf.ledger.files import LedgerFile, chain, ledger_file, read_lineage
+from ccf_operator.ccf.ledger.files import LedgerFile, chain, ledger_file
+from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.contract.layout import HISTORY, SNAPSHOTS
 from ccf_operator.stage.durable_files import PIECE, copy_stream_unsynced, sync_directory, sync_file
 from ccf_operator.stage.generations import recorded_lineage

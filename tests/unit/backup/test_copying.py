@@ -15,7 +15,7 @@ from obstore.store import LocalStore
 from ccf_operator.backup.copying import copy_ledger
 from ccf_operator.backup.object_store import BackupStore, RateLimit
 from ccf_operator.backup.restoring import restore
-from ccf_operator.ccf.ledger.files import read_lineage
+from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.contract.backup_order import Retention
 from ccf_operator.contract.backup_report import dump_report
 from ccf_operator.model.identity import key_fingerprint

@@ -6,7 +6,7 @@ import shutil
 import threading
 from pathlib import Path
 
-from ccf_operator.ccf.ledger.files import read_lineage
+from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.stage.background_survey import AT_A_TIME, surveying_in_background
 from ccf_operator.stage.checkpoint_file import read_verified

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from ccf_operator.ccf.ledger.checkpoints import SAMPLE
-from ccf_operator.ccf.ledger.files import read_lineage
+from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.contract.stage_report import SurveyReport, parse_report, termination_message
 from ccf_operator.stage.__main__ import main
 from ccf_operator.stage.checkpoint_file import read_verified

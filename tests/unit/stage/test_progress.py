@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from ccf_operator.ccf.ledger.files import read_lineage
+from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.controller import stage_poller
 from ccf_operator.controller.stage_poller import ask
 from ccf_operator.domain.observation import ReadProgress

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from ccf_operator.ccf.ledger.checkpoints import SAMPLE, dump, load
-from ccf_operator.ccf.ledger.files import read_lineage
+from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.ccf.ledger.survey import survey_lineage
 from ccf_operator.contract.layout import VERIFIED
 from ccf_operator.stage.checkpoint_file import read_verified

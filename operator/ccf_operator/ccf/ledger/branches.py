@@ -9,12 +9,10 @@ both have is compared: entries are signed as a whole, and two ledgers that agree
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from ccf_operator.ccf.ledger.entries import Damaged, Run, TornTail, read_entries
-
-if TYPE_CHECKING:
-    from ccf_operator.ccf.ledger.files import LedgerFile
+from ccf_operator.ccf.ledger.files import LedgerFile
 
 
 class Joined(NamedTuple):

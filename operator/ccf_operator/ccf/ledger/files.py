@@ -1,4 +1,4 @@
-"""Names of the files in a ledger directory, and which of them make up a ledger (CCF facts §4.1).
+"""Reads the names of the files in a ledger directory (CCF facts §4.1).
 
 `ledger_<a>-<b>.committed` is complete and immutable; `ledger_<a>` is open or complete but not committed;
 `.recovery` marks what was written while a recovery was unfinished; `.ignored` is set aside.
@@ -7,11 +7,9 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
-
-from ccf_operator.ccf.ledger.branches import join_generations
 
 _NAME = re.compile(r"ledger_(?P<first>\d+)(?:-(?P<last>\d+))?(?P<committed>\.committed)?(?P<recovery>\.recovery)?")
 RECOVERY_SUFFIX = ".recovery"
@@ -49,65 +47,6 @@ def ledger_file(path: Path) -> LedgerFile | None:
     return LedgerFile(path, first, last, bool(match["committed"]), bool(match["recovery"]))
 
 
-@dataclass(frozen=True)
-class Lineage:
-    """The files of the generations that together hold one ledger.
-
-    `committed`: every committed file; `tail`: what only the newest generation's node had and must be copied for a
-    recovery, in ledger order (CCF facts §4.4); `set_aside`: why files of the newest generation are not part of it;
-    `undecided`: why it cannot be told whether files of older generations are.
-    """
-
-    committed: tuple[LedgerFile, ...]
-    tail: tuple[LedgerFile, ...]
-    set_aside: tuple[str, ...] = ()
-    undecided: tuple[str, ...] = ()
-
-    @property
-    def committed_end(self) -> int:
-        """The last seqno that a committed file's name claims; 0 if there is none."""
-        return _end(self.committed)
-
-    @property
-    def empty(self) -> bool:
-        """Whether there is no file of a ledger at all."""
-        return not self.committed and not self.tail
-
-
-def read_lineage(ledgers: Sequence[Path]) -> Lineage:
-    """The lineage in these ledger directories, oldest generation first. Raises OSError.
-
-    Of older generations only `*.committed` counts: their uncommitted files were copied when they became ancestors. What
-    they have of a branch that was not chosen is left out (`branches`). Of files of one name the newest one's counts.
-    """
-    generations = [_ledger_files(directory) for directory in ledgers]
-    newest = [f for f in (generations[-1] if generations else []) if not f.settled]
-    files = [f for f in (generations[-1] if generations else []) if f.settled]
-    end = _end(files)
-    files += [f for f in newest if f.first > end]
-    undecided: list[str] = []
-    for older in reversed(generations[:-1]):
-        files, doubt = join_generations(files, [f for f in older if f.settled])
-        undecided += [doubt] if doubt is not None else []
-    committed = sorted((f for f in files if f.settled), key=lambda f: (f.first, f.path.name))
-    end = _end(committed)
-    tail: dict[str, LedgerFile] = {}
-    set_aside: list[str] = []
-    for file in sorted(newest, key=lambda f: (f.first, f.recovery)):
-        if file.first <= end:
-            # CCF would take such a leftover for the end of the ledger and lose what follows it (CCF facts §4.3).
-            set_aside.append(f"{file.path.name}: left over, committed files reach to {end}")
-        elif file.settled_name in tail:
-            set_aside.append(f"{file.path.name}: there is a {file.settled_name} too")
-        else:
-            tail[file.settled_name] = file
-    return Lineage(tuple(committed), tuple(tail.values()), tuple(set_aside), tuple(undecided))
-
-
-def _end(files: Iterable[LedgerFile]) -> int:
-    return max((f.last for f in files if f.last is not None), default=0)
-
-
 def chain(files: Iterable[LedgerFile]) -> list[LedgerFile]:
     """The committed files that hold the ledger from its first entry on, each beginning where the one before it ends.
 
@@ -125,8 +64,3 @@ def chain(files: Iterable[LedgerFile]) -> list[LedgerFile]:
         found.append(file_there)
         following = file_there.last + 1 if file_there.last is not None else None
     return found
-
-
-def _ledger_files(directory: Path) -> list[LedgerFile]:
-    files = (ledger_file(path) for path in directory.iterdir() if path.is_file() and not path.is_symlink())
-    return sorted((f for f in files if f is not None), key=lambda f: (f.first, f.path.name))

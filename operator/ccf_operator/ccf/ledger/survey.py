@@ -22,7 +22,8 @@ from ccf_operator.ccf.ledger.checkpoints import (
     verified_file,
 )
 from ccf_operator.ccf.ledger.entries import Damaged, Entry, Run, TornTail, read_entries
-from ccf_operator.ccf.ledger.files import LedgerFile, Lineage, read_lineage
+from ccf_operator.ccf.ledger.files import LedgerFile
+from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
 from ccf_operator.ccf.ledger.merkle import MerkleRoot
 from ccf_operator.ccf.ledger.public_tables import (
     PUBLIC_STATE_TABLES,

@@ -16,7 +16,8 @@ from ccf_operator.ccf.ledger.checkpoints import (
     load,
     spread,
 )
-from ccf_operator.ccf.ledger.files import LedgerFile, Lineage, chain, read_lineage
+from ccf_operator.ccf.ledger.files import LedgerFile, chain
+from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
 from ccf_operator.ccf.ledger.survey import Survey, survey_lineage
 from ccf_operator.model.txid import TxID
 from unit.ccf.written_service import WrittenService

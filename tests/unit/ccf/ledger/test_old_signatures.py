@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from ccf_operator.ccf.ledger.checkpoints import dump, load
-from ccf_operator.ccf.ledger.files import read_lineage
+from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.ccf.ledger.survey import survey, survey_lineage
 from ccf_operator.model.txid import TxID
 from unit.ccf.old_signatures import EOL_LEDGER, FORGERIES, OldService, needs_eol_ledger, write_old_ledger

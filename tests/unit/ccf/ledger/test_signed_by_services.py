@@ -13,7 +13,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from ccf_operator.ccf.ledger.checkpoints import dump, load
-from ccf_operator.ccf.ledger.files import read_lineage
+from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.ccf.ledger.survey import survey, survey_lineage
 from ccf_operator.model.txid import TxID
 from simulator.merkle import SignMode

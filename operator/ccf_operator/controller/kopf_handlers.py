@@ -207,7 +207,8 @@ def configure(settings: kopf.OperatorSettings) -> None:
     # kopf holds a page of a list, and each object until its worker has been idle for so long: by default whole lists.
     settings.watching.chunk_size = 100
     settings.queueing.idle_timeout = 0.05
-    # kopf 1.45 takes up a streamed list that broke off as if it were complete: the other networks would never be seen.
+    # If a streamed list (`sendInitialEvents`) ends before its bookmark, kopf 1.45.2 resumes the watch from the last
+    # resourceVersion that it received. The list is unordered, so kopf misses older objects until they change.
     settings.watching.initial_streaming = False
     for group, version, plural in _LABELLED:
         settings.watching.label_selectors[group, version, plural] = _OURS

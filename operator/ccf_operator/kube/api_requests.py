@@ -274,6 +274,8 @@ class ApiRequests:
             raise Unavailable(f"{method} {path}: {type(error).__name__}: {error}") from error
         self._answered(method, answer.status)
         if not 200 <= answer.status <= 299:
+            # In kubernetes 37.0.2, only the synchronous client waits for Retry-After by default. The asyncio client
+            # ignores it on a 429, whatever `Configuration.retries` is, unless `client_go_retries` is set.
             refusal = from_answer(answer.status, content, answer.headers.get("Retry-After", ""))
             self._turns.hold_back(refusal.retry_after)
             raise refusal

@@ -19,7 +19,8 @@ def sign1(payload: bytes, key: ec.EllipticCurvePrivateKey, key_id: bytes, header
 
     Raises ValueError if the key's curve is none that CCF takes (P-256, P-384, P-521).
     """
-    # `cwt` passes on labels that it does not know only where the first of all is a number.
+    # cwt 3.3.0 looks only at the first label of a header. After a number, it signs the header unchanged. After text, it
+    # rejects every text label that it does not know, including CCF's. `protected_header` puts the numbers first.
     protected = protected_header(key.public_key(), key_id, header)
     signer = COSEKey.from_pem(key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()))
     return bytes(COSE.new().encode_and_sign(payload, signer, protected))

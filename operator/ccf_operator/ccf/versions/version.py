@@ -77,3 +77,13 @@ def version_or_none(text: str | None) -> CCFVersion | None:
         return CCFVersion.parse(text) if text else None
     except ValueError:
         return None
+
+
+def version_in(output: str) -> CCFVersion | None:
+    """Return the CCF version in the output of a program's `--version`, or None.
+
+    CCF prints `CCF host: ccf-7.0.0-dev7`, and an application may print more. A number without `ccf-` is ignored,
+    because it may be the application's own version.
+    """
+    versions = (version_or_none(word.rstrip(",;.")) for word in output.split() if word.startswith("ccf-"))
+    return next(filter(None, versions), None)

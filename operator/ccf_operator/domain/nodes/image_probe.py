@@ -13,8 +13,7 @@ from datetime import timedelta
 from ccf_operator.api.image_status import ImageProblem, ImageRecord
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.ccf.versions.releases import Support, counterpart, support
-from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
-from ccf_operator.ccf.versions.version_output import version_in
+from ccf_operator.ccf.versions.version import CCFVersion, version_in, version_or_none
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import DeletePod, Effect, ProbeImage
 from ccf_operator.domain.image_versions import record_of, version_of_image

@@ -2,8 +2,7 @@ from __future__ import annotations
 
 import pytest
 
-from ccf_operator.ccf.versions.version import version_or_none
-from ccf_operator.ccf.versions.version_output import version_in
+from ccf_operator.ccf.versions.version import version_in, version_or_none
 
 
 @pytest.mark.parametrize(

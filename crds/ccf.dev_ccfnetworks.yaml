@@ -1769,7 +1769,8 @@ spec:
             - rule: '!has(self.logging)'
               message: 'leave logging out: the level is an argument, `logLevel`; the format is `logFormat`'
           status:
-            description: The status of a CCFNetwork.
+            description: The status of a CCFNetwork. A field whose description starts with "Internal:" is the operator's bookkeeping.
+              Do not rely on it in scripts or alerts.
             type: object
             properties:
               observedGeneration:
@@ -2063,7 +2064,7 @@ spec:
                     description: PEM of the service certificate before the last recovery.
                     type: string
                   overlapEnded:
-                    description: Whether clients are not told any more to trust the previous certificate, too.
+                    description: 'Internal: Whether clients are not told any more to trust the previous certificate, too.'
                     type: boolean
                   recoveryCount:
                     description: CCF's own count of recoveries.
@@ -2090,7 +2091,7 @@ spec:
                         description: The oldest of the trusted nodes that answered last.
                         type: string
                       runningSince:
-                        description: Seqno after which no older one has written.
+                        description: 'Internal: Seqno after which no older one has written.'
                         type: integer
                         format: int64
                     required:
@@ -2338,19 +2339,19 @@ spec:
                 - seqno
                 - service
               counters:
-                description: Numbers that only grow.
+                description: 'Internal: Numbers that only grow.'
                 type: object
                 properties:
                   nextNode:
-                    description: Number of the next node.
+                    description: 'Internal: Number of the next node.'
                     type: integer
                     format: int64
                   nextVolume:
-                    description: Number of the next volume.
+                    description: 'Internal: Number of the next volume.'
                     type: integer
                     format: int64
                   nextAttempt:
-                    description: Number of the next attempt.
+                    description: 'Internal: Number of the next attempt.'
                     type: integer
                     format: int64
               runAsUser:
@@ -2389,10 +2390,10 @@ spec:
                       type: integer
                       format: int64
                     joinTarget:
-                      description: The node it joins through.
+                      description: 'Internal: The node it joins through.'
                       type: string
                     joinAddress:
-                      description: host:port of the interface it joins through, fixed when it was planned.
+                      description: 'Internal: host:port of the interface it joins through, fixed when it was planned.'
                       type: string
                     joinPort:
                       description: 'Port of its own interface for nodes that join and for snapshots, fixed when it was planned.
@@ -2407,14 +2408,14 @@ spec:
                         type: string
                       x-kubernetes-list-type: atomic
                     serviceCertificate:
-                      description: 'PEM: of a joiner, the service it joins; of a candidate, the service it recovers.'
+                      description: 'Internal: PEM: of a joiner, the service it joins; of a candidate, the service it recovers.'
                       type: string
                     plannedAt:
                       description: When it was planned.
                       type: string
                       format: date-time
                     podUid:
-                      description: UID of its pod, once created.
+                      description: 'Internal: UID of its pod, once created.'
                       type: string
                     machine:
                       description: Where it runs.
@@ -2424,10 +2425,10 @@ spec:
                           description: Name of the Kubernetes Node.
                           type: string
                         uid:
-                          description: UID of the Kubernetes Node.
+                          description: 'Internal: UID of the Kubernetes Node.'
                           type: string
                         bootId:
-                          description: Boot id the machine had when the pod ran on it.
+                          description: 'Internal: Boot id the machine had when the pod ran on it.'
                           type: string
                       required:
                       - name
@@ -2445,17 +2446,17 @@ spec:
                       description: CCF's version, as the node says.
                       type: string
                     imageVersion:
-                      description: 'The version of CCF that its image was known to hold when it was planned: its configuration
-                        is made for that one. Absent where nobody knew.'
+                      description: 'Internal: The version of CCF that its image was known to hold when it was planned: its
+                        configuration is made for that one. Absent where nobody knew.'
                       type: string
                     snapshotIntervalMs:
-                      description: 'After how many milliseconds it makes a snapshot by itself when it leads, fixed when it
-                        was planned. Absent: it makes them by number of transactions only.'
+                      description: 'Internal: After how many milliseconds it makes a snapshot by itself when it leads, fixed
+                        when it was planned. Absent: it makes them by number of transactions only.'
                       type: integer
                       format: int64
                     leastLedgerBytes:
-                      description: 'Of a joiner: how large the ledger was known to be when it was planned. It does not start
-                        on a volume without room for what it lacks of that.'
+                      description: 'Internal: Of a joiner: how large the ledger was known to be when it was planned. It does
+                        not start on a volume without room for what it lacks of that.'
                       type: integer
                       format: int64
                     certificateExpiresAt:
@@ -2520,8 +2521,8 @@ spec:
                       required:
                       - since
                     unregisteredSince:
-                      description: 'Of a joiner that runs and answers the operator: since when the service''s primary has
-                        not heard of it, so that it may not reach whom it joins through.'
+                      description: 'Internal: Of a joiner that runs and answers the operator: since when the service''s primary
+                        has not heard of it, so that it may not reach whom it joins through.'
                       type: string
                       format: date-time
                     rolledBackSince:
@@ -2570,7 +2571,7 @@ spec:
                       - done
                       - total
                     tries:
-                      description: How many nodes before it, in its place, never started.
+                      description: 'Internal: How many nodes before it, in its place, never started.'
                       type: integer
                       format: int64
                     image:
@@ -2578,20 +2579,21 @@ spec:
                         has planned it.
                       type: string
                     entrypoint:
-                      description: Command of its container `ccf` without the operator's arguments, fixed too.
+                      description: 'Internal: Command of its container `ccf` without the operator''s arguments, fixed too.'
                       type: array
                       items:
                         type: string
                       x-kubernetes-list-type: atomic
                     specDigest:
-                      description: 'Digest of all of the spec that its objects are made of: they are made of that or not at
-                        all. While it has not started, it is replaced when that changes.'
+                      description: 'Internal: Digest of all of the spec that its objects are made of: they are made of that
+                        or not at all. While it has not started, it is replaced when that changes.'
                       type: string
                     revision:
-                      description: Digest of all of the spec that nodes are replaced for, once they run, when it changes.
+                      description: 'Internal: Digest of all of the spec that nodes are replaced for, once they run, when it
+                        changes.'
                       type: string
                     stageImage:
-                      description: Image of its init container, fixed when it was planned.
+                      description: 'Internal: Image of its init container, fixed when it was planned.'
                       type: string
                     serving:
                       description: Whether it serves clients, or will once its `backfill` is over.
@@ -2623,44 +2625,48 @@ spec:
                       - Other
                       - Stranded
                     history:
-                      description: 'How it is spared the ledger before a snapshot. Absent: a joiner copies all of the ledger.'
+                      description: 'Internal: How it is spared the ledger before a snapshot. Absent: a joiner copies all of
+                        the ledger.'
                       type: object
                       properties:
                         leastSnapshot:
-                          description: 'Seqno before which a snapshot is not used; absent: none is.'
+                          description: 'Internal: Seqno before which a snapshot is not used; absent: none is.'
                           type: integer
                           format: int64
                         recentSnapshot:
-                          description: Seqno before which a joiner uses a snapshot only if no later one can be had.
+                          description: 'Internal: Seqno before which a joiner uses a snapshot only if no later one can be
+                            had.'
                           type: integer
                           format: int64
                         required:
-                          description: Whether a joiner may not start before that.
+                          description: 'Internal: Whether a joiner may not start before that.'
                           type: boolean
                         lineage:
-                          description: 'Of a joiner: generations of its volume that hold a ledger.'
+                          description: 'Internal: Of a joiner: generations of its volume that hold a ledger.'
                           type: array
                           items:
                             type: integer
                             format: int64
                           x-kubernetes-list-type: atomic
                         service:
-                          description: 'Public key of the service whose ledger that is; absent: of an earlier one, or its
-                            candidate has not compared it, so that it counts only as far as what the joiner is sent proves
-                            it.'
+                          description: 'Internal: Public key of the service whose ledger that is; absent: of an earlier one,
+                            or its candidate has not compared it, so that it counts only as far as what the joiner is sent
+                            proves it.'
                           type: string
                         until:
-                          description: 'The TxID up to which it is part of the ledger joined; absent: as far as committed.'
+                          description: 'Internal: The TxID up to which it is part of the ledger joined; absent: as far as
+                            committed.'
                           type: string
                         joins:
-                          description: Public key of the service joined.
+                          description: 'Internal: Public key of the service joined.'
                           type: string
                         backfill:
-                          description: Whether a joiner may start from a snapshot alone, before its volume has the rest.
+                          description: 'Internal: Whether a joiner may start from a snapshot alone, before its volume has
+                            the rest.'
                           type: boolean
                         compareMs:
-                          description: 'Of a candidate: milliseconds for which files that were verified before are compared
-                            before CCF starts; absent: all of them are.'
+                          description: 'Internal: Of a candidate: milliseconds for which files that were verified before are
+                            compared before CCF starts; absent: all of them are.'
                           type: integer
                           format: int64
                     backfill:
@@ -2693,7 +2699,7 @@ spec:
                           type: integer
                           format: int64
                         failedAt:
-                          description: When the last of these was seen to have failed.
+                          description: 'Internal: When the last of these was seen to have failed.'
                           type: string
                           format: date-time
                         message:
@@ -2707,8 +2713,8 @@ spec:
                           type: integer
                           format: int64
                     startedFrom:
-                      description: 'Of a first node: digest of the spec and the files it was started from. Another one is
-                        started only when they have changed.'
+                      description: 'Internal: Of a first node: digest of the spec and the files it was started from. Another
+                        one is started only when they have changed.'
                       type: string
                     ended:
                       description: The proof of its end.
@@ -2755,8 +2761,8 @@ spec:
                           description: Whether its container was killed, for it needed more memory than its limit.
                           type: boolean
                         unseen:
-                          description: Whether a node that was never seen to start may have run all the same, for the operator
-                            was away.
+                          description: 'Internal: Whether a node that was never seen to start may have run all the same, for
+                            the operator was away.'
                           type: boolean
                       required:
                       - at
@@ -2766,7 +2772,7 @@ spec:
                         machine is not taken until it has been withdrawn and is given anew, or a person ends the attempt.
                       type: string
                     released:
-                      description: Its end is recorded and the pod's finalizer has been removed.
+                      description: 'Internal: Its end is recorded and the pod''s finalizer has been removed.'
                       type: boolean
                     note:
                       description: What a person should know about it.
@@ -2804,7 +2810,7 @@ spec:
                       description: Name of the PersistentVolumeClaim.
                       type: string
                     uid:
-                      description: UID of the claim, once seen.
+                      description: 'Internal: UID of the claim, once seen.'
                       type: string
                     lineage:
                       description: The generations that together hold the ledger of the last open service on this volume.
@@ -2821,8 +2827,8 @@ spec:
                       type: integer
                       format: int64
                     doubtful:
-                      description: Generations of failed attempts whose service members may have opened without having been
-                        asked.
+                      description: 'Internal: Generations of failed attempts whose service members may have opened without
+                        having been asked.'
                       type: array
                       items:
                         type: integer
@@ -2836,23 +2842,23 @@ spec:
                         format: int64
                       x-kubernetes-list-type: atomic
                     claimed:
-                      description: Generations that `stage` has found to be claimed by nodes that this status knows nothing
-                        of.
+                      description: 'Internal: Generations that `stage` has found to be claimed by nodes that this status knows
+                        nothing of.'
                       type: array
                       items:
-                        description: A generation that a node has claimed which this status knows nothing of.
+                        description: 'Internal: A generation that a node has claimed which this status knows nothing of.'
                         type: object
                         properties:
                           generation:
-                            description: Its number.
+                            description: 'Internal: Its number.'
                             type: integer
                             format: int64
                           node:
-                            description: The node that has claimed it, as its manifest says.
+                            description: 'Internal: The node that has claimed it, as its manifest says.'
                             type: string
                           recoveries:
-                            description: 'How many recoveries the service has come through at most whose ledger it may hold;
-                              absent: it is not known.'
+                            description: 'Internal: How many recoveries the service has come through at most whose ledger
+                              it may hold; absent: it is not known.'
                             type: integer
                             format: int64
                         required:
@@ -2870,11 +2876,11 @@ spec:
                       type: integer
                       format: int64
                     unstarted:
-                      description: How many nodes in a row never started on it.
+                      description: 'Internal: How many nodes in a row never started on it.'
                       type: integer
                       format: int64
                     storage:
-                      description: Digest of the spec's storage that its claim is made of.
+                      description: 'Internal: Digest of the spec''s storage that its claim is made of.'
                       type: string
                     machine:
                       description: The Kubernetes Node on which it was last used.
@@ -2888,7 +2894,7 @@ spec:
                           type: string
                           format: date-time
                         generation:
-                          description: The generation whose node wrote the ledger meanwhile.
+                          description: 'Internal: The generation whose node wrote the ledger meanwhile.'
                           type: integer
                           format: int64
                         withoutNode:
@@ -2899,7 +2905,7 @@ spec:
                           type: string
                           format: date-time
                         committed:
-                          description: TxID that was committed by then.
+                          description: 'Internal: TxID that was committed by then.'
                           type: string
                         upTo:
                           description: TxID up to which the ledger was found whole.
@@ -2970,7 +2976,7 @@ spec:
                           type: integer
                           format: int64
                         capacity:
-                          description: Size that its claim had then, in Kubernetes' words.
+                          description: 'Internal: Size that its claim had then, in Kubernetes'' words.'
                           type: string
                       required:
                       - at
@@ -2984,7 +2990,7 @@ spec:
                           type: string
                           format: date-time
                         generation:
-                          description: The generation of that node.
+                          description: 'Internal: The generation of that node.'
                           type: integer
                           format: int64
                         ledgerBytes:
@@ -2996,7 +3002,7 @@ spec:
                           type: integer
                           format: int64
                         capacity:
-                          description: Size that its claim had then, in Kubernetes' words.
+                          description: 'Internal: Size that its claim had then, in Kubernetes'' words.'
                           type: string
                       required:
                       - at
@@ -3009,10 +3015,11 @@ spec:
                       description: Name of the PersistentVolume that the claim is or was bound to.
                       type: string
                     persistentVolumeUid:
-                      description: UID of that PersistentVolume.
+                      description: 'Internal: UID of that PersistentVolume.'
                       type: string
                     retainedSince:
-                      description: Since when it is seen, of a claim that is being deleted, that its volume will stay.
+                      description: 'Internal: Since when it is seen, of a claim that is being deleted, that its volume will
+                        stay.'
                       type: string
                       format: date-time
                   required:
@@ -3041,17 +3048,18 @@ spec:
                       type: string
                       format: date-time
                     otherDigests:
-                      description: Other digests that pods of nodes have shown, and for which it was asked again.
+                      description: 'Internal: Other digests that pods of nodes have shown, and for which it was asked again.'
                       type: array
                       items:
                         type: string
                       x-kubernetes-list-type: atomic
                     askedAgainAt:
-                      description: Since when it is asked again, for its tag may have moved; `version` holds meanwhile.
+                      description: 'Internal: Since when it is asked again, for its tag may have moved; `version` holds meanwhile.'
                       type: string
                       format: date-time
                     previousVersion:
-                      description: What it held before its tag moved, until all nodes of it tell what it holds now.
+                      description: 'Internal: What it held before its tag moved, until all nodes of it tell what it holds
+                        now.'
                       type: string
                     problem:
                       description: 'Why it could not be found out. NotStarted: the pod that asks the image does not start;
@@ -3125,10 +3133,10 @@ spec:
                     description: Public key of the service being recovered.
                     type: string
                   baseCertificate:
-                    description: PEM of the certificate of the service being recovered.
+                    description: 'Internal: PEM of the certificate of the service being recovered.'
                     type: string
                   baseRecoveryCount:
-                    description: Its recovery count.
+                    description: 'Internal: Its recovery count.'
                     type: integer
                     format: int64
                   baseHighWaterMark:
@@ -3146,11 +3154,11 @@ spec:
                       type: string
                     x-kubernetes-list-type: atomic
                   configurationSeqno:
-                    description: Where in the ledger that configuration was set.
+                    description: 'Internal: Where in the ledger that configuration was set.'
                     type: integer
                     format: int64
                   pending:
-                    description: Configurations that may have replaced it when the loss was proven.
+                    description: 'Internal: Configurations that may have replaced it when the loss was proven.'
                     type: array
                     items:
                       type: array
@@ -3174,25 +3182,25 @@ spec:
                           description: The volume.
                           type: string
                         claimUid:
-                          description: UID of the claim when the attempt began.
+                          description: 'Internal: UID of the claim when the attempt began.'
                           type: string
                         lineage:
-                          description: The generations it recovers from.
+                          description: 'Internal: The generations it recovers from.'
                           type: array
                           items:
                             type: integer
                             format: int64
                           x-kubernetes-list-type: atomic
                         doubtful:
-                          description: Generations of failed attempts that are looked at, for they may hold a service that
-                            was opened.
+                          description: 'Internal: Generations of failed attempts that are looked at, for they may hold a service
+                            that was opened.'
                           type: array
                           items:
                             type: integer
                             format: int64
                           x-kubernetes-list-type: atomic
                         generation:
-                          description: The generation it writes, once its volume is fenced.
+                          description: 'Internal: The generation it writes, once its volume is fenced.'
                           type: integer
                           format: int64
                         node:
@@ -3211,8 +3219,8 @@ spec:
                           type: integer
                           format: int64
                         progressAt:
-                          description: When that seqno last grew, or when a node that reports none last answered during its
-                            replay.
+                          description: 'Internal: When that seqno last grew, or when a node that reports none last answered
+                            during its replay.'
                           type: string
                           format: date-time
                         stage:
@@ -3271,20 +3279,20 @@ spec:
                           description: Why, where the result is not Recovered; where there is none yet, what is in the way.
                           type: string
                         createTxID:
-                          description: TxID its service was created at.
+                          description: 'Internal: TxID its service was created at.'
                           type: string
                         serviceCertificate:
-                          description: PEM of the service it made.
+                          description: 'Internal: PEM of the service it made.'
                           type: string
                         serviceKey:
-                          description: SHA-256 of that service's public key.
+                          description: 'Internal: SHA-256 of that service''s public key.'
                           type: string
                         silentSince:
-                          description: Since when it has not answered, where it had recovered before.
+                          description: 'Internal: Since when it has not answered, where it had recovered before.'
                           type: string
                           format: date-time
                         tries:
-                          description: How many of its nodes were ended by something else than the ledger.
+                          description: 'Internal: How many of its nodes were ended by something else than the ledger.'
                           type: integer
                           format: int64
                         aborts:
@@ -3301,15 +3309,15 @@ spec:
                           type: integer
                           format: int64
                         retryAt:
-                          description: When its next node may start, after such an end.
+                          description: 'Internal: When its next node may start, after such an end.'
                           type: string
                           format: date-time
                         unstarted:
-                          description: How many of its nodes in a row never started.
+                          description: 'Internal: How many of its nodes in a row never started.'
                           type: integer
                           format: int64
                         specDigest:
-                          description: Digest of all of the spec that its last node's objects were made of.
+                          description: 'Internal: Digest of all of the spec that its last node''s objects were made of.'
                           type: string
                         survey:
                           description: What was found on the volume before it started.
@@ -3331,7 +3339,8 @@ spec:
                                 type: string
                               x-kubernetes-list-type: atomic
                             configurations:
-                              description: The last consensus configurations found in the public ledger, oldest first.
+                              description: 'Internal: The last consensus configurations found in the public ledger, oldest
+                                first.'
                               type: array
                               items:
                                 type: array
@@ -3340,7 +3349,7 @@ spec:
                                 x-kubernetes-list-type: atomic
                               x-kubernetes-list-type: atomic
                             configurationSeqnos:
-                              description: Where each configuration was set.
+                              description: 'Internal: Where each configuration was set.'
                               type: array
                               items:
                                 type: integer
@@ -3351,15 +3360,15 @@ spec:
                                 it.
                               type: boolean
                             openedLater:
-                              description: Public keys of later services that generations beside the ledger show to have been
-                                opened.
+                              description: 'Internal: Public keys of later services that generations beside the ledger show
+                                to have been opened.'
                               type: array
                               items:
                                 type: string
                               x-kubernetes-list-type: atomic
                             doubts:
-                              description: Generations beside the ledger that may hold a later service that was opened; one
-                                sentence each.
+                              description: 'Internal: Generations beside the ledger that may hold a later service that was
+                                opened; one sentence each.'
                               type: array
                               items:
                                 type: string
@@ -3390,7 +3399,7 @@ spec:
                           - done
                           - total
                         comparedAt:
-                          description: When that had found all files unchanged.
+                          description: 'Internal: When that had found all files unchanged.'
                           type: string
                           format: date-time
                         comparesFirst:
@@ -3514,8 +3523,8 @@ spec:
                       type: string
                     x-kubernetes-list-type: atomic
                   tried:
-                    description: 'Volumes that the attempts just before had chosen, which led nowhere: of ledgers that end
-                      alike, another is preferred.'
+                    description: 'Internal: Volumes that the attempts just before had chosen, which led nowhere: of ledgers
+                      that end alike, another is preferred.'
                     type: array
                     items:
                       type: string
@@ -3639,21 +3648,22 @@ spec:
                     - txID
                     - volume
                   network:
-                    description: The consensus configuration of the recovering network, once joiners are part of it.
+                    description: 'Internal: The consensus configuration of the recovering network, once joiners are part of
+                      it.'
                     type: object
                     properties:
                       seqno:
-                        description: Where in the ledger it was set.
+                        description: 'Internal: Where in the ledger it was set.'
                         type: integer
                         format: int64
                       nodes:
-                        description: CCF node ids.
+                        description: 'Internal: CCF node ids.'
                         type: array
                         items:
                           type: string
                         x-kubernetes-list-type: atomic
                       pending:
-                        description: Configurations that were set after it and had not committed when last seen.
+                        description: 'Internal: Configurations that were set after it and had not committed when last seen.'
                         type: array
                         items:
                           type: array
@@ -3662,10 +3672,10 @@ spec:
                           x-kubernetes-list-type: atomic
                         x-kubernetes-list-type: atomic
                       service:
-                        description: Public key of the service it belongs to.
+                        description: 'Internal: Public key of the service it belongs to.'
                         type: string
                       seenAt:
-                        description: When this configuration was first seen.
+                        description: 'Internal: When this configuration was first seen.'
                         type: string
                         format: date-time
                     required:
@@ -3674,15 +3684,15 @@ spec:
                     - seqno
                     - service
                   leaderlessSince:
-                    description: Since when the recovering network has not shown a primary.
+                    description: 'Internal: Since when the recovering network has not shown a primary.'
                     type: string
                     format: date-time
                   stuckSince:
-                    description: Since when the recovering network has been in a state that CCF cannot leave.
+                    description: 'Internal: Since when the recovering network has been in a state that CCF cannot leave.'
                     type: string
                     format: date-time
                   stuckAt:
-                    description: TxID that its primary had committed then.
+                    description: 'Internal: TxID that its primary had committed then.'
                     type: string
                   timeline:
                     description: When each step was done.
@@ -3779,21 +3789,21 @@ spec:
                       type: integer
                       format: int64
                     configuration:
-                      description: Its last known consensus configuration.
+                      description: 'Internal: Its last known consensus configuration.'
                       type: object
                       properties:
                         seqno:
-                          description: Where in the ledger it was set.
+                          description: 'Internal: Where in the ledger it was set.'
                           type: integer
                           format: int64
                         nodes:
-                          description: CCF node ids.
+                          description: 'Internal: CCF node ids.'
                           type: array
                           items:
                             type: string
                           x-kubernetes-list-type: atomic
                         pending:
-                          description: Configurations that were set after it and had not committed when last seen.
+                          description: 'Internal: Configurations that were set after it and had not committed when last seen.'
                           type: array
                           items:
                             type: array
@@ -3802,10 +3812,10 @@ spec:
                             x-kubernetes-list-type: atomic
                           x-kubernetes-list-type: atomic
                         service:
-                          description: Public key of the service it belongs to.
+                          description: 'Internal: Public key of the service it belongs to.'
                           type: string
                         seenAt:
-                          description: When this configuration was first seen.
+                          description: 'Internal: When this configuration was first seen.'
                           type: string
                           format: date-time
                       required:
@@ -3814,7 +3824,7 @@ spec:
                       - seqno
                       - service
                     lineages:
-                      description: The generations that hold its ledger, by volume.
+                      description: 'Internal: The generations that hold its ledger, by volume.'
                       type: object
                       additionalProperties:
                         type: array
@@ -3828,8 +3838,8 @@ spec:
                       additionalProperties:
                         type: string
                     baseHighWaterMark:
-                      description: 'Greatest TxID of the service before it that was known when it was chosen: if a later one
-                        is seen committed, that service had come back.'
+                      description: 'Internal: Greatest TxID of the service before it that was known when it was chosen: if
+                        a later one is seen committed, that service had come back.'
                       type: string
                     membersOf:
                       description: 'Deprecated: use `nodeVolumes`. The operator does not write it.'
@@ -3898,8 +3908,8 @@ spec:
                     description: Whether the last one could start only from a snapshot, and got none.
                     type: boolean
                   specDigest:
-                    description: 'Digest of all of the spec that its objects were made of: when that changes, the next is
-                      not waited for.'
+                    description: 'Internal: Digest of all of the spec that its objects were made of: when that changes, the
+                      next is not waited for.'
                     type: string
                   madeOf:
                     description: 'Deprecated: use `specDigest`. The operator does not write it.'
@@ -3925,8 +3935,8 @@ spec:
                           type: string
                         x-kubernetes-list-type: atomic
                       digest:
-                        description: Digest of all of the spec that nodes are replaced for. Absent where an earlier operator
-                          has planned them.
+                        description: 'Internal: Digest of all of the spec that nodes are replaced for. Absent where an earlier
+                          operator has planned them.'
                         type: string
                     required:
                     - image
@@ -3944,8 +3954,8 @@ spec:
                           type: string
                         x-kubernetes-list-type: atomic
                       digest:
-                        description: Digest of all of the spec that nodes are replaced for. Absent where an earlier operator
-                          has planned them.
+                        description: 'Internal: Digest of all of the spec that nodes are replaced for. Absent where an earlier
+                          operator has planned them.'
                         type: string
                     required:
                     - image
@@ -4026,14 +4036,14 @@ spec:
                         description: What is known of it.
                         type: string
                       revision:
-                        description: 'Digest of the revision that failed: of another one it says nothing.'
+                        description: 'Internal: Digest of the revision that failed: of another one it says nothing.'
                         type: string
                       resumedAt:
-                        description: '`spec.rollout.resumedAt` then: the rollout goes on once that is another.'
+                        description: 'Internal: `spec.rollout.resumedAt` then: the rollout goes on once that is another.'
                         type: string
                       storageClass:
-                        description: '`spec.storage.storageClassName` then, where nothing else was new: the rollout goes on
-                          once that is another.'
+                        description: 'Internal: `spec.storage.storageClassName` then, where nothing else was new: the rollout
+                          goes on once that is another.'
                         type: string
                     required:
                     - message
@@ -4058,11 +4068,11 @@ spec:
                       type: string
                     x-kubernetes-list-type: atomic
                   digest:
-                    description: Digest of all of the spec that nodes are replaced for. Absent where an earlier operator has
-                      planned them.
+                    description: 'Internal: Digest of all of the spec that nodes are replaced for. Absent where an earlier
+                      operator has planned them.'
                     type: string
                   settings:
-                    description: The fields of the spec that nodes are replaced for, as JSON.
+                    description: 'Internal: The fields of the spec that nodes are replaced for, as JSON.'
                     type: string
                 required:
                 - image
@@ -4082,8 +4092,8 @@ spec:
                       type: string
                     x-kubernetes-list-type: atomic
                   settings:
-                    description: 'Those of `currentRevision`, after a rollout has failed or where the spec''s do not fit this
-                      image; absent: the spec''s.'
+                    description: 'Internal: Those of `currentRevision`, after a rollout has failed or where the spec''s do
+                      not fit this image; absent: the spec''s.'
                     type: string
                   insteadOf:
                     description: The image and the command that the spec asks for.
@@ -4099,8 +4109,8 @@ spec:
                           type: string
                         x-kubernetes-list-type: atomic
                       digest:
-                        description: Digest of all of the spec that nodes are replaced for. Absent where an earlier operator
-                          has planned them.
+                        description: 'Internal: Digest of all of the spec that nodes are replaced for. Absent where an earlier
+                          operator has planned them.'
                         type: string
                     required:
                     - image
@@ -4181,15 +4191,15 @@ spec:
                       - where
                     x-kubernetes-list-type: atomic
                   nextNode:
-                    description: Number of the next node as the status had it.
+                    description: 'Internal: Number of the next node as the status had it.'
                     type: integer
                     format: int64
                   nextVolume:
-                    description: Number of the next volume as the status had it.
+                    description: 'Internal: Number of the next volume as the status had it.'
                     type: integer
                     format: int64
                   nextGenerations:
-                    description: The next generation of each volume as the status had it.
+                    description: 'Internal: The next generation of each volume as the status had it.'
                     type: object
                     additionalProperties:
                       type: integer
@@ -4287,7 +4297,7 @@ spec:
                     type: string
                     format: date-time
                   networkUids:
-                    description: UIDs of the network objects it had.
+                    description: 'Internal: UIDs of the network objects it had.'
                     type: array
                     items:
                       type: string
@@ -4305,7 +4315,7 @@ spec:
                       type: string
                     x-kubernetes-list-type: atomic
                   disksKept:
-                    description: CCF node ids whose processes' writes are known to be on their volumes.
+                    description: 'Internal: CCF node ids whose processes'' writes are known to be on their volumes.'
                     type: array
                     items:
                       type: string
@@ -4360,7 +4370,7 @@ spec:
                     type: object
                     properties:
                       token:
-                        description: Stands for exactly this message to exactly this service.
+                        description: 'Internal: Stands for exactly this message to exactly this service.'
                         type: string
                       what:
                         description: What it says, one sentence each.
@@ -4373,7 +4383,7 @@ spec:
                         type: string
                         format: date-time
                       tries:
-                        description: How often it was signed; each time the next one waits longer.
+                        description: 'Internal: How often it was signed; each time the next one waits longer.'
                         type: integer
                         format: int64
                       refusal:
@@ -4384,29 +4394,29 @@ spec:
                     - token
                     - what
                   snapshot:
-                    description: The last snapshot it has proposed.
+                    description: 'Internal: The last snapshot it has proposed.'
                     type: object
                     properties:
                       at:
-                        description: When.
+                        description: 'Internal: When.'
                         type: string
                         format: date-time
                       committed:
-                        description: TxID that was committed by then.
+                        description: 'Internal: TxID that was committed by then.'
                         type: string
                     required:
                     - at
                     - committed
               requestedSnapshot:
-                description: 'The last snapshot that the primary was asked for: by time, by growth, for a rollout.'
+                description: 'Internal: The last snapshot that the primary was asked for: by time, by growth, for a rollout.'
                 type: object
                 properties:
                   at:
-                    description: When.
+                    description: 'Internal: When.'
                     type: string
                     format: date-time
                   committed:
-                    description: TxID that was committed by then.
+                    description: 'Internal: TxID that was committed by then.'
                     type: string
                 required:
                 - at
@@ -4610,24 +4620,24 @@ spec:
                   - result
                 x-kubernetes-list-type: atomic
               pendingEvents:
-                description: Events that may not have been published yet, the oldest first.
+                description: 'Internal: Events that may not have been published yet, the oldest first.'
                 type: array
                 items:
-                  description: An event that was decided on and may not have been published yet; dropped as soon as it is
-                    known to be.
+                  description: 'Internal: An event that was decided on and may not have been published yet; dropped as soon
+                    as it is known to be.'
                   type: object
                   properties:
                     reason:
-                      description: Its reason.
+                      description: 'Internal: Its reason.'
                       type: string
                     message:
-                      description: Its note.
+                      description: 'Internal: Its note.'
                       type: string
                     warning:
-                      description: Whether it is a warning.
+                      description: 'Internal: Whether it is a warning.'
                       type: boolean
                     at:
-                      description: When what it tells of was decided; no two events have the same.
+                      description: 'Internal: When what it tells of was decided; no two events have the same.'
                       type: string
                       format: date-time
                   required:

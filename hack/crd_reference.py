@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from ccf_operator.api.crd import Schema, definitions
+from ccf_operator.api.crd import INTERNAL, Schema, definitions
 
 _BOUNDS = {
     "minimum": "at least {}",
@@ -43,7 +43,9 @@ def page(made: Mapping[str, Any]) -> str:
         f"`kind: {names['kind']}`; to kubectl also {short}. Where the API server refuses what a type alone would "
         "allow, its words stand above the table or in parentheses.\n"
     )
-    return "".join([head, *_rules(root), *_columns(version["additionalPrinterColumns"]), *_objects(root)])
+    return "".join(
+        [head, *_rules(root), *_columns(version["additionalPrinterColumns"]), *_objects(root), *_internal(root)]
+    )
 
 
 def _rules(schema: Schema) -> Iterator[str]:
@@ -72,13 +74,39 @@ def _object(schema: Schema, path: str, *, heading: str) -> Iterator[str]:
     yield from _rules(schema)
     yield "\n| field | type | default | what it is |\n|---|---|---|---|\n"
     required = schema.get("required", [])
-    for name, field in schema["properties"].items():
+    fields = {name: field for name, field in schema["properties"].items() if not _is_internal(field)}
+    for name, field in fields.items():
         default = "**required**" if name in required else _default(field)
         yield f"| `{name}` | {_type(field, f'{path}.{name}')} | {default} | {_meaning(field)} |\n"
-    for name, field in schema["properties"].items():
+    for name, field in fields.items():
         inner, place = _innermost(field, f"{path}.{name}")
         if "properties" in inner:
             yield from _object(inner, place, heading=f"\n### {place}\n")
+
+
+def _is_internal(field: Schema) -> bool:
+    return str(field.get("description", "")).startswith(INTERNAL)
+
+
+def internal_fields(schema: Schema, path: str) -> Iterator[tuple[str, Schema]]:
+    """Yield the path and the schema of every internal field below an object."""
+    for name, field in schema.get("properties", {}).items():
+        if _is_internal(field):
+            yield f"{path}.{name}", field
+        yield from internal_fields(*_innermost(field, f"{path}.{name}"))
+
+
+def _internal(root: Schema) -> Iterator[str]:
+    """One table of all internal fields, after the fields that users need."""
+    fields = dict(internal_fields(root["properties"]["status"], "status"))
+    if fields:
+        yield (
+            "\n## Internal status fields\n\nThe operator uses these fields to continue its work after a restart. They "
+            "can help you to debug a problem. Do not edit them, and do not rely on them in scripts or alerts.\n"
+            "\n| field | type | what it is |\n|---|---|---|\n"
+        )
+    for path, field in fields.items():
+        yield f"| `{path}` | {_type(field, None)} | {_meaning(field).removeprefix(INTERNAL).strip()} |\n"
 
 
 def _innermost(field: Schema, path: str) -> tuple[Schema, str]:
@@ -89,12 +117,13 @@ def _innermost(field: Schema, path: str) -> tuple[Schema, str]:
     return field, path
 
 
-def _type(field: Schema, path: str) -> str:
+def _type(field: Schema, path: str | None) -> str:
+    """An object links to the table for `path`, unless that is None."""
     for key, words in (("items", "list of"), ("additionalProperties", "map to")):
         if isinstance(field.get(key), dict):
-            return f"{words} {_type(field[key], f'{path}[]')}"
+            return f"{words} {_type(field[key], path and f'{path}[]')}"
     if "properties" in field:
-        return f"[object](#{_anchor(path)})"
+        return f"[object](#{_anchor(path)})" if path else "object"
     if "enum" in field:
         return " \\| ".join(f"`{value}`" for value in field["enum"])
     return "integer or string" if field.get("x-kubernetes-int-or-string") else str(field.get("type", "any"))

@@ -7,7 +7,7 @@ from enum import StrEnum
 
 from pydantic import Field
 
-from ccf_operator.api.base import Moment, RecordedTxID, StatusModel
+from ccf_operator.api.base import Internal, Moment, RecordedTxID, StatusModel
 from ccf_operator.api.node_status import StageProgress
 from ccf_operator.api.reasons import KnownReason
 from ccf_operator.api.service_status import (
@@ -72,20 +72,22 @@ class Survey(StatusModel):
     service_key: str | None = Field(default=None, description="Public key of the service whose ledger it is.")
     sound: bool = Field(default=True, description="Whether the ledger looked whole.")
     problems: list[str] = Field(default_factory=list, description="What looked wrong.")
-    configurations: list[list[str]] = Field(
+    configurations: Internal[list[list[str]]] = Field(
         default_factory=list, description="The last consensus configurations found in the public ledger, oldest first."
     )
-    configuration_seqnos: list[int] = Field(default_factory=list, description="Where each configuration was set.")
+    configuration_seqnos: Internal[list[int]] = Field(
+        default_factory=list, description="Where each configuration was set."
+    )
     opened: bool = Field(
         default=False,
         description="Whether the ledger shows that its service was open, so that clients may have used it.",
     )
-    later_services: list[str] = Field(
+    later_services: Internal[list[str]] = Field(
         default_factory=list,
         alias="openedLater",
         description="Public keys of later services that generations beside the ledger show to have been opened.",
     )
-    possible_later_services: list[str] = Field(
+    possible_later_services: Internal[list[str]] = Field(
         default_factory=list,
         alias="doubts",
         description="Generations beside the ledger that may hold a later service that was opened; one sentence each.",
@@ -120,21 +122,23 @@ class Candidate(StatusModel):
     """A `Recover` node on a surviving volume."""
 
     volume: str = Field(description="The volume.")
-    claim_uid: str | None = Field(default=None, description="UID of the claim when the attempt began.")
-    lineage: list[int] = Field(description="The generations it recovers from.")
-    possibly_opened: list[int] = Field(
+    claim_uid: Internal[str | None] = Field(default=None, description="UID of the claim when the attempt began.")
+    lineage: Internal[list[int]] = Field(description="The generations it recovers from.")
+    possibly_opened: Internal[list[int]] = Field(
         default_factory=list,
         alias="doubtful",
         description="Generations of failed attempts that are looked at, for they may hold a service that was opened.",
     )
-    generation: int | None = Field(default=None, description="The generation it writes, once its volume is fenced.")
+    generation: Internal[int | None] = Field(
+        default=None, description="The generation it writes, once its volume is fenced."
+    )
     node: str | None = Field(default=None, description="The node started for it, once its volume is fenced.")
     created_at: Moment | None = Field(default=None, description="When its volume was fenced and its pod wanted.")
     started_at: Moment | None = Field(default=None, description="When its container started.")
     progress: int = Field(
         default=0, description="The last signed seqno it reported while reading. CCF 7.0.12 and later report none."
     )
-    progress_at: Moment | None = Field(
+    progress_at: Internal[Moment | None] = Field(
         default=None,
         description="When that seqno last grew, or when a node that reports none last answered during its replay.",
     )
@@ -159,15 +163,17 @@ class Candidate(StatusModel):
         default=None,
         description="Why, where the result is not Recovered; where there is none yet, what is in the way.",
     )
-    create_tx_id: RecordedTxID | None = Field(
+    create_tx_id: Internal[RecordedTxID | None] = Field(
         default=None, alias="createTxID", description="TxID its service was created at."
     )
-    service_certificate: str | None = Field(default=None, description="PEM of the service it made.")
-    service_key: str | None = Field(default=None, description="SHA-256 of that service's public key.")
-    silent_since: Moment | None = Field(
+    service_certificate: Internal[str | None] = Field(default=None, description="PEM of the service it made.")
+    service_key: Internal[str | None] = Field(default=None, description="SHA-256 of that service's public key.")
+    silent_since: Internal[Moment | None] = Field(
         default=None, description="Since when it has not answered, where it had recovered before."
     )
-    tries: int = Field(default=0, description="How many of its nodes were ended by something else than the ledger.")
+    tries: Internal[int] = Field(
+        default=0, description="How many of its nodes were ended by something else than the ledger."
+    )
     aborts: int | None = Field(
         default=None,
         description="How many times CCF has aborted since the volume was last found full. A ledger that passes "
@@ -181,16 +187,18 @@ class Candidate(StatusModel):
         description="How many bytes more must be free on its volume for a node to start, where it was too full for the "
         "last.",
     )
-    retry_at: Moment | None = Field(default=None, description="When its next node may start, after such an end.")
-    unstarted: int = Field(default=0, description="How many of its nodes in a row never started.")
-    spec_digest: str | None = Field(
+    retry_at: Internal[Moment | None] = Field(
+        default=None, description="When its next node may start, after such an end."
+    )
+    unstarted: Internal[int] = Field(default=0, description="How many of its nodes in a row never started.")
+    spec_digest: Internal[str | None] = Field(
         default=None, description="Digest of all of the spec that its last node's objects were made of."
     )
     survey: Survey | None = Field(default=None, description="What was found on the volume before it started.")
     compared: StageProgress | None = Field(
         default=None, description="How far the comparison beside its node has come, while that goes on."
     )
-    compared_at: Moment | None = Field(default=None, description="When that had found all files unchanged.")
+    compared_at: Internal[Moment | None] = Field(default=None, description="When that had found all files unchanged.")
     compares_first: bool | None = Field(
         default=None, description="Whether its nodes compare all files before they start: one has failed without."
     )
@@ -289,8 +297,8 @@ class RecoveryBase(StatusModel):
     """What an attempt starts from: the service as it was last known, and the volumes that hold its ledger."""
 
     base_service: str = Field(description="Public key of the service being recovered.")
-    base_certificate: str = Field(description="PEM of the certificate of the service being recovered.")
-    base_recovery_count: int = Field(description="Its recovery count.")
+    base_certificate: Internal[str] = Field(description="PEM of the certificate of the service being recovered.")
+    base_recovery_count: Internal[int] = Field(description="Its recovery count.")
     base_high_water_mark: RecordedTxID | None = Field(default=None, description="Its high-water mark.")
     base_attempt: int | None = Field(
         default=None,
@@ -298,8 +306,8 @@ class RecoveryBase(StatusModel):
         "one of `status.priorNetworks`.",
     )
     configuration: list[str] = Field(description="Its committed configuration: CCF node ids.")
-    configuration_seqno: int = Field(default=0, description="Where in the ledger that configuration was set.")
-    pending: list[list[str]] = Field(
+    configuration_seqno: Internal[int] = Field(default=0, description="Where in the ledger that configuration was set.")
+    pending: Internal[list[list[str]]] = Field(
         default_factory=list, description="Configurations that may have replaced it when the loss was proven."
     )
     node_volumes: dict[str, str] = Field(
@@ -330,7 +338,7 @@ class Attempt(RecoveryBase):
     forks: list[str] = Field(
         default_factory=list, description="Ledgers found to be on another branch than the best; one sentence each."
     )
-    tried: list[str] = Field(
+    tried: Internal[list[str]] = Field(
         default_factory=list,
         description="Volumes that the attempts just before had chosen, which led nowhere: of ledgers that end alike, "
         "another is preferred.",
@@ -340,16 +348,18 @@ class Attempt(RecoveryBase):
     approval: Approval | None = Field(default=None, description="A person's approval, for what was shown then.")
     start: Start | None = Field(default=None, description="The decision by which a person began it.")
     winner: Winner | None = Field(default=None, description="The chosen candidate.")
-    network: Configuration | None = Field(
+    network: Internal[Configuration | None] = Field(
         default=None, description="The consensus configuration of the recovering network, once joiners are part of it."
     )
-    leaderless_since: Moment | None = Field(
+    leaderless_since: Internal[Moment | None] = Field(
         default=None, description="Since when the recovering network has not shown a primary."
     )
-    stuck_since: Moment | None = Field(
+    stuck_since: Internal[Moment | None] = Field(
         default=None, description="Since when the recovering network has been in a state that CCF cannot leave."
     )
-    stuck_at: RecordedTxID | None = Field(default=None, description="TxID that its primary had committed then.")
+    stuck_at: Internal[RecordedTxID | None] = Field(
+        default=None, description="TxID that its primary had committed then."
+    )
     timeline: Timeline = Field(default_factory=Timeline, description="When each step was done.")
 
 
@@ -396,12 +406,12 @@ class PriorNetwork(StatusModel):
     public_key: str = Field(description="SHA-256 of its service's public key.")
     certificate: str = Field(description="PEM of its service certificate.")
     recovery_count: int = Field(description="CCF's count of recoveries in it.")
-    configuration: Configuration = Field(description="Its last known consensus configuration.")
-    lineages: dict[str, list[int]] = Field(
+    configuration: Internal[Configuration] = Field(description="Its last known consensus configuration.")
+    lineages: Internal[dict[str, list[int]]] = Field(
         default_factory=dict, description="The generations that hold its ledger, by volume."
     )
     node_volumes: dict[str, str] = Field(default_factory=dict, description="Volume of each of its CCF node ids.")
-    base_high_water_mark: RecordedTxID | None = Field(
+    base_high_water_mark: Internal[RecordedTxID | None] = Field(
         default=None,
         description="Greatest TxID of the service before it that was known when it was chosen: if a later one is seen "
         "committed, that service had come back.",

@@ -4,12 +4,21 @@ from __future__ import annotations
 
 from datetime import UTC, datetime
 from enum import StrEnum
-from typing import TYPE_CHECKING, Annotated, Any, Self
+from typing import TYPE_CHECKING, Annotated, Any, Self, TypeVar
 
-from pydantic import BaseModel, ConfigDict, PlainSerializer, PlainValidator, WithJsonSchema
+from pydantic import BaseModel, ConfigDict, Field, PlainSerializer, PlainValidator, WithJsonSchema
 from pydantic.alias_generators import to_camel
 
 from ccf_operator.model.txid import TxID
+
+T = TypeVar("T")
+
+Internal = Annotated[T, Field(json_schema_extra={"internal": True})]
+"""Marks a status field, and every field below it, as the operator's bookkeeping that users should not rely on.
+
+It changes only the descriptions in the CRD and the reference page. The stored format must still stay compatible. Do not
+mark a field that the docs, a printer column or a health check tells users to read.
+"""
 
 
 def _to_wire(moment: datetime) -> str:

@@ -38,6 +38,9 @@ _KEPT = (
 )
 _INT32_MAX = 2**31 - 1
 
+INTERNAL = "Internal:"
+"""The start of the description of every field that is marked `Internal`, or is below such a field."""
+
 CATEGORY = "ccf-operator"
 """What `kubectl get` shows all our kinds under. Never `all`: `kubectl delete all --all`, which people use to tidy up a
 namespace, would end every network in it."""
@@ -184,7 +187,18 @@ def _structural(node: Schema, definitions: Schema, path: str, places: Mapping[st
     rules += places.get(path, ())
     if rules:
         schema["x-kubernetes-validations"] = [rule.to_schema() for rule in rules]
+    if node.get("internal"):
+        _mark_internal(schema)
     return schema
+
+
+def _mark_internal(schema: Schema) -> None:
+    """Mark each description in a subtree, because `kubectl explain` can show a field without its parents."""
+    if "description" in schema and not schema["description"].startswith(INTERNAL):
+        schema["description"] = f"{INTERNAL} {schema['description']}"
+    for inner in (*schema.get("properties", {}).values(), schema.get("items"), schema.get("additionalProperties")):
+        if inner is not None:
+            _mark_internal(inner)
 
 
 def _with_owned_keys(spec: Schema) -> Schema:

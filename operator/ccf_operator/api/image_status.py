@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pydantic import Field
 
-from ccf_operator.api.base import Moment, OpenEnum, StatusModel
+from ccf_operator.api.base import Internal, Moment, OpenEnum, StatusModel
 
 
 class ImageProblem(OpenEnum):
@@ -27,14 +27,14 @@ class ImageRecord(StatusModel):
     digest: str | None = Field(default=None, description="Digest of the image that was asked, where it is known.")
     version: str | None = Field(default=None, description="The version of CCF that it holds, such as 7.0.22.")
     at: Moment = Field(description="When that was found out; without `version`, since when it is asked for.")
-    other_digests: list[str] = Field(
+    other_digests: Internal[list[str]] = Field(
         default_factory=list,
         description="Other digests that pods of nodes have shown, and for which it was asked again.",
     )
-    asked_again_at: Moment | None = Field(
+    asked_again_at: Internal[Moment | None] = Field(
         default=None, description="Since when it is asked again, for its tag may have moved; `version` holds meanwhile."
     )
-    previous_version: str | None = Field(
+    previous_version: Internal[str | None] = Field(
         default=None, description="What it held before its tag moved, until all nodes of it tell what it holds now."
     )
     problem: ImageProblem | None = Field(

@@ -7,7 +7,7 @@ from typing import Any
 
 from pydantic import Field, model_validator
 
-from ccf_operator.api.base import Moment, OpenEnum, RecordedTxID, StatusModel
+from ccf_operator.api.base import Internal, Moment, OpenEnum, RecordedTxID, StatusModel
 from ccf_operator.model.node_command import Command as Command
 
 
@@ -133,7 +133,7 @@ class Ended(StatusModel):
     out_of_memory: bool = Field(
         default=False, description="Whether its container was killed, for it needed more memory than its limit."
     )
-    unseen: bool = Field(
+    unseen: Internal[bool] = Field(
         default=False,
         description="Whether a node that was never seen to start may have run all the same, for the operator was away.",
     )
@@ -156,8 +156,8 @@ class Machine(StatusModel):
     """The Kubernetes Node a pod was bound to."""
 
     name: str = Field(description="Name of the Kubernetes Node.")
-    uid: str | None = Field(default=None, description="UID of the Kubernetes Node.")
-    boot_id: str | None = Field(default=None, description="Boot id the machine had when the pod ran on it.")
+    uid: Internal[str | None] = Field(default=None, description="UID of the Kubernetes Node.")
+    boot_id: Internal[str | None] = Field(default=None, description="Boot id the machine had when the pod ran on it.")
 
 
 class Silence(StatusModel):
@@ -217,7 +217,9 @@ class Backfill(StatusModel):
 
     read: StageProgress | None = Field(default=None, description="How much of it has been received and verified.")
     failures: int = Field(default=0, description="How many pods that were to copy it have failed.")
-    failed_at: Moment | None = Field(default=None, description="When the last of these was seen to have failed.")
+    failed_at: Internal[Moment | None] = Field(
+        default=None, description="When the last of these was seen to have failed."
+    )
     message: str | None = Field(default=None, description="Why it has.")
     no_room: bool | None = Field(
         default=None, description="It has failed because the volume is full, and no pod has come further since."
@@ -254,8 +256,8 @@ class NodeRecord(StatusModel):
     generation: int = Field(description="The generation of the volume it writes.")
     command: Command = Field(description="How it was started.")
     attempt: int | None = Field(default=None, description="The attempt it was created for.")
-    join_target: str | None = Field(default=None, description="The node it joins through.")
-    join_address: str | None = Field(
+    join_target: Internal[str | None] = Field(default=None, description="The node it joins through.")
+    join_address: Internal[str | None] = Field(
         default=None, description="host:port of the interface it joins through, fixed when it was planned."
     )
     join_port: int | None = Field(
@@ -268,11 +270,11 @@ class NodeRecord(StatusModel):
         description="Paths that it refuses at the clients' port, fixed when it was planned. Absent: not known, or "
         "none, for an earlier operator has planned it.",
     )
-    service_certificate: str | None = Field(
+    service_certificate: Internal[str | None] = Field(
         default=None, description="PEM: of a joiner, the service it joins; of a candidate, the service it recovers."
     )
     planned_at: Moment = Field(description="When it was planned.")
-    pod_uid: str | None = Field(default=None, description="UID of its pod, once created.")
+    pod_uid: Internal[str | None] = Field(default=None, description="UID of its pod, once created.")
     machine: Machine | None = Field(default=None, description="Where it runs.")
     started_at: Moment | None = Field(
         default=None, description="When the kubelet was first seen to report that its container `ccf` runs."
@@ -286,17 +288,17 @@ class NodeRecord(StatusModel):
         default=None, description="CCF node id: SHA-256 of its public key, fixed at the first contact."
     )
     ccf_version: str | None = Field(default=None, description="CCF's version, as the node says.")
-    image_version: str | None = Field(
+    image_version: Internal[str | None] = Field(
         default=None,
         description="The version of CCF that its image was known to hold when it was planned: its configuration is "
         "made for that one. Absent where nobody knew.",
     )
-    snapshot_interval_ms: int | None = Field(
+    snapshot_interval_ms: Internal[int | None] = Field(
         default=None,
         description="After how many milliseconds it makes a snapshot by itself when it leads, fixed when it was "
         "planned. Absent: it makes them by number of transactions only.",
     )
-    least_ledger_bytes: int | None = Field(
+    least_ledger_bytes: Internal[int | None] = Field(
         default=None,
         description="Of a joiner: how large the ledger was known to be when it was planned. It does not start on a "
         "volume without room for what it lacks of that.",
@@ -309,7 +311,7 @@ class NodeRecord(StatusModel):
     silence: Silence | None = Field(
         default=None, description="Set while its container runs and it does not answer the operator."
     )
-    unregistered_since: Moment | None = Field(
+    unregistered_since: Internal[Moment | None] = Field(
         default=None,
         description="Of a joiner that runs and answers the operator: since when the service's primary has not heard of "
         "it, so that it may not reach whom it joins through.",
@@ -329,28 +331,30 @@ class NodeRecord(StatusModel):
     staged: StageProgress | None = Field(
         default=None, description="How far its init container has come, while that runs and says so."
     )
-    tries: int = Field(default=0, description="How many nodes before it, in its place, never started.")
+    tries: Internal[int] = Field(default=0, description="How many nodes before it, in its place, never started.")
     image: str | None = Field(
         default=None,
         description="Image of its container `ccf`, fixed when it was planned. Absent where an earlier operator has "
         "planned it.",
     )
-    entrypoint: list[str] = Field(
+    entrypoint: Internal[list[str]] = Field(
         default_factory=list, description="Command of its container `ccf` without the operator's arguments, fixed too."
     )
-    spec_digest: str | None = Field(
+    spec_digest: Internal[str | None] = Field(
         default=None,
         description="Digest of all of the spec that its objects are made of: they are made of that or not at all. "
         "While it has not started, it is replaced when that changes.",
     )
-    revision: str | None = Field(
+    revision: Internal[str | None] = Field(
         default=None,
         description="Digest of all of the spec that nodes are replaced for, once they run, when it changes.",
     )
-    stage_image: str | None = Field(default=None, description="Image of its init container, fixed when it was planned.")
+    stage_image: Internal[str | None] = Field(
+        default=None, description="Image of its init container, fixed when it was planned."
+    )
     serving: bool = Field(default=False, description="Whether it serves clients, or will once its `backfill` is over.")
     stop: StopReason | None = Field(default=None, description="Why the operator stops it; absent while it should run.")
-    history: LedgerHistory | None = Field(
+    history: Internal[LedgerHistory | None] = Field(
         default=None,
         description="How it is spared the ledger before a snapshot. Absent: a joiner copies all of the ledger.",
     )
@@ -359,7 +363,7 @@ class NodeRecord(StatusModel):
         description="Present while its volume may lack the ledger before its snapshot. It gets no clients then, and "
         "nothing can be recovered from that volume.",
     )
-    started_from: str | None = Field(
+    started_from: Internal[str | None] = Field(
         default=None,
         description="Of a first node: digest of the spec and the files it was started from. Another one is started "
         "only when they have changed.",
@@ -370,7 +374,9 @@ class NodeRecord(StatusModel):
         description="What has shown that it still runs though somebody had said that it does not. Word of its machine "
         "is not taken until it has been withdrawn and is given anew, or a person ends the attempt.",
     )
-    released: bool = Field(default=False, description="Its end is recorded and the pod's finalizer has been removed.")
+    released: Internal[bool] = Field(
+        default=False, description="Its end is recorded and the pod's finalizer has been removed."
+    )
     note: str | None = Field(default=None, description="What a person should know about it.")
 
     @property

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from pydantic import Field
 
-from ccf_operator.api.base import Moment, RecordedTxID, StatusModel
+from ccf_operator.api.base import Internal, Moment, RecordedTxID, StatusModel
 
 
 class LastSigned(StatusModel):
     """What the operator has signed last; written before it is sent, so that it is never sent again without a pause."""
 
-    token: str = Field(description="Stands for exactly this message to exactly this service.")
+    token: Internal[str] = Field(description="Stands for exactly this message to exactly this service.")
     what: list[str] = Field(description="What it says, one sentence each.")
     at: Moment = Field(description="When it was last signed.")
-    tries: int = Field(default=1, description="How often it was signed; each time the next one waits longer.")
+    tries: Internal[int] = Field(default=1, description="How often it was signed; each time the next one waits longer.")
     refusal: str | None = Field(default=None, description="What CCF had against it, in CCF's words.")
 
 
@@ -45,4 +45,4 @@ class OperatorMemberStatus(StatusModel):
         default=None, description="What is proposed about nodes and waits for the members' votes."
     )
     last_signed: LastSigned | None = Field(default=None, description="What the operator has signed last.")
-    snapshot: ProposedSnapshot | None = Field(default=None, description="The last snapshot it has proposed.")
+    snapshot: Internal[ProposedSnapshot | None] = Field(default=None, description="The last snapshot it has proposed.")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pydantic import Field
 
-from ccf_operator.api.base import Moment, StatusModel
+from ccf_operator.api.base import Internal, Moment, StatusModel
 from ccf_operator.api.node_status import StageProgress
 
 
@@ -43,14 +43,14 @@ class Adopted(StatusModel):
 
     decision: str = Field(description="Name of the CCFRecoveryDecision.")
     at: Moment = Field(description="When.")
-    network_uids: list[str] = Field(default_factory=list, description="UIDs of the network objects it had.")
+    network_uids: Internal[list[str]] = Field(default_factory=list, description="UIDs of the network objects it had.")
     node_volumes: dict[str, str] = Field(default_factory=dict, description="Volume of each of its CCF node ids.")
     possible_loss: list[str] = Field(
         default_factory=list,
         description="Services that were open later than the adopted one and whose ledgers no volume shows; one "
         "sentence each.",
     )
-    disks_kept: list[str] = Field(
+    disks_kept: Internal[list[str]] = Field(
         default_factory=list, description="CCF node ids whose processes' writes are known to be on their volumes."
     )
 
@@ -67,8 +67,8 @@ class Outdated(StatusModel):
 
     since: Moment = Field(description="Since when that is seen.")
     evidence: list[OutdatedEvidence] = Field(default_factory=list, description="What is newer, and where.")
-    next_node: int = Field(description="Number of the next node as the status had it.")
-    next_volume: int = Field(description="Number of the next volume as the status had it.")
-    next_generations: dict[str, int] = Field(
+    next_node: Internal[int] = Field(description="Number of the next node as the status had it.")
+    next_volume: Internal[int] = Field(description="Number of the next volume as the status had it.")
+    next_generations: Internal[dict[str, int]] = Field(
         default_factory=dict, description="The next generation of each volume as the status had it."
     )

@@ -6,7 +6,7 @@ from enum import StrEnum
 
 from pydantic import Field
 
-from ccf_operator.api.base import Moment, OpenEnum, StatusModel
+from ccf_operator.api.base import Internal, Moment, OpenEnum, StatusModel
 
 
 class RolloutPhase(StrEnum):
@@ -35,7 +35,7 @@ class Revision(StatusModel):
 
     image: str = Field(description="Image of the container `ccf`.")
     command: list[str] = Field(default_factory=list, description="Its command, without the operator's arguments.")
-    digest: str | None = Field(
+    digest: Internal[str | None] = Field(
         default=None,
         description="Digest of all of the spec that nodes are replaced for. Absent where an earlier operator has "
         "planned them.",
@@ -51,7 +51,7 @@ class Revision(StatusModel):
 class CurrentRevision(Revision):
     """What all nodes were last made of: a rollout that fails, or is aborted, goes back to it."""
 
-    settings: str = Field(description="The fields of the spec that nodes are replaced for, as JSON.")
+    settings: Internal[str] = Field(description="The fields of the spec that nodes are replaced for, as JSON.")
 
 
 class FallbackReason(OpenEnum):
@@ -83,7 +83,7 @@ class Fallback(StatusModel):
 
     image: str = Field(description="Image of the container `ccf`.")
     command: list[str] = Field(default_factory=list, description="Its command, without the operator's arguments.")
-    settings: str | None = Field(
+    settings: Internal[str | None] = Field(
         default=None,
         description="Those of `currentRevision`, after a rollout has failed or where the spec's do not fit this image; "
         "absent: the spec's.",
@@ -117,11 +117,11 @@ class RolloutFailure(StatusModel):
 
     node: str | None = Field(default=None, description="The new node that failed last, if it was one.")
     message: str = Field(description="What is known of it.")
-    revision: str = Field(description="Digest of the revision that failed: of another one it says nothing.")
-    resumed_at: str | None = Field(
+    revision: Internal[str] = Field(description="Digest of the revision that failed: of another one it says nothing.")
+    resumed_at: Internal[str | None] = Field(
         default=None, description="`spec.rollout.resumedAt` then: the rollout goes on once that is another."
     )
-    storage_class: str | None = Field(
+    storage_class: Internal[str | None] = Field(
         default=None,
         description="`spec.storage.storageClassName` then, where nothing else was new: the rollout goes on once that "
         "is another.",

@@ -6,7 +6,7 @@ from enum import StrEnum
 
 from pydantic import Field
 
-from ccf_operator.api.base import Moment, OpenEnum, RecordedTxID, StatusModel
+from ccf_operator.api.base import Internal, Moment, OpenEnum, RecordedTxID, StatusModel
 
 
 class Verdict(StrEnum):
@@ -46,7 +46,7 @@ class LedgerVersions(StatusModel):
     oldest: str = Field(description="The oldest.")
     newest: str = Field(description="The newest: no node of an older major version recovers the ledger.")
     running: str = Field(description="The oldest of the trusted nodes that answered last.")
-    running_since: int = Field(default=0, description="Seqno after which no older one has written.")
+    running_since: Internal[int] = Field(default=0, description="Seqno after which no older one has written.")
 
 
 class ServiceStatus(StatusModel):
@@ -63,7 +63,7 @@ class ServiceStatus(StatusModel):
     previous_certificate: str | None = Field(
         default=None, description="PEM of the service certificate before the last recovery."
     )
-    overlap_ended: bool = Field(
+    overlap_ended: Internal[bool] = Field(
         default=False, description="Whether clients are not told any more to trust the previous certificate, too."
     )
     recovery_count: int = Field(default=0, description="CCF's own count of recoveries.")

@@ -17,7 +17,7 @@ from ccf_operator.api.attempt_status import (
     PriorNetwork,
     Start,
 )
-from ccf_operator.api.base import Moment, OpenEnum, StatusModel
+from ccf_operator.api.base import Internal, Moment, OpenEnum, StatusModel
 from ccf_operator.api.decision import DecisionState
 from ccf_operator.api.deletion_status import ReportedDeletion
 from ccf_operator.api.governance_status import GovernanceStatus
@@ -100,7 +100,7 @@ class JoinFailures(StatusModel):
     no_snapshot: bool | None = Field(
         default=None, description="Whether the last one could start only from a snapshot, and got none."
     )
-    spec_digest: str | None = Field(
+    spec_digest: Internal[str | None] = Field(
         default=None,
         description="Digest of all of the spec that its objects were made of: when that changes, the next is not "
         "waited for.",
@@ -148,7 +148,8 @@ class CCFStatus(StatusModel):
 
 
 class NetworkStatus(StatusModel):
-    """The status of a CCFNetwork."""
+    """The status of a CCFNetwork. A field whose description starts with "Internal:" is the operator's bookkeeping. Do
+    not rely on it in scripts or alerts."""
 
     observed_generation: int | None = Field(default=None, description="The generation of the spec this is about.")
     phase: Phase = Field(default=Phase.CREATING, description="Where the network is in its life.")
@@ -191,7 +192,7 @@ class NetworkStatus(StatusModel):
     )
     high_water_mark: HighWaterMark | None = Field(default=None, description="Greatest committed TxID seen.")
     configuration: Configuration | None = Field(default=None, description="Last committed consensus configuration.")
-    counters: Counters = Field(default_factory=Counters, description="Numbers that only grow.")
+    counters: Internal[Counters] = Field(default_factory=Counters, description="Numbers that only grow.")
     run_as_user: int | None = Field(
         default=None,
         description="User that the files on the volumes belong to: pods run as that, whatever the spec says by now.",
@@ -258,12 +259,12 @@ class NetworkStatus(StatusModel):
     operator_member: OperatorMemberStatus | None = Field(
         default=None, description="The member whose key the operator has, where the spec names one."
     )
-    requested_snapshot: ProposedSnapshot | None = Field(
+    requested_snapshot: Internal[ProposedSnapshot | None] = Field(
         default=None, description="The last snapshot that the primary was asked for: by time, by growth, for a rollout."
     )
     decisions: list[DecisionRecord] = Field(default_factory=list, description="The last decisions, newest first.")
     history: list[AttemptSummary] = Field(default_factory=list, description="The last attempts, newest first.")
-    pending_events: list[PendingEvent] = Field(
+    pending_events: Internal[list[PendingEvent]] = Field(
         default_factory=list, description="Events that may not have been published yet, the oldest first."
     )
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pydantic import Field
 
-from ccf_operator.api.base import Moment, OpenEnum, RecordedTxID, StatusModel
+from ccf_operator.api.base import Internal, Moment, OpenEnum, RecordedTxID, StatusModel
 
 
 class ClaimedGeneration(StatusModel):
@@ -32,7 +32,7 @@ class LedgerCheck(StatusModel):
     """What the last scrubbing of a volume has found: all of its committed files are read and verified."""
 
     at: Moment = Field(description="When it ended.")
-    generation: int = Field(description="The generation whose node wrote the ledger meanwhile.")
+    generation: Internal[int] = Field(description="The generation whose node wrote the ledger meanwhile.")
     without_node: bool | None = Field(
         default=None, description="True: no node ran on the volume, and `generation` is the last of its lineage."
     )
@@ -40,7 +40,7 @@ class LedgerCheck(StatusModel):
         default=None,
         description="When the ledger was last read from its first entry on, and not from where it had been.",
     )
-    committed: RecordedTxID | None = Field(default=None, description="TxID that was committed by then.")
+    committed: Internal[RecordedTxID | None] = Field(default=None, description="TxID that was committed by then.")
     up_to: RecordedTxID | None = Field(default=None, description="TxID up to which the ledger was found whole.")
     earlier_up_to: RecordedTxID | None = Field(
         default=None, description="TxID up to which it was found whole before, where that was farther."
@@ -70,19 +70,23 @@ class LedgerCheck(StatusModel):
     ledger_bytes: int | None = Field(default=None, description="Size of the ledger's committed files.")
     free_bytes: int | None = Field(default=None, description="Room that was left on the volume.")
     size_bytes: int | None = Field(default=None, description="Size of the volume.")
-    capacity: str | None = Field(default=None, description="Size that its claim had then, in Kubernetes' words.")
+    capacity: Internal[str | None] = Field(
+        default=None, description="Size that its claim had then, in Kubernetes' words."
+    )
 
 
 class StagedRoom(StatusModel):
     """The room on a volume when its last node was about to start, as the node's init container has found it."""
 
     at: Moment = Field(description="When that was seen.")
-    generation: int = Field(description="The generation of that node.")
+    generation: Internal[int] = Field(description="The generation of that node.")
     ledger_bytes: int = Field(description="Size of the ledger that the node began with.")
     free_bytes: int | None = Field(
         default=None, description="Room that was left; absent where the volume does not tell."
     )
-    capacity: str | None = Field(default=None, description="Size that its claim had then, in Kubernetes' words.")
+    capacity: Internal[str | None] = Field(
+        default=None, description="Size that its claim had then, in Kubernetes' words."
+    )
 
 
 class UnusedClaims(StatusModel):
@@ -96,7 +100,7 @@ class VolumeRecord(StatusModel):
     """One volume: a claim whose generations hold ledgers."""
 
     name: str = Field(description="Name of the PersistentVolumeClaim.")
-    uid: str | None = Field(default=None, description="UID of the claim, once seen.")
+    uid: Internal[str | None] = Field(default=None, description="UID of the claim, once seen.")
     lineage: list[int] = Field(
         default_factory=list,
         description="The generations that together hold the ledger of the last open service on this volume.",
@@ -108,7 +112,7 @@ class VolumeRecord(StatusModel):
     # Statuses, and plans and reports of `stage`, keep the names `doubtful`, `doubts` and `openedLater`: an earlier
     # operator or `stage`, which a rollback brings back, would pass over others, and forget a service that may have been
     # opened.
-    possibly_opened: list[int] = Field(
+    possibly_opened: Internal[list[int]] = Field(
         default_factory=list,
         alias="doubtful",
         description="Generations of failed attempts whose service members may have opened without having been asked.",
@@ -117,7 +121,7 @@ class VolumeRecord(StatusModel):
         default_factory=list,
         description="Generations whose files were removed, by `spec.storage.retention`; the newest 64.",
     )
-    claimed: list[ClaimedGeneration] = Field(
+    claimed: Internal[list[ClaimedGeneration]] = Field(
         default_factory=list,
         description="Generations that `stage` has found to be claimed by nodes that this status knows nothing of.",
     )
@@ -130,8 +134,10 @@ class VolumeRecord(StatusModel):
         description="The layout version that a node found on the volume, if the operator did not support it. The "
         "operator does not change or reuse such a volume.",
     )
-    unstarted: int = Field(default=0, description="How many nodes in a row never started on it.")
-    storage: str | None = Field(default=None, description="Digest of the spec's storage that its claim is made of.")
+    unstarted: Internal[int] = Field(default=0, description="How many nodes in a row never started on it.")
+    storage: Internal[str | None] = Field(
+        default=None, description="Digest of the spec's storage that its claim is made of."
+    )
     machine: str | None = Field(default=None, description="The Kubernetes Node on which it was last used.")
     check: LedgerCheck | None = Field(default=None, description="What its last scrubbing has found.")
     room: StagedRoom | None = Field(default=None, description="The room that its last node found on it.")
@@ -139,7 +145,7 @@ class VolumeRecord(StatusModel):
     persistent_volume: str | None = Field(
         default=None, description="Name of the PersistentVolume that the claim is or was bound to."
     )
-    persistent_volume_uid: str | None = Field(default=None, description="UID of that PersistentVolume.")
-    retained_since: Moment | None = Field(
+    persistent_volume_uid: Internal[str | None] = Field(default=None, description="UID of that PersistentVolume.")
+    retained_since: Internal[Moment | None] = Field(
         default=None, description="Since when it is seen, of a claim that is being deleted, that its volume will stay."
     )

@@ -52,3 +52,31 @@ def test_objects_in_lists_and_maps_have_tables_of_their_own() -> None:
     assert "| `plain` | map to string |" in shown
     assert "| `size` | integer or string |" in shown
     assert re.findall("^### (.*)$", shown, re.MULTILINE) == ["spec.members[]", "spec.named[][]"]
+
+
+def test_internal_fields_are_listed_apart():
+    public, _, internal = crd_reference.page(definition()).partition("## Internal status fields")
+    assert "| `phase` |" in public
+    assert "`counters`" not in public
+    assert "### status.counters" not in public
+    assert "| `status.counters.nextNode` | integer |" in internal
+    assert "`status.phase`" not in internal
+
+
+def test_users_are_not_told_to_read_an_internal_field():
+    [version] = definition()["spec"]["versions"]
+    status = version["schema"]["openAPIV3Schema"]["properties"]["status"]
+    internal = {path.replace("[]", "") for path, _ in crd_reference.internal_fields(status, "status")}
+    files = [
+        ROOT / "README.md",
+        *(file for name in ("docs", "charts", "examples") for file in (ROOT / name).rglob("*")),
+    ]
+    texts = [
+        file.read_text()
+        for file in files
+        if file.suffix in (".md", ".yaml", ".lua", ".py", ".sh")
+        and file.name not in ("ccfnetwork.md", "api-changes.md")
+    ]
+    mentioned = {path for text in texts for path in re.findall(r"status(?:\.\w+)+", re.sub(r"\[[^]\n]*\]", "", text))}
+    assert "status.highWaterMark.txID" in mentioned
+    assert mentioned & internal == set()

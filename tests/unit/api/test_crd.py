@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
@@ -8,6 +9,7 @@ import pytest
 from pydantic import BaseModel, Field
 
 from ccf_operator.api import cel_rules, crd, decision_cel_rules
+from ccf_operator.api.base import Internal
 from ccf_operator.api.owned_keys import field_of
 from ccf_operator.ccf.versions.configuration_keys import CHANGES, COMMON
 from ccf_operator.ccf.versions.settings import Origin, origin
@@ -136,3 +138,33 @@ def test_a_choice_that_no_structural_schema_has_is_refused() -> None:
 
     with pytest.raises(TypeError):
         crd.structural(Choice)
+
+
+def test_the_internal_marker_covers_a_subtree_and_nothing_else():
+    class Inner(BaseModel):
+        size: int = Field(description="Size.")
+        count: Internal[int] = Field(description="Count.")
+
+    class Outer(BaseModel):
+        marked: Internal[list[Inner] | None] = Field(default=None, description="Marked.")
+        single: Internal[Inner] = Field(description="Single.")
+        plain: Inner = Field(description="Plain.")
+
+    fields = dict(_fields(crd.structural(Outer)))
+    assert {path: field["description"] for path, field in fields.items() if "description" in field} == {
+        ".marked": "Internal: Marked.",
+        ".marked[].size": "Internal: Size.",
+        ".marked[].count": "Internal: Count.",
+        ".single": "Internal: Single.",
+        ".single.size": "Internal: Size.",
+        ".single.count": "Internal: Count.",
+        ".plain": "Plain.",
+        ".plain.size": "Size.",
+        ".plain.count": "Internal: Count.",
+    }
+    assert not any("internal" in field for field in fields.values())
+
+
+@BOTH
+def test_a_definition_fits_in_the_annotation_that_kubectl_apply_writes(definition):
+    assert len(json.dumps(definition(), separators=(",", ":"))) < 256 * 1024

@@ -18,7 +18,7 @@ from ccf_operator.controller.status_writer import resource_version
 from ccf_operator.controller.wake_event import WakeEvent
 from ccf_operator.controller.watch_gaps import WatchGaps
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.steady_state import LONGEST_REST, LastPass, SteadyNetwork, steady_network
+from ccf_operator.domain.steady_state import IDLE_CHECK_INTERVAL, LastReconcile, SteadyNetwork, steady_network
 from ccf_operator.kube.watch_cache import CachedReads
 from ccf_operator.model import labels, tracing
 from ccf_operator.model.interruptible_sleep import interruptible_sleep
@@ -72,23 +72,23 @@ async def confirm_idle(reconciler: Reconciler, cached: CachedReads) -> Result | 
     reconciler.read_version = version
     if reconciler.may_miss_changes(began):
         return Result(Outcome.WATCH_GAP, observation, plan.wake_after)
-    return Result(Outcome.STEADY, observation, plan.wake_after, (steady, LastPass(observation, plan.effects)))
+    return Result(Outcome.STEADY, observation, plan.wake_after, (steady, LastReconcile(observation, plan.effects)))
 
 
-async def stay_idle(reconciler: Reconciler, wake: WakeEvent, network: SteadyNetwork, last: LastPass) -> Outcome:
+async def stay_idle(reconciler: Reconciler, wake: WakeEvent, network: SteadyNetwork, last: LastReconcile) -> Outcome:
     """Monitor the nodes until the loop is woken or a reconcile is due. Only a reconcile finds out what changed."""
     monitor, began = reconciler.monitor, time.monotonic()
     assert monitor is not None
     with reconciler.observer.reachability.while_idle(reconciler.uid):
         async with monitor.watching(network, lambda: reconciler.gaps.since(began)):
             while True:
-                await interruptible_sleep(wake, random.uniform(0.8, 1.0) * LONGEST_REST.total_seconds())
+                await interruptible_sleep(wake, random.uniform(0.8, 1.0) * IDLE_CHECK_INTERVAL.total_seconds())
                 if wake.is_set() or _is_reconcile_due(last, monitor.clock()):
                     break
     return Outcome.MARK_OUTDATED if monitor.is_mark_old(network.mark) else Outcome.WOKEN
 
 
-def _is_reconcile_due(last: LastPass, now: datetime) -> bool:
+def _is_reconcile_due(last: LastReconcile, now: datetime) -> bool:
     try:
         return not last.stays_steady(now)
     except Exception:  # here the error would stop the loop; the reconcile meets the same error and reports it

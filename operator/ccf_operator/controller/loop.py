@@ -23,7 +23,7 @@ from ccf_operator.controller.reconcile_queue import ReconcileQueue, Urgency
 from ccf_operator.controller.spec_references import needed_config_maps
 from ccf_operator.controller.wake_event import WakeEvent
 from ccf_operator.domain.requeue import STEADY
-from ccf_operator.domain.steady_state import LastPass, SteadyNetwork
+from ccf_operator.domain.steady_state import LastReconcile, SteadyNetwork
 from ccf_operator.kube import request_queue
 from ccf_operator.kube.errors import KubeError, NotServed, retry_after
 from ccf_operator.kube.request_queue import Priority
@@ -55,7 +55,7 @@ class NetworkLoop:
     is_healthy: bool = False
     """Whether the last reconcile found no work in progress. Other networks then go first, unless this one changes."""
     _current: LoopState = field(default_factory=LoopState)
-    _steady: tuple[SteadyNetwork, LastPass] | None = None
+    _steady: tuple[SteadyNetwork, LastReconcile] | None = None
     """What the loop monitors in the state `IDLE`."""
     _reported: set[str] = field(default_factory=set)
     """Reasons of the warnings that were published since the last successful reconcile."""

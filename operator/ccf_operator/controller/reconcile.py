@@ -30,7 +30,7 @@ from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.plan import Plan
 from ccf_operator.domain.presentation.measurements import measure
 from ccf_operator.domain.requeue import STEADY
-from ccf_operator.domain.steady_state import LastPass, SteadyNetwork, only_maintains, steady_network
+from ccf_operator.domain.steady_state import LastReconcile, SteadyNetwork, only_maintains, steady_network
 from ccf_operator.kube.errors import Conflict, KubeError, NotFound
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.gateway import Outcome as WriteOutcome
@@ -53,7 +53,7 @@ class Result:
     observation: Observation | None = None
     """None if the reconcile ended before it executed a plan."""
     requeue_after: float = 0.0
-    steady: tuple[SteadyNetwork, LastPass] | None = None
+    steady: tuple[SteadyNetwork, LastReconcile] | None = None
     """What the loop monitors while it is idle. It is set if the outcome is `STEADY`."""
 
 
@@ -140,7 +140,8 @@ class Reconciler:
             steady = steady_network(ReadOnlyContext(observation, plan.status))
             if steady is not None:
                 self._last_plan = None
-                return Result(Outcome.STEADY, observation, requeue_after, (steady, LastPass(observation, plan.effects)))
+                last = LastReconcile(observation, plan.effects)
+                return Result(Outcome.STEADY, observation, requeue_after, (steady, last))
         outcome = Outcome.SETTLED if is_repeated or not plan.effects else Outcome.CHANGED
         return Result(outcome, observation, requeue_after)
 

@@ -21,8 +21,8 @@ from ccf_operator.domain.governance.snapshots import can_be_asked_for_snapshot, 
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.requeue import STEADY, requeue_after
 
-LONGEST_REST = timedelta(minutes=15)
-"""After how long the clock is looked at: what is due by it alone is late by no more than that."""
+IDLE_CHECK_INTERVAL = timedelta(minutes=15)
+"""How often an idle network is checked for work that is due by time alone. Such work is late by at most this much."""
 SHORT_SCRUB_INTERVAL = timedelta(minutes=5)
 """A network whose volumes are to be scrubbed more often than this is never let be."""
 RESYNC = timedelta(hours=1)
@@ -78,8 +78,8 @@ def only_maintains(effects: tuple[Effect, ...]) -> bool:
     return all(isinstance(effect, RoutineEffect) for effect in effects)
 
 
-class LastPass:
-    """The pass that has found a network steady: it left the status that it had observed, and asked for `effects`."""
+class LastReconcile:
+    """The reconcile that found a network steady. It left the observed status unchanged and planned `effects`."""
 
     def __init__(self, observation: Observation, effects: tuple[Effect, ...]) -> None:
         # A fraction of the memory, and nothing to collect garbage in.
@@ -131,7 +131,7 @@ def _is_due_soon(context: ReadOnlyContext) -> bool:
     overlap, opened_at = context.spec.service_identity.overlap, service.opened_at
     if service.previous_certificate is None or service.overlap_ended or overlap is None or opened_at is None:
         return False
-    return opened_at + overlap - context.now < LONGEST_REST
+    return opened_at + overlap - context.now < IDLE_CHECK_INTERVAL
 
 
 def _steady_node(context: ReadOnlyContext, record: NodeRecord) -> SteadyNode | None:

@@ -10,7 +10,7 @@ from ccf_operator.api.operator_member_status import OperatorMemberStatus
 from ccf_operator.ccf.governance.state import GovernanceState, ProposalState
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decide import decide
-from ccf_operator.domain.steady_state import LastPass, SteadyNetwork, only_maintains, steady_network
+from ccf_operator.domain.steady_state import LastReconcile, SteadyNetwork, only_maintains, steady_network
 from unit.domain.world import World
 
 
@@ -107,12 +107,15 @@ def test_nor_may_one_whose_volumes_are_read_more_often() -> None:
 @pytest.mark.parametrize(("minutes", "stays"), [(5, True), (55, True), (60, False)])
 def test_time_alone_brings_no_pass_before_the_resync(minutes: int, stays: bool) -> None:
     observed = at_rest(storage={"scrubInterval": "0s"}).observe()
-    assert LastPass(observed, decide(observed).effects).stays_steady(observed.now + timedelta(minutes=minutes)) is stays
+    assert (
+        LastReconcile(observed, decide(observed).effects).stays_steady(observed.now + timedelta(minutes=minutes))
+        is stays
+    )
 
 
 def test_what_is_due_by_the_clock_brings_one() -> None:
     observed = at_rest(storage={"scrubInterval": "30m"}).observe()
-    assert not LastPass(observed, decide(observed).effects).stays_steady(observed.now + timedelta(minutes=45))
+    assert not LastReconcile(observed, decide(observed).effects).stays_steady(observed.now + timedelta(minutes=45))
 
 
 def test_one_pass_is_enough_unless_it_does_more_than_every_pass_does() -> None:

@@ -6,9 +6,8 @@ from ccf_operator.api.node_status import Command, EndEvidence, NeverRan, NodeRec
 from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.contract.stage_report import ExitCode
-from ccf_operator.domain.backoff import wait_after
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.membership.joiner_planning import FIRST_WAIT, LONGEST_WAIT, PLACELESS, is_machine_available
+from ccf_operator.domain.membership.joiner_planning import NODE_BACKOFF, PLACELESS, is_machine_available
 from ccf_operator.domain.nodes.image_refusals import may_start_first_node
 from ccf_operator.domain.nodes.outdated_pods import has_outdated_spec, is_claim_unbound
 from ccf_operator.domain.nodes.pod_progress import has_waited_too_long, may_have_started
@@ -85,7 +84,7 @@ def never_starts(context: ReadOnlyContext, first: NodeRecord) -> bool:
     """Whether a first node never started and never will, or is not waited for any longer: each try longer than the one
     before."""
     if first.ended is not None:
-        wait = wait_after(first.tries + 1, FIRST_WAIT, LONGEST_WAIT)
+        wait = NODE_BACKOFF.delay(first.tries + 1)
         return is_tried_again(first) and context.now - first.ended.at >= wait
     if may_have_started(first, context.pod(first)):
         return False

@@ -11,7 +11,6 @@ from ccf_operator.api.node_status import Backfill, Command, NodeRecord
 from ccf_operator.api.pod_settings import Spread
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.volume_status import VolumeRecord
-from ccf_operator.domain.backoff import wait_after
 from ccf_operator.domain.cluster.expansion import is_of_another_class
 from ccf_operator.domain.cluster.newer_formats import newer_format
 from ccf_operator.domain.context import ReadOnlyContext
@@ -26,9 +25,10 @@ from ccf_operator.domain.nodes.scrubbing import lacks_snapshot_for_upgrade
 from ccf_operator.domain.nodes.volume_use import known_ledger_bytes
 from ccf_operator.domain.spec_digests import pod_spec_digest, storage_digest
 from ccf_operator.model import names
+from ccf_operator.model.backoff import Backoff
 
-FIRST_WAIT, LONGEST_WAIT = timedelta(seconds=5), timedelta(minutes=5)
-"""Time between the end of a joiner and the start of the next: doubled with each that fails, up to the longest."""
+NODE_BACKOFF = Backoff(timedelta(seconds=5), timedelta(minutes=5))
+"""The delay between the failure of a new node and the start of the next one."""
 
 PLACING = timedelta(seconds=15)
 """How long a joiner on a used volume may take to get its machine before others no longer wait for that."""
@@ -213,4 +213,4 @@ def may_plan_joiner(context: ReadOnlyContext, spec: CCFNetworkSpec) -> bool:
         return False
     if failures is None or failures.spec_digest not in (None, pod_spec_digest(spec)):
         return True
-    return context.now - failures.last_at >= wait_after(failures.count, FIRST_WAIT, LONGEST_WAIT)
+    return context.now - failures.last_at >= NODE_BACKOFF.delay(failures.count)

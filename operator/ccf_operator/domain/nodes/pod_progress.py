@@ -16,6 +16,7 @@ from ccf_operator.api.node_status import (
 )
 from ccf_operator.api.spec import Recovery
 from ccf_operator.domain.observation import FINAL_PHASES, ContainerView, PodView, ReadProgress
+from ccf_operator.model.backoff import Backoff
 
 UNHEARD = 6
 """`stage` that cannot be asked how far it has come gets so many times the longest of the deadlines."""
@@ -140,8 +141,7 @@ def has_waited_too_long(record: NodeRecord, recovery: Recovery, now: datetime) -
     since, limit = record.state_since, recovery.start_deadline
     if record.state is PodState.STAGING:
         return reads_no_further(since, record.staged, recovery, now)
-    doubled: timedelta = limit * 2 ** min(record.tries, 10)
-    return now - since > min(doubled, max(limit, LONGEST))
+    return now - since > Backoff(limit, max(limit, LONGEST)).delay(record.tries + 1)
 
 
 def reads_no_further(since: datetime, read: StageProgress | None, recovery: Recovery, now: datetime) -> bool:

@@ -10,7 +10,6 @@ from datetime import timedelta
 
 from ccf_operator.api.attempt_status import Candidate, CandidateResult, CandidateStage
 from ccf_operator.api.node_status import NodeRecord
-from ccf_operator.domain.backoff import wait_after
 from ccf_operator.domain.cluster.deletions import why_not_readable
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import CreateNode, DeletePod, ReleasePod
@@ -20,12 +19,13 @@ from ccf_operator.domain.observation import RefusedEffect
 from ccf_operator.domain.recovery.fencing import TRIES, is_spent
 from ccf_operator.domain.recovery.results import Judgement
 from ccf_operator.domain.spec_digests import pod_spec_digest
+from ccf_operator.model.backoff import Backoff
 
 RETRY_AFTER = timedelta(seconds=15)
 """The delay before a candidate's second try. The third waits twice as long, and so on."""
 
-RETRY_SPENT_AFTER, RETRY_SPENT_LONGEST = timedelta(minutes=5), timedelta(hours=1)
-"""The first and the longest delay after `TRIES` tries. Each failure doubles the delay."""
+SPENT_BACKOFF = Backoff(timedelta(minutes=5), timedelta(hours=1))
+"""The delay between the tries that follow the first `TRIES`. The other candidates do not wait for these tries."""
 
 REFUSED_FOR = timedelta(seconds=10)
 """How long a candidate's pod must be refused before the attempt can continue without it."""
@@ -86,7 +86,7 @@ def retry_delay(candidate: Candidate, *, immediately: bool) -> timedelta:
     skips the delay, so that the volume is measured soon after an abort.
     """
     if is_spent(candidate):
-        return wait_after(candidate.tries - TRIES + 1, RETRY_SPENT_AFTER, RETRY_SPENT_LONGEST)
+        return SPENT_BACKOFF.delay(candidate.tries - TRIES + 1)
     return timedelta() if immediately else candidate.tries * RETRY_AFTER
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from functools import cache
-from typing import Annotated, Any, TypeVar
+from typing import Annotated, Any, TypeVar, cast
 
 from pydantic import TypeAdapter, ValidationError
 from pydantic_core import ErrorDetails
@@ -31,7 +31,7 @@ class Unreadable(ValueError):
 def parse(model: type[T], body: object) -> T:
     """Validate a decoded JSON body against a dataclass. Raises Unreadable."""
     try:
-        parsed: T = _adapter(model).validate_python(body)
+        parsed: T = _adapter(cast(type, model)).validate_python(body)
     except ValidationError as error:
         # pydantic's own message quotes the input, so it must not appear in a traceback either.
         raise Unreadable(_describe(error.errors(include_url=False)[0])) from None

@@ -31,7 +31,6 @@ from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.ccf.governance.state import GovernanceState, MemberState, ProposalState
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.states import MemberStatus, NodeStatus, StartupState
-from ccf_operator.domain.backoff import wait_after
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import AcknowledgeState, Effect, Propose, SignAsMember, Withdraw
 from ccf_operator.domain.governance.certificates import early_renewals
@@ -50,6 +49,7 @@ from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.recovery.awaited_steps import AwaitedStep, awaited_step
 from ccf_operator.domain.recovery.recovered_network import were_members_asked
+from ccf_operator.model.backoff import Backoff
 from ccf_operator.model.digests import digest
 
 RENEWALS = frozenset({ActionName.SET_SERVICE_CERTIFICATE_VALIDITY, ActionName.SET_ALL_NODES_CERTIFICATE_VALIDITY})
@@ -68,8 +68,8 @@ STALE = timedelta(days=30)
 """How long ago a certificate may begin, for it to be proposed so: it ends a while after."""
 BREATH = timedelta(seconds=1)
 """Least time between two messages of whatever kind."""
-FIRST_WAIT, LONGEST_WAIT = timedelta(seconds=5), timedelta(minutes=5)
-"""Time before the same message is signed again: doubled each time, up to the longest."""
+SIGNING_BACKOFF = Backoff(timedelta(seconds=5), timedelta(minutes=5))
+"""The delay before the operator signs the same message again."""
 
 
 @dataclass(frozen=True)
@@ -327,7 +327,7 @@ def _is_alive(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 def next_signature_at(last: LastSigned) -> datetime:
     """Return when the operator signs the same message again, if it is still needed then."""
-    return last.at + wait_after(last.tries, FIRST_WAIT, LONGEST_WAIT)
+    return last.at + SIGNING_BACKOFF.delay(last.tries)
 
 
 def _sign(

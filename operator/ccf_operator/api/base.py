@@ -94,12 +94,3 @@ class StatusModel(ApiModel):
             is_plain = type(value) in (str, int) or (type(value) is list and not value)
             if not (is_plain and type(known) is type(value) and known == value):
                 super().__setattr__(name, value)
-
-    def __copy__(self) -> Self:
-        """As pydantic's, in half the time, for there are no extra or private attributes: a pass copies many records."""
-        copy = object.__new__(type(self))
-        object.__setattr__(copy, "__dict__", self.__dict__.copy())
-        object.__setattr__(copy, "__pydantic_fields_set__", self.__pydantic_fields_set__.copy())
-        object.__setattr__(copy, "__pydantic_extra__", None)
-        object.__setattr__(copy, "__pydantic_private__", None)
-        return copy

@@ -22,7 +22,7 @@ from ccf_operator.ccf.unusable_answer import UnusableAnswer
 from ccf_operator.contract.volume_annotation import VolumeAnnotation, read_annotation
 from ccf_operator.domain.effects import Effect, NodeRequest, PublishEvent
 from ccf_operator.domain.service_identity import IdentityView
-from ccf_operator.model.labels import READERS, ROLE, VOLUME, VOLUME_ANNOTATION, Role
+from ccf_operator.model.labels import READERS, ROLE, VOLUME, VOLUME_ANNOTATION
 from ccf_operator.model.names import earlier_volume_scanner, volume_scanner
 
 FINAL_PHASES = frozenset({"Failed", "Succeeded"})
@@ -457,21 +457,6 @@ def scanner_name(observation: Observation, claim_uid: str) -> str:
     """Name of the pod that scans a claim's volume. One that an earlier operator has made serves while it is there."""
     earlier = earlier_volume_scanner(observation.name, claim_uid)
     return earlier if earlier in observation.pods else volume_scanner(observation.name, claim_uid)
-
-
-def is_scrubber(pod: PodView) -> bool:
-    """Whether a pod verifies the ledger on the volume of a node that runs."""
-    return pod.labels.get(ROLE) == Role.SCRUBBER.value
-
-
-def is_copier(pod: PodView) -> bool:
-    """Whether a pod makes a backup of the ledger on the volume of a node that runs."""
-    return pod.labels.get(ROLE) == Role.COPIER.value
-
-
-def is_image_probe(pod: PodView) -> bool:
-    """Whether a pod asks an image for its version."""
-    return pod.labels.get(ROLE) == Role.PROBE.value
 
 
 def is_refused_for_its_code(pod: PodView) -> bool:

@@ -171,4 +171,5 @@ def test_only_scanners_and_scrubbers_of_nodes_stay_to_hold_a_terminating_pvc(kin
     claims = {"v": claim("v", deleting=True)}
     stays = changes(kind, [], helper(kind, claim="v"), claims=claims) == []
     assert stays is (kind in (Kind.SCANNER, Kind.SCRUBBER))
-    assert len(changes(kind, [], helper(kind, claim="v", machine=None), claims=claims)) == 1
+    stays_unscheduled = changes(kind, [], helper(kind, claim="v", machine=None), claims=claims) == []
+    assert stays_unscheduled is (kind is Kind.SCANNER)

@@ -18,11 +18,12 @@ from ccf_operator.ccf.versions.upgrades import Refusal
 from ccf_operator.ccf.versions.version import version_or_none
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import CreateSnapshot
+from ccf_operator.domain.helper_pods.lifecycle import own_pods
+from ccf_operator.domain.helper_pods.policy import Kind
 from ccf_operator.domain.membership.ledger_history import least_snapshot
 from ccf_operator.domain.nodes.image_refusals import joiner_refusal
 from ccf_operator.domain.nodes.scrubbing import present_check
 from ccf_operator.domain.nodes.volume_use import snapshot_spacing, transactions_left
-from ccf_operator.domain.observation import is_copier
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.model.durations import milliseconds
 from ccf_operator.model.labels import AWAITED_SEQNO
@@ -49,7 +50,7 @@ def is_snapshot_wanted(context: ReadOnlyContext) -> bool:
 
 def _awaited_seqnos(context: ReadOnlyContext) -> list[int]:
     """Of the transactions that copiers want in a closed chunk."""
-    copiers = (pod for pod in context.observation.pods.values() if is_copier(pod) and pod.owner_uid == context.uid)
+    copiers = own_pods(context.observation, Kind.COPIER)
     awaited = (pod.labels.get(AWAITED_SEQNO, "") for pod in copiers if not pod.deleting)
     return [int(seqno) for seqno in awaited if seqno.isdecimal()]
 

@@ -14,7 +14,7 @@ from ccf_operator.api.spec import Recovery
 from ccf_operator.domain.cluster.pod_release import claim_held_by
 from ccf_operator.domain.effects import DeletePod, Effect
 from ccf_operator.domain.helper_pods.outcome import classify
-from ccf_operator.domain.helper_pods.policy import POLICIES, Kind, kind_of, resolve
+from ccf_operator.domain.helper_pods.policy import POLICIES, Hold, Kind, kind_of, resolve
 from ccf_operator.domain.observation import Observation, PodView
 
 _Create_co = TypeVar("_Create_co", covariant=True)
@@ -48,8 +48,10 @@ def helper_pod_changes(observation: Observation, wanted: Iterable[WantedPod[Effe
     delete, create = plan_pods(wanted, own_pods(observation, *kinds), observation.now, observation.spec.recovery)
     for pod in delete:
         policy = next(POLICIES[kind] for kind in kinds if kind is kind_of(pod))
-        # Only a scheduled pod keeps Kubernetes from deleting a PVC.
-        if not (policy.holds_pvc and pod.machine is not None and claim_held_by(observation, pod) is not None):
+        may_hold = policy.holds_pvc is Hold.ALWAYS or (
+            policy.holds_pvc is Hold.IF_SCHEDULED and pod.machine is not None
+        )
+        if not may_hold or claim_held_by(observation, pod) is None:
             yield DeletePod(pod=pod.name, uid=pod.uid, grace_seconds=policy.grace_seconds)
     yield from create
 

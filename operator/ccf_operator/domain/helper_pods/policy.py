@@ -37,6 +37,14 @@ class FromSpec(Enum):
     """`spec.recovery.startDeadline`."""
 
 
+class Hold(Enum):
+    """When an unwanted pod stays, so that Kubernetes does not delete a terminating PVC together with its ledger."""
+
+    NEVER = auto()
+    IF_SCHEDULED = auto()
+    ALWAYS = auto()
+
+
 @dataclass(frozen=True)
 class Policy:
     """How the operator treats one kind of helper pod. Deadlines count from the pod's creation, and None means none."""
@@ -56,14 +64,13 @@ class Policy:
     retry_after: timedelta | FromSpec | None = None
     """How long a pod that finished without a result stays before it is replaced. With None, the lifecycle does not
     replace it: the feature records the outcome in the status and stops wanting the pod."""
-    holds_pvc: bool = False
-    """Whether an unwanted pod stays if Kubernetes would otherwise delete a terminating PVC and its ledger."""
+    holds_pvc: Hold = Hold.NEVER
     grace_seconds: int | None = None
     """The grace period for deletion. With None, the pod's own applies."""
 
 
 POLICIES: Mapping[Kind, Policy] = {
-    Kind.SCANNER: Policy(waits_for_scheduler=True, retry_after=FromSpec.START_DEADLINE, holds_pvc=True),
+    Kind.SCANNER: Policy(waits_for_scheduler=True, retry_after=FromSpec.START_DEADLINE, holds_pvc=Hold.ALWAYS),
     # An image that takes long to pull can still answer.
     Kind.IMAGE_PROBE: Policy(container="ccf", start_deadline=None, retry_after=timedelta(seconds=10)),
     Kind.RESTORER: Policy(retry_after=timedelta(minutes=1)),
@@ -72,7 +79,7 @@ POLICIES: Mapping[Kind, Policy] = {
     Kind.BACKFILL: Policy(),
     # A recovery waits for the comparer and can do without it.
     Kind.COMPARER: Policy(unschedulable_deadline=timedelta(seconds=10), fails_when_deleted=True),
-    Kind.SCRUBBER: Policy(run_deadline=timedelta(hours=1), holds_pvc=True),
+    Kind.SCRUBBER: Policy(run_deadline=timedelta(hours=1), holds_pvc=Hold.IF_SCHEDULED),
     # The volume may be bound to a lost Kubernetes node, and a CCF node may need the volume at any time.
     Kind.SPARE_SCRUBBER: Policy(
         unschedulable_deadline=timedelta(minutes=1), run_deadline=timedelta(hours=1), grace_seconds=0

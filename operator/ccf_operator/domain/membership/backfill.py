@@ -13,7 +13,7 @@ from ccf_operator.api.node_status import Backfill, NodeRecord
 from ccf_operator.contract.stage_report import ExitCode, parse_report
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import BackfillVolume, Effect
-from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_changes
+from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_changes, own_pod
 from ccf_operator.domain.helper_pods.outcome import Cause, State, classify, describe_exit
 from ccf_operator.domain.helper_pods.policy import BACKFILL_BACKOFF, Kind
 from ccf_operator.domain.nodes.pod_progress import has_stalled, update_reader_progress
@@ -96,8 +96,8 @@ def receiving_pod(context: ReadOnlyContext, record: NodeRecord) -> PodView | Non
     """The pod of a node's backfill, unless it is being deleted: how such a one ends says nothing."""
     if record.backfill is None:
         return None
-    pod = context.observation.pods.get(names.backfill(record.name, record.backfill.failures))
-    return pod if pod is not None and pod.owner_uid == context.uid and not pod.deleting else None
+    pod = own_pod(context.observation, Kind.BACKFILL, names.backfill(record.name, record.backfill.failures))
+    return pod if pod is not None and not pod.deleting else None
 
 
 def backfill_source(context: ReadOnlyContext, record: NodeRecord, sender: PodView | None) -> NodeRecord | None:

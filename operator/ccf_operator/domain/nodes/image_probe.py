@@ -8,26 +8,25 @@ may get yet another, so each is asked for once, whatever comes of it.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 from ccf_operator.api.image_status import ImageProblem, ImageRecord
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.ccf.versions.releases import Support, counterpart, support
 from ccf_operator.ccf.versions.version import CCFVersion, version_in, version_or_none
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.effects import DeletePod, Effect, ProbeImage
+from ccf_operator.domain.effects import Effect, ProbeImage
+from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_changes, own_pod
+from ccf_operator.domain.helper_pods.outcome import Cause, classify
+from ccf_operator.domain.helper_pods.policy import Kind
 from ccf_operator.domain.image_versions import record_of, version_of_image
-from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES
-from ccf_operator.domain.observation import PodView, is_image_probe
+from ccf_operator.domain.observation import PodView, Terminated
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.spec_digests import probe_digest
 from ccf_operator.model import names
 
-KILLED = frozenset({137, 143})
-"""Exit codes of a process that something else has ended."""
-
-PAUSE = timedelta(seconds=10)
-"""Least time between two pods that ask the same image, and how long a log may be unreadable before that is a reason."""
+LOG_DEADLINE = timedelta(seconds=10)
+"""How long the log of a probe may be unreadable before the status reports it."""
 
 ASKED_AGAIN_WITHIN = timedelta(minutes=2)
 """How long joiners wait for the answer of an image whose version was known; then they go by that."""
@@ -85,15 +84,15 @@ def image_events(before: list[ImageRecord], after: list[ImageRecord]) -> Iterato
 
 
 def probe_changes(context: ReadOnlyContext, another: ProbeImage | None = None) -> Iterator[Effect]:
-    """The pod that asks the image, where it is to be asked, and `another`; each goes once it has served, or cannot."""
+    """Run the version probe if the image's version is needed, and also the probe `another`."""
     for_version = ProbeImage(_probe_name(context)) if is_asked(context) and _is_time(context) else None
-    wanted = {probe.pod: probe for probe in (for_version, another) if probe is not None}
-    yield from (probe for name, probe in wanted.items() if name not in context.observation.pods)
-    for pod in context.observation.pods.values():
-        if not is_image_probe(pod) or pod.owner_uid != context.uid or pod.deleting:
-            continue
-        if pod.name not in wanted or (_is_ended_from_outside(pod) and context.now - pod.created_at >= PAUSE):
-            yield DeletePod(pod=pod.name, uid=pod.uid)
+    wanted = []
+    for probe in filter(None, (for_version, another)):
+        # A deleted network of the same name may have left this pod behind. Wait until it is gone.
+        pod = context.observation.pods.get(probe.pod)
+        has_result = pod is not None and _own_exit(pod, context.now) is not None
+        wanted.append(WantedPod(probe.pod, probe if pod is None else None, keep=has_result))
+    return helper_pod_changes(context.observation, wanted, Kind.IMAGE_PROBE)
 
 
 def is_asked(context: ReadOnlyContext) -> bool:
@@ -202,22 +201,20 @@ def _probe_name(context: ReadOnlyContext) -> str:
 
 
 def _probe(context: ReadOnlyContext) -> PodView | None:
-    pod = context.observation.pods.get(_probe_name(context))
-    return pod if pod is not None and pod.owner_uid == context.uid and is_image_probe(pod) else None
+    return own_pod(context.observation, Kind.IMAGE_PROBE, _probe_name(context))
 
 
 def _judge(context: ReadOnlyContext, known: ImageRecord, pod: PodView | None) -> ImageRecord:
     """What is known of an image that is asked, by the pod that asks it."""
     said = context.observation.probes.get(pod.uid) if pod is not None else None
-    if pod is None or pod.ccf.terminated is None or _is_ended_from_outside(pod):
+    if pod is None or (ended := _own_exit(pod, context.now)) is None:
         late = context.now - known.at > context.spec.recovery.start_deadline
         return _with_problem(known, ImageProblem.NOT_STARTED, _why_not_started(pod)) if late else known
     if said is None or said.text is None:
-        late = said is not None and context.now - (pod.ccf.terminated.finished_at or known.at) > PAUSE
+        late = said is not None and context.now - (ended.finished_at or known.at) > LOG_DEADLINE
         return _with_problem(known, ImageProblem.NOT_READ, said.problem) if said is not None and late else known
     version = version_in(said.text)
     if version is None:
-        ended = pod.ccf.terminated
         words = said.text.strip() or ended.message or f"it prints nothing, and ends with exit code {ended.exit_code}"
         return _with_problem(known, ImageProblem.SAYS_NOTHING, words)
     return ImageRecord(image=known.image, digest=pod.image_digest, version=str(version), at=context.now)
@@ -227,10 +224,10 @@ def _with_problem(known: ImageRecord, problem: ImageProblem, detail: str) -> Ima
     return known.model_copy(update={"problem": problem, "detail": " ".join(detail.split())[:LONGEST_DETAIL]})
 
 
-def _is_ended_from_outside(pod: PodView) -> bool:
-    """Whether a pod is over that has not asked to the end: killed, evicted or rejected."""
-    ended = pod.ccf.terminated
-    return ended.exit_code in KILLED if ended is not None else pod.phase in FINAL_PHASES
+def _own_exit(pod: PodView, now: datetime) -> Terminated | None:
+    """Return how a probe exited, unless it is unfinished or was killed."""
+    outcome = classify(Kind.IMAGE_PROBE, pod, now)
+    return outcome.exit if outcome.cause is not Cause.KILLED else None
 
 
 def _why_not_started(pod: PodView | None) -> str:

@@ -11,9 +11,8 @@ from collections.abc import Iterable, Sequence
 
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES
 from ccf_operator.domain.nodes.termination import has_run, may_be_running
-from ccf_operator.domain.observation import PodView
+from ccf_operator.domain.observation import FINAL_PHASES, PodView
 
 _MESSAGE_LIMIT = 200
 

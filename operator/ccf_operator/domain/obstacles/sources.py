@@ -13,6 +13,7 @@ from ccf_operator.ccf.failure_log import suggests_full_disk
 from ccf_operator.contract.layout import STAGE
 from ccf_operator.domain.cluster.newer_formats import newer_formats
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.helper_pods.policy import Kind, kind_of
 from ccf_operator.domain.membership.joiner_planning import unused_volumes
 from ccf_operator.domain.membership.known_to_primary import describe_unregistered, unregistered_joiners
 from ccf_operator.domain.membership.volume_room import missing_room
@@ -26,7 +27,7 @@ from ccf_operator.domain.nodes.volume_use import (
     is_measured_without_node,
     volume_use,
 )
-from ccf_operator.domain.observation import PodView, is_scrubber
+from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.obstacles import kubernetes_events
 from ccf_operator.domain.pending_events import Event
 
@@ -329,7 +330,8 @@ def _wanted_pods(context: ReadOnlyContext) -> Iterator[PodView]:
     """Pods of ours that should come to run: of nodes, and those that read volumes, where somebody waits for that."""
     given_up = {record.name for record in context.status.nodes if record.stop is not None or record.ended is not None}
     for pod in context.observation.pods.values():
-        if pod.owner_uid == context.uid and not pod.deleting and pod.name not in given_up and not is_scrubber(pod):
+        is_scrubber = kind_of(pod) in (Kind.SCRUBBER, Kind.SPARE_SCRUBBER)
+        if pod.owner_uid == context.uid and not pod.deleting and pod.name not in given_up and not is_scrubber:
             yield pod
 
 

@@ -9,8 +9,7 @@ from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.restore_status import OrphanedVolumes
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.nodes.pod_progress import FINAL_PHASES
-from ccf_operator.domain.observation import scanner_name
+from ccf_operator.domain.observation import FINAL_PHASES, scanner_name
 from ccf_operator.domain.obstacles.tracking import obstacles_of
 from ccf_operator.domain.presentation.message import (
     Message,

@@ -323,7 +323,7 @@ def test_a_damaged_ledger_beside_it_goes_before_a_whole_one() -> None:
 def test_a_full_volume_is_an_obstacle_and_is_tried_again() -> None:
     said = termination_message(Report(Outcome.NO_ROOM, error="too few are free", missing_bytes=7))
     of = status(A, B, joiner(backfill=Backfill(failures=9), machine=on("m-j")))
-    ended = pod("j-backfill-9", scanner=ended_container(ExitCode.NO_ROOM, message=said))
+    ended = filler("j-backfill-9", scanner=ended_container(ExitCode.NO_ROOM, message=said))
     of.nodes[2].backfill = updated_backfill(context(of, pods={ended.name: ended}), of.nodes[2])
     ctx = context(of, after=300, pods={"j": pod("j", ccf=RUNS)})
     told = [(it.object, it.missing_bytes) for it in find_obstacles(ctx) if "ENOSPC" in it.message]

@@ -1,8 +1,7 @@
-"""What is in the way of a pod or a claim that nothing but Events tells: volumes, sandboxes, provisioning.
+"""Finds the problems with volumes, sandboxes and provisioning that only Kubernetes Events report.
 
-An Event says what happened, not what is. It counts for the very object it is about, as long as that has not come
-further, and until another Event shows that this has healed. Reasons are those of Kubernetes (`pkg/kubelet/events`,
-`pkg/controller/volume/events`).
+An Event describes the past. It counts only while its object is still stuck, and until another Event shows that the
+problem is resolved. The reasons are those of Kubernetes (`pkg/kubelet/events`, `pkg/controller/volume/events`).
 """
 
 from __future__ import annotations
@@ -17,33 +16,35 @@ from ccf_operator.domain.nodes.pod_progress import pod_state
 from ccf_operator.domain.observation import ClaimView, EventView, PodView
 
 FORGOTTEN = timedelta(minutes=15)
-"""A failure that is not told again for so long is over: what fails is tried every 2 minutes at least, and of all that
-there is to tell of an object one Event is written in 5 minutes at least."""
+"""A failure that is not reported again within this time is resolved.
+
+Kubernetes retries at least every 2 minutes, and writes at least one Event for an object every 5 minutes.
+"""
 
 PATIENCE = timedelta(seconds=30)
-"""How long a provisioner may take, or the API server to authorize a kubelet, before it is worth a word."""
+"""How long provisioning, or the authorization of a kubelet, may take before it is reported."""
 
 _STUCK = frozenset({PodState.ATTACHING, PodState.STAGED})
-"""States of a pod in which only Events say what keeps it."""
+"""The states of a pod in which only Events show why it does not start."""
 
 
 @dataclass(frozen=True)
 class _Kind:
-    """Who writes Events of a reason, and those that show that it is over."""
+    """The source of the Events with one reason, and the reasons of the Events that resolve them."""
 
     source: ObstacleSource
     healed_by: frozenset[str] = frozenset()
     once: bool = False
-    """It is not written again while it stands."""
+    """Whether Kubernetes writes the Event only once while the problem lasts."""
     after: timedelta = timedelta()
-    """It is in nobody's way before it has stood for so long."""
+    """How long the problem must last before it is reported."""
 
 
 _IN_SANDBOX = frozenset({"Pulling", "Pulled", "Created", "Started"})
-"""They come when the sandbox is there, and long before the kubelet reports its address where an image is pulled."""
+"""Events that show that the sandbox exists. During an image pull, they come long before the pod has an IP."""
 
 _TOWARDS_SANDBOX = _IN_SANDBOX | {"FailedCreatePodSandBox"}
-"""They come when all volumes are there."""
+"""Events that show that all volumes are mounted."""
 
 _OF_PODS: Mapping[str, _Kind] = {
     ObstacleReason.FAILED_ATTACH_VOLUME: _Kind(
@@ -70,7 +71,7 @@ _OF_CLAIMS: Mapping[str, _Kind] = {
 
 @dataclass(frozen=True)
 class EventProblem:
-    """What an Event says is in the way."""
+    """A problem that an Event reports."""
 
     source: ObstacleSource
     reason: str
@@ -78,17 +79,17 @@ class EventProblem:
 
 
 def is_stuck(pod: PodView) -> bool:
-    """Whether nothing but Events would say what keeps a pod where it is."""
+    """Return whether only Events can show why a pod does not start."""
     return not pod.deleting and pod_state(pod) in _STUCK
 
 
 def is_unbound(claim: ClaimView) -> bool:
-    """Whether nothing but Events would say why a claim has no volume."""
+    """Return whether only Events can show why a PVC has no volume."""
     return not claim.deleting and claim.phase == "Pending"
 
 
 def pod_problems(pod: PodView, events: Iterable[EventView], now: datetime) -> Iterator[EventProblem]:
-    """What keeps a pod from coming further."""
+    """Yield the problems that keep a pod from starting."""
     if is_stuck(pod):
         staged = pod.stage.terminated.finished_at if pod.stage.terminated is not None else None
         events = (one for one in events if not one.awaits_authorizer or now - one.first_at >= PATIENCE)
@@ -96,7 +97,7 @@ def pod_problems(pod: PodView, events: Iterable[EventView], now: datetime) -> It
 
 
 def claim_problems(claim: ClaimView, events: Iterable[EventView], now: datetime) -> Iterator[EventProblem]:
-    """What keeps a claim from getting its volume."""
+    """Yield the problems that keep a PVC from being bound."""
     if is_unbound(claim):
         yield from _standing_problems(_OF_CLAIMS, list(events), now)
 

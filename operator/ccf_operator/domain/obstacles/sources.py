@@ -32,23 +32,23 @@ from ccf_operator.domain.obstacles import kubernetes_events
 from ccf_operator.domain.pending_events import Event
 
 ON_ITS_WAY = frozenset({"PodInitializing", "ContainerCreating"})
-"""Reasons for which a container waits that say nothing is wrong."""
+"""Waiting reasons of a container that is starting normally."""
 
 _SAME = {"ErrImagePull": ObstacleReason.IMAGE_PULL_BACK_OFF}
-"""Reasons that a kubelet gives in turns for one thing."""
+"""Reasons that a kubelet alternates between for the same problem."""
 
 
 PASSES = timedelta(seconds=10)
-"""How long a refusal that may pass, or a new pod without a machine, is nobody's business but the operator's.
+"""How long a transient refusal or an unschedulable new pod may last before it is reported.
 
-A scheduler that has not heard yet of the end of a pod finds no room for the next, and looks again within seconds.
+A scheduler that has not yet seen a pod terminate finds no room for the next one, and retries within seconds.
 """
 
 _TOO_FULL = "too little space left on it (ENOSPC)"
 
 
 def find_obstacles(context: ReadOnlyContext) -> list[Obstacle]:
-    """All that is in the way in this pass."""
+    """Return the obstacles from all sources."""
     return [one for source in _SOURCES for one in source(context)]
 
 
@@ -66,21 +66,21 @@ def refusal_events(context: ReadOnlyContext) -> Iterator[Event]:
 def _obstacle(
     context: ReadOnlyContext, source: ObstacleSource, about: str, reason: str, message: str, culprit: str | None = None
 ) -> Obstacle:
-    """`about` is the object, as `Kind name`."""
+    """Return a new obstacle. `about` is the object, as `Kind name`."""
     return Obstacle(source=source, object=about, reason=reason, message=message, culprit=culprit, since=context.now)
 
 
 def _refusals(context: ReadOnlyContext) -> Iterator[Obstacle]:
-    """What the API server says to the operator, where it does not do what it is asked for."""
+    """Yield the requests of the operator that were refused."""
     for one in context.observation.refusals:
         if not one.passing or context.now - one.since >= PASSES:
             yield _obstacle(context, one.source, one.about, one.reason, one.message)
 
 
 def _namespace(context: ReadOnlyContext) -> Iterator[Obstacle]:
-    """That the namespace goes: the operator asks for nothing there that the API server would refuse.
+    """Yield an obstacle if the namespace is being deleted and the network is not.
 
-    It is in nobody's way where the network is to go, too.
+    There is no refusal to report, because the operator creates nothing in such a namespace.
     """
     if context.observation.namespace_terminating and not context.observation.deleting:
         words = "it is being deleted, and nothing can be made in it any more"
@@ -94,14 +94,14 @@ def _namespace(context: ReadOnlyContext) -> Iterator[Obstacle]:
 
 
 def _scheduling(context: ReadOnlyContext) -> Iterator[Obstacle]:
-    """What the scheduler says of pods that it cannot place."""
+    """Yield the pods that the scheduler cannot place."""
     for pod in _wanted_pods(context):
         if pod.unschedulable is not None and context.now - pod.created_at >= PASSES:
             yield _why_unplaced(context, pod, pod.unschedulable)
 
 
 def _why_unplaced(context: ReadOnlyContext, pod: PodView, words: str) -> Obstacle:
-    """The scheduler counts machines and names none: the one that matters is where the volume is."""
+    """Name the volume's Kubernetes node if it is cordoned, because the scheduler only counts nodes."""
     volume = context.status.volume(pod.volume or "")
     machine = (context.observation.machines or {}).get((volume.machine if volume is not None else None) or "")
     if volume is None or machine is None or not machine.cordoned:
@@ -111,7 +111,7 @@ def _why_unplaced(context: ReadOnlyContext, pod: PodView, words: str) -> Obstacl
 
 
 def _waiting_containers(context: ReadOnlyContext) -> Iterator[Obstacle]:
-    """What kubelets say of containers that they cannot start, be they ours or put into our pods by others."""
+    """Yield the containers that a kubelet cannot start, including injected ones."""
     for pod in _wanted_pods(context):
         for name, container in pod.every_container.items():
             reason = container.waiting_reason
@@ -128,7 +128,7 @@ def _waiting_containers(context: ReadOnlyContext) -> Iterator[Obstacle]:
 
 
 def _containers_of_others(context: ReadOnlyContext) -> Iterator[Obstacle]:
-    """Containers that others have put into our pods, and that keep ours from starting."""
+    """Yield the injected containers that keep the node's containers from starting."""
     for pod in _wanted_pods(context):
         for name, container in pod.others.items() if pod.is_held_by_others else ():
             waits = container.running and not container.ready
@@ -145,7 +145,7 @@ def _containers_of_others(context: ReadOnlyContext) -> Iterator[Obstacle]:
 
 
 def _not_ready(context: ReadOnlyContext) -> Iterator[Obstacle]:
-    """Nodes that are serving, and to which no Service leads for something else in their pods."""
+    """Yield the nodes that are serving, but that Services exclude because their pods are not Ready."""
     for record in context.live_nodes():
         pod, answers = context.pod(record), context.answers(record)
         said = pod.not_ready if pod is not None and not pod.deleting and pod.ccf.running else None
@@ -157,7 +157,7 @@ def _not_ready(context: ReadOnlyContext) -> Iterator[Obstacle]:
 
 
 def _events(context: ReadOnlyContext) -> Iterator[Obstacle]:
-    """What is told by Events alone: of volumes that do not come, of sandboxes, of claims that stay without a volume."""
+    """Yield the problems with volumes, sandboxes and unbound PVCs that only Kubernetes Events report."""
     for pod in _wanted_pods(context):
         for problem in kubernetes_events.pod_problems(pod, context.observation.events.get(pod.uid, ()), context.now):
             yield _obstacle(context, problem.source, f"Pod {pod.name}", problem.reason, problem.message)
@@ -174,7 +174,7 @@ def _events(context: ReadOnlyContext) -> Iterator[Obstacle]:
 
 
 def _given_up_nodes(context: ReadOnlyContext) -> Iterator[Obstacle]:
-    """Last words of CCF nodes that gave up by themselves, until a later one has done what they were to do."""
+    """Yield the last messages of CCF nodes that aborted, until a later node succeeds in their place."""
     status, attempt = context.status, context.status.attempt
     failures = status.join_failures
     if failures is not None and failures.node is not None and failures.said is not None:
@@ -189,7 +189,7 @@ def _given_up_nodes(context: ReadOnlyContext) -> Iterator[Obstacle]:
 
 
 def _short_of_memory(context: ReadOnlyContext) -> Iterator[Obstacle]:
-    """Nodes whose containers needed more memory than their limit, until a later one has done what they were to do."""
+    """Yield the nodes that exceeded their memory limit, until a later node succeeds in their place."""
     status, attempt = context.status, context.status.attempt
     failures, choosing = status.join_failures, attempt is not None and attempt.winner is None
     parts = set(status.configuration.nodes) if status.configuration is not None else set()
@@ -207,7 +207,7 @@ def _short_of_memory(context: ReadOnlyContext) -> Iterator[Obstacle]:
 
 
 def _unanswering_nodes(context: ReadOnlyContext) -> Iterator[Obstacle]:
-    """Nodes that run and do not answer the operator, and joiners of which their service has not heard."""
+    """Yield the running nodes that do not answer, and the joiners that have not reached their service."""
     for record in unresponsive.unresponsive_nodes(context, context.live_nodes()):
         if record.stop is None and record.silence is not None and record.silence.cause is not None:
             reason = record.silence.cause.value
@@ -236,7 +236,7 @@ def _unexpected_answers(context: ReadOnlyContext) -> Iterator[Obstacle]:
 
 
 def _full_candidates(context: ReadOnlyContext) -> Iterator[Obstacle]:
-    """Volumes whose ledgers cannot be recovered for want of room, as long as no winner is chosen."""
+    """Yield the volumes that lack the disk space for a recovery, until a winner is chosen."""
     attempt = context.status.attempt
     for candidate in attempt.candidates if attempt is not None and attempt.winner is None else ():
         if candidate.missing_bytes is not None:
@@ -245,7 +245,7 @@ def _full_candidates(context: ReadOnlyContext) -> Iterator[Obstacle]:
 
 
 def _full_volumes(context: ReadOnlyContext) -> Iterator[Obstacle]:
-    """Volumes that a node that is missing could be on, if there were room."""
+    """Yield the volumes that lack the disk space for a missing node."""
     if len(context.joined_nodes()) >= context.spec.nodes:
         return
     failures = context.status.join_failures
@@ -259,7 +259,7 @@ def _full_volumes(context: ReadOnlyContext) -> Iterator[Obstacle]:
 
 
 def _full_backfills(context: ReadOnlyContext) -> Iterator[Obstacle]:
-    """Volumes of running nodes that have no room for the ledger before their snapshots."""
+    """Yield the volumes of running nodes that lack the disk space for a backfill."""
     for record in context.live_nodes():
         if (backfill := record.backfill) is not None and backfill.no_room and record.stop is None:
             words = f"{_TOO_FULL} to backfill the ledger: {backfill.message}"
@@ -273,8 +273,7 @@ def _too_full(context: ReadOnlyContext, volume: str, words: str, missing_bytes: 
 
 
 def _nodes_without_room(context: ReadOnlyContext) -> Iterator[Obstacle]:
-    """Full disks: of candidates that do not say how much they lack, of nodes of the service that gave up, and soon of
-    those that serve."""
+    """Yield the full volumes of candidates and aborted nodes, and the nearly full ones of serving nodes."""
     status, attempt = context.status, context.status.attempt
     candidates = attempt.candidates if attempt is not None and attempt.winner is None else ()
     unmeasured = {one.node for one in candidates if one.missing_bytes is None}
@@ -312,7 +311,7 @@ def _has_failed_to_write(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 
 def _other_user(context: ReadOnlyContext) -> Iterator[Obstacle]:
-    """That the spec wants pods to run as a user that cannot read the volumes."""
+    """Yield an obstacle if `spec.pods.runAsUser` names a user that cannot read the volumes."""
     requested, user = context.observation.requested_user, context.spec.pods.run_as_user
     if requested not in (None, user):
         words = f"spec.pods.runAsUser is {requested}, and the files on the volumes belong to user {user}"
@@ -327,7 +326,7 @@ def _newer_formats(context: ReadOnlyContext) -> Iterator[Obstacle]:
 
 
 def _wanted_pods(context: ReadOnlyContext) -> Iterator[PodView]:
-    """Pods of ours that should come to run: of nodes, and those that read volumes, where somebody waits for that."""
+    """Yield the network's pods that should start. Scrubbers are left out, because nothing waits for them."""
     given_up = {record.name for record in context.status.nodes if record.stop is not None or record.ended is not None}
     for pod in context.observation.pods.values():
         is_scrubber = kind_of(pod) in (Kind.SCRUBBER, Kind.SPARE_SCRUBBER)

@@ -1,4 +1,4 @@
-"""What people are told of versions of CCF: which one runs, and why nodes of an image are not started."""
+"""The messages about CCF versions: which version runs, and why the operator refuses an image."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a person can do about an obstacle: one line for each kind, with the names its message tells."""
+"""The advice for each kind of obstacle. The conditions reference page is generated from the same table."""
 
 from __future__ import annotations
 
@@ -21,14 +21,16 @@ _NAMED = {
     "missing": re.compile(r"""((?:configmap|secret|persistentvolumeclaim|serviceaccount)s? ["'`][^"'`]+["'`])"""),
     "storageclass": re.compile(r"""(?i)storageclass(?:\.storage\.k8s\.io)? ["'`]([^"'`\s]+)["'`]"""),
 }
-"""Names that messages give, and how to find them."""
+"""Patterns that find names in the messages of Kubernetes. They never need to match the operator's own text."""
 
 
 @dataclass(frozen=True)
 class Advice:
-    """What such an obstacle means, and what to do. `{object}`, `{namespace}`, `{kind}`, `{name}` stand for the object
-    it is about; `{machine}` and `{container}` for its culprit; the words of `_NAMED` for what its message names
-    (else a word that says where to look)."""
+    """What an obstacle means, what to do, and the command for it.
+
+    `{object}`, `{namespace}`, `{kind}` and `{name}` stand for its object, `{machine}` and `{container}` for its
+    culprit, and the keys of `_NAMED` for names in its message.
+    """
 
     source: ObstacleSource
     reason: ObstacleReason

@@ -14,13 +14,13 @@ from ccf_operator.domain.presentation.message import (
 from ccf_operator.domain.presentation.obstacle_advice import step_for
 
 SHOWN = 2
-"""Obstacles that are told in a sentence; the others are counted."""
+"""How many obstacles a message describes. The others are counted."""
 
 _NO_SPACE = frozenset({ObstacleReason.VOLUME_FULL, ObstacleReason.VOLUME_TOO_FULL})
 
 
 def describe_obstacles(obstacles: Collection[Obstacle]) -> str:
-    """What is in the way, in a sentence; empty where nothing is."""
+    """Describe the obstacles. The result is empty if there are none."""
     shown: dict[tuple[str, str, str], list[str]] = {}
     for one in obstacles:
         shown.setdefault((one.source.value, one.reason, one.message), []).append(one.object)
@@ -34,7 +34,7 @@ def _objects(them: list[str]) -> str:
 
 
 def add_obstacles(message: str, obstacles: Collection[Obstacle]) -> str:
-    """A message with what is in the way, as far as it does not quote that already. Nothing but words rests on this."""
+    """Append the obstacles that the message does not already quote. Only the text depends on this comparison."""
     not_quoted = [one for one in obstacles if one.message not in message]
     if not not_quoted:
         return message
@@ -42,7 +42,7 @@ def add_obstacles(message: str, obstacles: Collection[Obstacle]) -> str:
 
 
 def attempt_with_obstacles(attempt: Attempt, obstacles: Collection[Obstacle]) -> Attempt:
-    """The attempt, whose message (made anew in each pass) and candidates without a result say what is in the way."""
+    """Return the attempt with the obstacles added to its message and to its candidates without a result."""
     candidates = []
     for candidate in attempt.candidates:
         if candidate.result is None:
@@ -54,7 +54,7 @@ def attempt_with_obstacles(attempt: Attempt, obstacles: Collection[Obstacle]) ->
 
 
 def advise_on_obstacles(obstacles: Sequence[Obstacle], namespace: str) -> Message | None:
-    """What a person can do about the first of these; None where there is none."""
+    """Return the advice for the first obstacle, or None if there is none."""
     if not obstacles:
         return None
     first = obstacles[0]

@@ -1,4 +1,4 @@
-"""The summary where volumes are found that the status does not know, or the status is out of date."""
+"""The messages for an outdated status, and for volumes that the status does not know."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""What people are told to do about nodes that are not heard: the network first, where nodes run by all that is known.
+"""Advice for nodes that do not answer.
 
-What would end a node is told after that, and together with what speaks against it.
+If the nodes are reported as running, checking the network always comes before any command that terminates one.
 """
 
 from __future__ import annotations

@@ -9,6 +9,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.status import PendingEvent
 from ccf_operator.domain.effects import PublishEvent
 
@@ -26,7 +27,7 @@ _STEP = timedelta(milliseconds=1)
 class Event:
     """What people are told of the network, once."""
 
-    reason: str
+    reason: EventReason
     message: str
     warning: bool = False
 
@@ -36,7 +37,7 @@ def pending_event(pending: Iterable[PendingEvent], event: Event, now: datetime) 
     at = now - timedelta(microseconds=now.microsecond % 1000)  # to the precision that the API server stores
     latest = max((event.at for event in pending), default=at - _STEP)
     return PendingEvent(
-        reason=event.reason,
+        reason=event.reason.value,
         message=event.message[:LONGEST_MESSAGE],
         warning=event.warning,
         at=max(at, latest + _STEP),

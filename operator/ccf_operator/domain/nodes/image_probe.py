@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 
+from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.image_status import ImageProblem, ImageRecord
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.ccf.versions.releases import Support, counterpart, support
@@ -74,13 +75,15 @@ def image_events(before: list[ImageRecord], after: list[ImageRecord]) -> Iterato
         if found.version is not None and (known is None or known.version != found.version):
             version = CCFVersion.parse(found.version)
             if known is not None and known.version is not None:
-                yield Event("ImageChanged", f"{found.image} holds CCF {version} by now, and held {known.version}")
+                yield Event(
+                    EventReason.IMAGE_CHANGED, f"{found.image} holds CCF {version} by now, and held {known.version}"
+                )
             if support(version) is Support.NEWER:
                 newer = f"{found.image} holds CCF {version}, which came after this operator"
-                yield Event("NewerVersion", f"{newer}: it is treated as {counterpart(version)}")
+                yield Event(EventReason.NEWER_VERSION, f"{newer}: it is treated as {counterpart(version)}")
         elif found.problem is not None and (known is None or known.problem is not found.problem):
             message = f"{found.image} does not tell its version of CCF: {found.detail}"
-            yield Event("ImageVersionUnknown", message, warning=True)
+            yield Event(EventReason.IMAGE_VERSION_UNKNOWN, message, warning=True)
 
 
 def probe_changes(context: ReadOnlyContext, another: ProbeImage | None = None) -> Iterator[Effect]:

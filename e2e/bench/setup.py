@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 import httpx
 
-from ccf_operator.domain.quorum.loss import majority
+from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.kube.gateway import Raw
 from ccf_operator.model import names
 from e2e.bench.milestones import Milestone, address

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from ccf_operator.controller.awaited_config_maps import AT_ONCE, AwaitedConfigMaps
+from ccf_operator.controller.networks.awaited_config_maps import AT_ONCE, AwaitedConfigMaps
 from ccf_operator.kube.gateway import Gateway
 from integration.control_plane import ControlPlane
 

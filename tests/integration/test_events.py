@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.status import PendingEvent
-from ccf_operator.controller.executor import Executor
-from ccf_operator.controller.observer import Observer
+from ccf_operator.controller.execute.executor import Executor
+from ccf_operator.controller.observe.observer import Observer
 from ccf_operator.controller.operator_member import OperatorMember
 from ccf_operator.domain.pending_events import publication
 from ccf_operator.kube.gateway import Gateway

@@ -12,9 +12,9 @@ import pytest
 from ccf_operator.api.attempt_status import Attempt, AttemptPhase
 from ccf_operator.api.service_status import Configuration, ServiceStatus
 from ccf_operator.api.status import NetworkStatus, Phase
-from ccf_operator.controller.executor import Executor, Failure
+from ccf_operator.controller.execute.executor import Executor, Failure
 from ccf_operator.controller.network_object import to_wire
-from ccf_operator.controller.observer import Observer
+from ccf_operator.controller.observe.observer import Observer
 from ccf_operator.controller.operator_member import OperatorMember
 from ccf_operator.domain.effects import (
     AnnotateClaim,

@@ -12,7 +12,7 @@ import httpx
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from ccf_operator.controller.leadership import DURATION, may_take
+from ccf_operator.controller.replicas.leadership import DURATION, may_take
 from ccf_operator.kube.gateway import Gateway
 from integration.conftest import CHART, OPERATOR_NAMESPACE, Helm
 from integration.control_plane import ControlPlane

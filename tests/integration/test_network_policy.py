@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from ccf_operator.controller.executor import Executor, Failure
-from ccf_operator.controller.observer import Observer
+from ccf_operator.controller.execute.executor import Executor, Failure
+from ccf_operator.controller.observe.observer import Observer
 from ccf_operator.controller.operator_member import OperatorMember
 from ccf_operator.domain.effects import ApplyNetworkPolicy
 from ccf_operator.kube.gateway import Gateway, Raw

@@ -14,14 +14,14 @@ import pytest
 from ccf_operator.api.node_status import Command, NodeRecord
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.controller.dropped_status_fields import StatusNotPersisted
-from ccf_operator.controller.executor import Executor
-from ccf_operator.controller.loop import FAILURES_BEFORE_EVENT, NetworkLoop
-from ccf_operator.controller.loop_state import Outcome
+from ccf_operator.controller.execute.executor import Executor
 from ccf_operator.controller.network_object import to_wire
-from ccf_operator.controller.observer import Observer
+from ccf_operator.controller.networks.dropped_status_fields import StatusNotPersisted
+from ccf_operator.controller.networks.loop import FAILURES_BEFORE_EVENT, NetworkLoop
+from ccf_operator.controller.networks.loop_state import Outcome
+from ccf_operator.controller.networks.reconcile import Reconciler, Withheld
+from ccf_operator.controller.observe.observer import Observer
 from ccf_operator.controller.operator_member import OperatorMember
-from ccf_operator.controller.reconcile import Reconciler, Withheld
 from ccf_operator.domain.effects import ApplyIdentity, CreateClaim, CreateNode, Effect, RemoveFinalizer
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.plan import Plan

@@ -17,9 +17,9 @@ from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.gov_api import GovernanceClient, remove_node
-from ccf_operator.controller.executor import Executor
+from ccf_operator.controller.execute.executor import Executor
 from ccf_operator.controller.network_object import to_wire
-from ccf_operator.controller.observer import Observer
+from ccf_operator.controller.observe.observer import Observer
 from ccf_operator.controller.operator_member import OperatorMember
 from ccf_operator.domain.effects import Propose
 from ccf_operator.kube.gateway import Gateway

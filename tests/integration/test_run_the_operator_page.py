@@ -11,7 +11,7 @@ from typing import Any
 import httpx
 from prometheus_client.parser import text_string_to_metric_families
 
-from ccf_operator.controller.sharding import Shard
+from ccf_operator.controller.replicas.sharding import Shard
 from ccf_operator.kube.gateway import Gateway
 from integration.manifests import minimal
 from integration.objects import provide, until

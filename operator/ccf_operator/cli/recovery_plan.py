@@ -19,7 +19,7 @@ from ccf_operator.cli.attempt_view import details, how_far
 from ccf_operator.cli.formatting import by_number, sentence, shorten
 from ccf_operator.cli.network import Network
 from ccf_operator.cli.output import Commands, Rows, marked, titled
-from ccf_operator.domain.quorum.loss import deciding_minority
+from ccf_operator.domain.quorum.quorum_loss import deciding_minority
 from ccf_operator.domain.recovery.ranking import best_candidate, recovered_candidates
 from ccf_operator.model.command_lines import plugin_command
 

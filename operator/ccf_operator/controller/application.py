@@ -13,28 +13,28 @@ from ccf_operator.ccf import node_client
 from ccf_operator.ccf.connection_pool import ConnectionPool
 from ccf_operator.ccf.governance.reader import ask_governance
 from ccf_operator.controller import health
-from ccf_operator.controller.awaited_config_maps import AwaitedConfigMaps
 from ccf_operator.controller.backup_schedules import BackupSchedules
 from ccf_operator.controller.backups import Backups
-from ccf_operator.controller.executor import Executor
-from ccf_operator.controller.kopf_handlers import CLUSTER_KINDS, registry
-from ccf_operator.controller.kopf_runner import KopfRunner
-from ccf_operator.controller.leadership import Leadership
-from ccf_operator.controller.loop import NetworkLoop
+from ccf_operator.controller.execute.executor import Executor
 from ccf_operator.controller.metrics import Metrics
 from ccf_operator.controller.namespace_rights import NamespaceRights
-from ccf_operator.controller.network_loops import NetworkLoops
-from ccf_operator.controller.node_monitor import NodeMonitor
-from ccf_operator.controller.observer import Clock, Observer, now
+from ccf_operator.controller.networks.awaited_config_maps import AwaitedConfigMaps
+from ccf_operator.controller.networks.loop import NetworkLoop
+from ccf_operator.controller.networks.network_loops import NetworkLoops
+from ccf_operator.controller.networks.node_monitor import NodeMonitor
+from ccf_operator.controller.networks.reconcile import Decide, Reconciler
+from ccf_operator.controller.networks.reconcile_queue import ReconcileQueue
+from ccf_operator.controller.networks.wake_event import WakeEvent
+from ccf_operator.controller.observe.observer import Clock, Observer, now
+from ccf_operator.controller.observe.reachability import Reachability
 from ccf_operator.controller.operator_member import OperatorMember
 from ccf_operator.controller.orphaned_pods import OrphanedPods
-from ccf_operator.controller.reachability import Reachability
-from ccf_operator.controller.reconcile import Decide, Reconciler
-from ccf_operator.controller.reconcile_queue import ReconcileQueue
+from ccf_operator.controller.replicas.leadership import Leadership
+from ccf_operator.controller.replicas.standby import Standby
 from ccf_operator.controller.settings import Settings
-from ccf_operator.controller.standby import Standby
-from ccf_operator.controller.wake_event import WakeEvent
-from ccf_operator.controller.watch_gaps import WatchGaps
+from ccf_operator.controller.watches.kopf_handlers import CLUSTER_KINDS, registry
+from ccf_operator.controller.watches.kopf_runner import KopfRunner
+from ccf_operator.controller.watches.watch_gaps import WatchGaps
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.observation import OperatorView
 from ccf_operator.kube.definitions import Definitions
@@ -48,7 +48,7 @@ from ccf_operator.render.node_spec import Platform
 
 @dataclass
 class Operator:
-    """What kopf's handlers drive (`controller.kopf_handlers.Application`)."""
+    """What kopf's handlers drive (`controller.watches.kopf_handlers.Application`)."""
 
     settings: Settings
     definitions: Definitions

@@ -14,7 +14,7 @@ from ccf_operator.api.backup import CCFBackupStatus
 from ccf_operator.api.backup_schedule import CCFBackupScheduleSpec, CCFBackupScheduleStatus
 from ccf_operator.controller.network_object import is_deleting, to_wire
 from ccf_operator.controller.object_tasks import ObjectKey, ObjectTasks, PollingWorker
-from ccf_operator.controller.observer import Clock
+from ccf_operator.controller.observe.observer import Clock
 from ccf_operator.domain.backups.schedules import BackupRecord, ScheduleView, decide_schedule, record_refusal
 from ccf_operator.kube.errors import Forbidden, KubeError, Unavailable
 from ccf_operator.kube.gateway import Gateway, Raw

@@ -20,9 +20,9 @@ from ccf_operator.ccf.versions.releases import ASSUMED
 from ccf_operator.ccf.versions.version import version_or_none
 from ccf_operator.controller.metrics import Metrics
 from ccf_operator.controller.network_object import is_deleting, network_ref, spec_of, status_of, to_wire
-from ccf_operator.controller.node_poller import CHANCE_SECONDS
 from ccf_operator.controller.object_tasks import ObjectKey, ObjectTasks, PollingWorker
-from ccf_operator.controller.observer import Clock
+from ccf_operator.controller.observe.node_poller import CHANCE_SECONDS
+from ccf_operator.controller.observe.observer import Clock
 from ccf_operator.domain.backups.conditions import is_finished
 from ccf_operator.domain.backups.incremental import EarlierBackup, trusted_manifest
 from ccf_operator.domain.backups.lifecycle import backup_events, decide_backup, due_at, record_refusal
@@ -30,8 +30,8 @@ from ccf_operator.domain.backups.plan import BackupEffect, BackupView, StartCopi
 from ccf_operator.domain.backups.schedules import verified_backup
 from ccf_operator.domain.backups.sources import primary_of, recovery_seqno
 from ccf_operator.domain.backups.verification import is_verification_pending
+from ccf_operator.domain.membership.volume_user import with_volume_user
 from ccf_operator.domain.observation import PodView
-from ccf_operator.domain.volume_user import with_volume_user
 from ccf_operator.kube.errors import KubeError, Unavailable
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.parsing import pod_view, volume_snapshot_view

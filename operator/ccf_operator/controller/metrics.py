@@ -18,8 +18,8 @@ from prometheus_client.registry import Collector
 from ccf_operator.api.attempt_status import AttemptStep, AttemptSummary, Timeline
 from ccf_operator.api.backup_schedule import VerifiedBackup
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.controller.node_poller import Ask
-from ccf_operator.controller.sharding import ALL, Shard
+from ccf_operator.controller.observe.node_poller import Ask
+from ccf_operator.controller.replicas.sharding import ALL, Shard
 from ccf_operator.domain.presentation.attempt_parts import TITLES, parts
 from ccf_operator.domain.presentation.measurements import METRICS, Sample
 

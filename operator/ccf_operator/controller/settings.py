@@ -10,7 +10,7 @@ from pydantic import Field, ValidationError, ValidationInfo, field_validator, mo
 from pydantic_settings import BaseSettings, SettingsConfigDict
 
 from ccf_operator import __version__
-from ccf_operator.controller.sharding import ALL, Shard
+from ccf_operator.controller.replicas.sharding import ALL, Shard
 
 
 class BadSettings(ValueError):

@@ -1,7 +1,7 @@
 """The actions that a reconcile can request. Each effect is plain data, and running it twice has the same result.
 
 The operator runs no effect before it has written the status that justifies it. An effect describes itself: the object
-that it concerns, when it runs, and how a failed attempt is recognized. `controller/executor.py` carries it out.
+that it concerns, when it runs, and how a failed attempt is recognized. `controller/execute/executor.py` carries it out.
 """
 
 from __future__ import annotations

@@ -9,12 +9,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from datetime import datetime
 
+from ccf_operator.domain.adoption.volume_annotations import final_annotations
 from ccf_operator.domain.cluster.pod_release import pods_holding_claims
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import DeletePod, Effect, ReleasePod, RemoveFinalizer
 from ccf_operator.domain.nodes.termination import prove_pod_termination
 from ccf_operator.domain.observation import FINAL_PHASES, MachineView, PodView
-from ccf_operator.domain.restore.volume_annotations import final_annotations
 from ccf_operator.model.labels import POD_FINALIZER
 
 

@@ -386,7 +386,7 @@ class Observation:
     generation: int
     deleting: bool
     spec: CCFNetworkSpec
-    """As pods are made of it (`domain.volume_user`)."""
+    """As pods are made of it (`domain.membership.volume_user`)."""
     status: NetworkStatus
     inputs: SpecReferences
     pods: Mapping[str, PodView]

@@ -1,7 +1,7 @@
 """When nothing that is awaited comes without a sign, so that the next pass may be long in coming.
 
 The signs are events of the API server's watches, and that a node says anything else than in this pass
-(`controller.node_monitor`). Neither is ever acted on: a pass follows that reads all anew before it acts.
+(`controller.networks.node_monitor`). Neither is ever acted on: a pass follows that reads all anew before it acts.
 """
 
 from __future__ import annotations

@@ -15,7 +15,7 @@ from pathlib import Path
 import httpx
 
 from ccf_operator.controller.application import serve
-from ccf_operator.controller.observer import now
+from ccf_operator.controller.observe.observer import now
 from ccf_operator.controller.settings import Settings
 from integration.control_plane import ControlPlane
 from integration.world.firewall import Firewall

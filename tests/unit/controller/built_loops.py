@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from ccf_operator.controller.executor import Executor
-from ccf_operator.controller.loop import NetworkLoop
-from ccf_operator.controller.observer import Observer
+from ccf_operator.controller.execute.executor import Executor
+from ccf_operator.controller.networks.loop import NetworkLoop
+from ccf_operator.controller.networks.reconcile import Reconciler
+from ccf_operator.controller.observe.observer import Observer
 from ccf_operator.controller.operator_member import OperatorMember
-from ccf_operator.controller.reconcile import Reconciler
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.plan import Plan
 from ccf_operator.kube.gateway import Gateway

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from ccf_operator.controller.background_reader import BackgroundReader
+from ccf_operator.controller.observe.background_reader import BackgroundReader
 
 
 async def test_a_key_has_one_read_which_is_cancelled_when_the_key_is_no_longer_needed():

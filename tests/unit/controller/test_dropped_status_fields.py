@@ -4,7 +4,12 @@ from typing import Any
 
 import pytest
 
-from ccf_operator.controller.dropped_status_fields import MEANT_AFTER, StatusNotPersisted, StatusPersistence, lacks_only
+from ccf_operator.controller.networks.dropped_status_fields import (
+    MEANT_AFTER,
+    StatusNotPersisted,
+    StatusPersistence,
+    lacks_only,
+)
 
 WHOLE: dict[str, Any] = {"nodes": [{"name": "a", "ip": "1"}, {"name": "b", "ip": "2"}], "phase": "Running"}
 CUT: dict[str, Any] = {"nodes": [{"name": "a"}, {"name": "b"}], "phase": "Running"}

@@ -3,7 +3,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
-from ccf_operator.controller.event_reader import FIRST, LONGEST, EventReader, stuck
+from ccf_operator.controller.observe.event_reader import FIRST, LONGEST, EventReader, stuck
 from ccf_operator.domain.observation import ContainerView
 from ccf_operator.kube.errors import Forbidden
 from unit.domain import given

@@ -9,9 +9,9 @@ from ccf_operator.api.node_status import Command
 from ccf_operator.api.service_status import Configuration
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.controller.executor import Executor, Failure, in_order
+from ccf_operator.controller.execute.executor import Executor, Failure, in_order
 from ccf_operator.controller.network_object import to_wire
-from ccf_operator.controller.observer import Observer
+from ccf_operator.controller.observe.observer import Observer
 from ccf_operator.controller.operator_member import OperatorMember
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import (

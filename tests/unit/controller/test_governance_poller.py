@@ -5,9 +5,9 @@ import asyncio
 import pytest
 
 from ccf_operator.ccf.governance.state import GovernanceState
-from ccf_operator.controller import governance_poller
-from ccf_operator.controller.governance_poller import GovernancePoller
-from ccf_operator.controller.node_poller import Target
+from ccf_operator.controller.observe import governance_poller
+from ccf_operator.controller.observe.governance_poller import GovernancePoller
+from ccf_operator.controller.observe.node_poller import Target
 
 HERE, THERE = Target("10.0.0.1", "aa"), Target("10.0.0.2", "bb")
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import kopf
 
-from ccf_operator.controller.kopf_handlers import configure
+from ccf_operator.controller.watches.kopf_handlers import configure
 
 
 def test_streamed_lists_stay_off_even_if_kopf_enables_them_by_default():

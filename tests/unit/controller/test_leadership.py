@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 
-from ccf_operator.controller.leadership import Leadership
+from ccf_operator.controller.replicas.leadership import Leadership
 from ccf_operator.kube.gateway import Gateway
 from unit.controller.api_server import ApiServer
 
@@ -14,8 +14,8 @@ LEASE = "/apis/coordination.k8s.io/v1/namespaces/operators/leases/ccf-operator"
 
 
 async def test_a_lease_given_back_is_not_taken_again_while_the_rest_ends(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("ccf_operator.controller.leadership.POLL_EVERY", 0.001)
-    monkeypatch.setattr("ccf_operator.controller.leadership.RENEW_EVERY", 0.001)
+    monkeypatch.setattr("ccf_operator.controller.replicas.leadership.POLL_EVERY", 0.001)
+    monkeypatch.setattr("ccf_operator.controller.replicas.leadership.RENEW_EVERY", 0.001)
     server = ApiServer()
     leadership = Leadership(Gateway(server), "operators", "ccf-operator", "first")
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ccf_operator.controller.loop_state import LoopState, Outcome, State, transition
+from ccf_operator.controller.networks.loop_state import LoopState, Outcome, State, transition
 
 BEFORE = LoopState(State.BACKING_OFF, delay=1.0, repeats=5, failures=3, lost_writes=1)
 REQUESTED = 0.75

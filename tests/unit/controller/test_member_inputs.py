@@ -12,7 +12,7 @@ from hypothesis import given
 
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.ccf.governance.messages import member_id
-from ccf_operator.controller.spec_references import config_map_data, resolve
+from ccf_operator.controller.observe.spec_references import config_map_data, resolve
 from ccf_operator.domain.governance.members import names_of
 from ccf_operator.domain.observation import MemberFiles, SpecReferences
 from ccf_operator.domain.spec_digests import first_node_digest

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from ccf_operator.controller.name_resolution import NameResolver, search_domain
+from ccf_operator.controller.observe.name_resolution import NameResolver, search_domain
 from ccf_operator.domain.observation import NamesView, Resolution
 
 FOUND_4 = [(socket.AF_INET, socket.SOCK_STREAM, 6, "", ("10.0.0.1", 0))]

@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 
-from ccf_operator.controller.network_loops import NetworkLoops
-from ccf_operator.controller.reconcile_queue import Urgency
+from ccf_operator.controller.networks.network_loops import NetworkLoops
+from ccf_operator.controller.networks.reconcile_queue import Urgency
 from unit.controller.built_loops import Built
 
 

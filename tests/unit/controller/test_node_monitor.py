@@ -13,7 +13,7 @@ import pytest
 
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.ccf.response_parsing import parse_consensus
-from ccf_operator.controller.node_monitor import NodeMonitor
+from ccf_operator.controller.networks.node_monitor import NodeMonitor
 from ccf_operator.domain.steady_state import SteadyNetwork, SteadyNode, opinion
 from unit.ccf.recorded_node import Answer, Served, serve
 from unit.domain.given import OLD, at

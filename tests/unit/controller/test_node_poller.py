@@ -6,7 +6,7 @@ from collections.abc import Callable
 import pytest
 
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.controller.node_poller import SILENT_SECONDS, NodePoller, Target
+from ccf_operator.controller.observe.node_poller import SILENT_SECONDS, NodePoller, Target
 
 HERE, THERE = Target("10.0.0.1", "aa"), Target("10.0.0.2", "bb")
 
@@ -83,7 +83,7 @@ async def test_one_that_passes_went_on_without_is_not_waited_for_again_until_it_
     poller = poller_of(nodes)
     nodes.let(HERE)
     await poller.answers(both)
-    monkeypatch.setattr("ccf_operator.controller.node_poller.SILENT_SECONDS", 60.0)
+    monkeypatch.setattr("ccf_operator.controller.observe.node_poller.SILENT_SECONDS", 60.0)
     async with asyncio.timeout(30):
         assert not (await poller.answers(both))["b"].reached
 
@@ -140,7 +140,7 @@ async def test_an_answer_that_no_pass_has_taken_in_time_is_asked_for_anew(monkey
     await poller.answers({"b": THERE})
     nodes.let(THERE)
     await nodes.heard.wait()
-    monkeypatch.setattr("ccf_operator.controller.node_poller.FRESH_SECONDS", -1.0)
+    monkeypatch.setattr("ccf_operator.controller.observe.node_poller.FRESH_SECONDS", -1.0)
     await poller.answers({"b": THERE})
     assert len(nodes.asked) == 2
 
@@ -187,7 +187,7 @@ async def test_what_one_has_said_so_far_is_told_while_it_is_new(monkeypatch: pyt
     nodes.says_first[THERE.host] = NodeAnswers(reached=True, node_id="bb")
     found = (await poller.answers({"b": THERE}))["b"]
     assert (found.reached, found.node_id, found.awaited) == (True, "bb", True)
-    monkeypatch.setattr("ccf_operator.controller.node_poller.FRESH_SECONDS", -1.0)
+    monkeypatch.setattr("ccf_operator.controller.observe.node_poller.FRESH_SECONDS", -1.0)
     assert not (await poller.answers({"b": THERE}))["b"].reached, "it may have ended since"
 
 
@@ -197,7 +197,7 @@ async def test_a_pass_waits_no_longer_for_one_that_takes_its_time(monkeypatch: p
     nodes.let(THERE)
     assert (await poller.answers({"b": THERE}))["b"].reached
     nodes.speaks[THERE.host].clear()
-    monkeypatch.setattr("ccf_operator.controller.node_poller.ASK_SECONDS", 0.1)
+    monkeypatch.setattr("ccf_operator.controller.observe.node_poller.ASK_SECONDS", 0.1)
     async with asyncio.timeout(30):
         assert (await poller.answers({"b": THERE}))["b"].awaited
     nodes.let(THERE)
@@ -208,7 +208,7 @@ async def test_a_pass_waits_no_longer_for_one_that_takes_its_time(monkeypatch: p
 async def test_an_operator_that_has_just_started_waits_for_nodes_that_are_on_record(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr("ccf_operator.controller.node_poller.ASK_SECONDS", 60.0)
+    monkeypatch.setattr("ccf_operator.controller.observe.node_poller.ASK_SECONDS", 60.0)
     nodes = Nodes()
     asyncio.get_running_loop().call_later(2 * SILENT_SECONDS, nodes.let, HERE)
     found = await poller_of(nodes).answers({"known": HERE, "new": Target(THERE.host, None)})
@@ -218,7 +218,7 @@ async def test_an_operator_that_has_just_started_waits_for_nodes_that_are_on_rec
 async def test_one_that_was_late_once_is_heard_however_far_apart_the_passes_are(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr("ccf_operator.controller.node_poller.FRESH_SECONDS", -1.0)
+    monkeypatch.setattr("ccf_operator.controller.observe.node_poller.FRESH_SECONDS", -1.0)
     nodes = Nodes()
     poller = poller_of(nodes)
     await poller.answers({})  # it comes after the operator has started

@@ -3,7 +3,7 @@ from __future__ import annotations
 from ccf_operator.api.node_status import Command
 from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.controller.network_object import to_wire
-from ccf_operator.controller.observer import Observer
+from ccf_operator.controller.observe.observer import Observer
 from ccf_operator.controller.operator_member import OperatorMember
 from ccf_operator.domain.nodes.new_records import new_node
 from ccf_operator.domain.spec_digests import node_digest

@@ -2,7 +2,7 @@ from __future__ import annotations
 
 import asyncio
 
-from ccf_operator.controller.probe_reader import AGAIN, ProbeReader
+from ccf_operator.controller.observe.probe_reader import AGAIN, ProbeReader
 from ccf_operator.domain.observation import ContainerView, PodView, ProbeOutput
 from ccf_operator.kube.errors import Forbidden
 from ccf_operator.model import labels

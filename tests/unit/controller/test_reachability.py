@@ -2,7 +2,7 @@ from __future__ import annotations
 
 from datetime import datetime, timedelta
 
-from ccf_operator.controller.reachability import REMEMBERED, Reachability
+from ccf_operator.controller.observe.reachability import REMEMBERED, Reachability
 from ccf_operator.domain.observation import OperatorView
 from unit.domain.given import at
 

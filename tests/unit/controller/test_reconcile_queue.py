@@ -4,7 +4,7 @@ import asyncio
 import math
 from collections.abc import Callable
 
-from ccf_operator.controller.reconcile_queue import ReconcileQueue, Urgency
+from ccf_operator.controller.networks.reconcile_queue import ReconcileQueue, Urgency
 from ccf_operator.model.cancellation import cancel_and_wait
 
 ALWAYS_BUSY, ALWAYS_IDLE = -math.inf, math.inf

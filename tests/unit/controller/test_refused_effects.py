@@ -6,7 +6,7 @@ import pytest
 
 from ccf_operator.api.obstacle_status import ObstacleSource
 from ccf_operator.ccf.node_client import RemoveRefused
-from ccf_operator.controller.refused_effects import LONGEST, URGENT, RefusedEffects, dependencies, refusal
+from ccf_operator.controller.execute.refused_effects import LONGEST, URGENT, RefusedEffects, dependencies, refusal
 from ccf_operator.domain.effects import (
     AcknowledgeState,
     ApplyTrustedBudget,

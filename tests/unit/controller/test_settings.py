@@ -7,8 +7,8 @@ from unittest.mock import patch
 
 import pytest
 
+from ccf_operator.controller.replicas.sharding import Shard
 from ccf_operator.controller.settings import BadSettings, Settings, load
-from ccf_operator.controller.sharding import Shard
 
 LEAST = {"CCF_OPERATOR_IMAGE": "operator:1"}
 

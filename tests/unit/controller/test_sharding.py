@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from ccf_operator.controller.sharding import Shard
+from ccf_operator.controller.replicas.sharding import Shard
 
 NETWORKS = [(f"team-{number % 7}", f"bank-{number}") for number in range(3000)]
 

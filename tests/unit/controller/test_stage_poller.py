@@ -4,8 +4,8 @@ import asyncio
 
 import pytest
 
-from ccf_operator.controller import stage_poller
-from ccf_operator.controller.stage_poller import StagePoller
+from ccf_operator.controller.observe import stage_poller
+from ccf_operator.controller.observe.stage_poller import StagePoller
 from ccf_operator.domain.observation import ReadProgress
 from ccf_operator.model import names
 

@@ -3,7 +3,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ccf_operator.controller.standby import Standby
+from ccf_operator.controller.replicas.standby import Standby
 
 
 def test_who_takes_over_sees_what_exists_as_it_is_by_then_and_all_that_follows() -> None:

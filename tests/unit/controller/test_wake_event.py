@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from ccf_operator.controller.wake_event import WakeEvent
+from ccf_operator.controller.networks.wake_event import WakeEvent
 
 
 def test_what_happens_again_has_waited_since_it_happened_first(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -14,7 +14,7 @@ from ccf_operator.ccf.governance.state import GovernanceState, MemberState, Prop
 from ccf_operator.domain import effects as fx
 from ccf_operator.domain.governance.members import governance_target
 from ccf_operator.domain.observation import Observation, OperatorMemberView
-from ccf_operator.domain.quorum.loss import majority
+from ccf_operator.domain.quorum.quorum_loss import majority
 from unit.simulation.ccf_model import OPEN, RECOVERING, WAITING, Process, service_of, status_of
 from unit.simulation.history import History, Violation
 

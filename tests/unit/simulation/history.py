@@ -17,8 +17,8 @@ from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.ccf.node_responses import ConnectionFailure, NodeAnswers
-from ccf_operator.controller.node_poller import CHANCE_SECONDS
-from ccf_operator.controller.refused_effects import RefusedEffects, dependencies, refusal
+from ccf_operator.controller.execute.refused_effects import RefusedEffects, dependencies, refusal
+from ccf_operator.controller.observe.node_poller import CHANCE_SECONDS
 from ccf_operator.domain import effects as fx
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.nodes.termination import may_be_running, may_have_run_unseen
@@ -183,7 +183,7 @@ class History:
         return self._not_yet(process) or self.ccf.answers(process)
 
     def _not_yet(self, process: Process) -> NodeAnswers | None:
-        """What is heard of a node that takes its time (`controller.node_poller`); None: it answers."""
+        """What is heard of a node that takes its time (`controller.observe.node_poller`); None: it answers."""
         name = process.pod
         asked = self.asked_at.setdefault(name, self.now)
         waited = (self.now - asked).total_seconds()

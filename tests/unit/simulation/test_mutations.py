@@ -34,8 +34,8 @@ from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership import joiner_planning
 from ccf_operator.domain.nodes import termination
 from ccf_operator.domain.nodes.new_records import new_node
-from ccf_operator.domain.quorum import loss
-from ccf_operator.domain.quorum.loss import QuorumLoss
+from ccf_operator.domain.quorum import quorum_loss as loss
+from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.recovery import ranking, recovered_network, results, tokens
 from ccf_operator.domain.recovery.next_attempt import may_begin_attempt
@@ -408,24 +408,24 @@ MUTATIONS = (
     Mutation(
         1,
         "a status is the newest there is",
-        "domain.restore.stale_status.find_evidence",
+        "domain.status_repair.stale_status.find_evidence",
         lambda _context: [],
         scenarios.an_old_status_is_put_back_when_all_have_ended,
     ),
     Mutation(
         1,
         "what runs and is on no record is ended",
-        "domain.restore.stale_status.may_run_ccf",
+        "domain.status_repair.stale_status.may_run_ccf",
         lambda _context, _pod: False,
-        UnitTest("domain.restore.test_stale_status", "test_nothing_that_runs_is_ended_for_want_of_a_record"),
+        UnitTest("domain.status_repair.test_stale_status", "test_nothing_that_runs_is_ended_for_want_of_a_record"),
     ),
     Mutation(
         1,
         "a node whose record was taken out is let go",
-        "domain.restore.stale_status.describe_written_ledger",
+        "domain.status_repair.stale_status.describe_written_ledger",
         lambda _context, _pod: None,
         UnitTest(
-            "domain.restore.test_stale_status",
+            "domain.status_repair.test_stale_status",
             "test_nothing_is_decided_from_a_status_that_is_older",
             {"what": "a pod that has ended and wrote the ledger on record"},
         ),
@@ -440,9 +440,11 @@ MUTATIONS = (
     Mutation(
         1,
         "an older annotation takes the place of a newer one",
-        "domain.restore.volume_annotations.is_older",
+        "domain.adoption.volume_annotations.is_older",
         lambda _context, _annotation, _known: False,
-        UnitTest("domain.restore.test_stale_status", "test_a_network_that_is_deleted_writes_nothing_older_on_its_way"),
+        UnitTest(
+            "domain.status_repair.test_stale_status", "test_a_network_that_is_deleted_writes_nothing_older_on_its_way"
+        ),
     ),
     Mutation(
         1,
@@ -458,10 +460,10 @@ MUTATIONS = (
     Mutation(
         2,
         "a record that says so ends a node",
-        "domain.restore.edited_status.mistaken_stops",
+        "domain.status_repair.edited_status.mistaken_stops",
         _nothing,
         UnitTest(
-            "domain.restore.test_edited_status",
+            "domain.status_repair.test_edited_status",
             "test_no_node_of_a_service_is_ended_because_its_record_says_so",
             {"heard": False},
         ),
@@ -469,20 +471,20 @@ MUTATIONS = (
     Mutation(
         2,
         "a record that says so is proof of an end",
-        "domain.restore.edited_status.sign_of_life",
+        "domain.status_repair.edited_status.sign_of_life",
         _never,
         UnitTest(
-            "domain.restore.test_edited_status",
+            "domain.status_repair.test_edited_status",
             "test_a_node_said_to_have_ended_that_serves_is_neither_released_nor_replaced",
         ),
     ),
     Mutation(
         9,
         "a mark is right because it is on record",
-        "domain.restore.edited_status.SETTLED",
+        "domain.status_repair.edited_status.SETTLED",
         timedelta(days=1),
         UnitTest(
-            "domain.restore.test_edited_status",
+            "domain.status_repair.test_edited_status",
             "test_a_mark_that_nobody_has_reached_is_taken_back",
             {"seen_at": -60, "tx_id": "999.1"},
         ),
@@ -603,11 +605,13 @@ MUTATIONS = (
         _deadlock_is_proof,
         UnitTest("simulation.test_reconfigurations", "test_no_winner_is_chosen_while_the_survivors_cannot_be_stopped"),
     ),
-    Mutation(2, "silence is proof", "domain.quorum.loss.judge_loss", _silence_is_loss, scenarios.everybody_is_silent),
+    Mutation(
+        2, "silence is proof", "domain.quorum.quorum_loss.judge_loss", _silence_is_loss, scenarios.everybody_is_silent
+    ),
     Mutation(
         2,
         "that the operator reaches nobody is proof",
-        "domain.quorum.loss.judge_loss",
+        "domain.quorum.quorum_loss.judge_loss",
         _silence_is_loss,
         scenarios.the_operator_is_cut_off,
     ),
@@ -793,7 +797,7 @@ MUTATIONS = (
     Mutation(
         8,
         "any one will do",
-        "domain.recovery.data_loss.find_shortage",
+        "domain.recovery.data_loss.assessment.find_shortage",
         _nothing,
         scenarios.only_the_one_that_lags_is_left,
     ),
@@ -807,21 +811,21 @@ MUTATIONS = (
     Mutation(
         8,
         "later configurations do not count",
-        "domain.recovery.data_loss.sound_surveys",
+        "domain.recovery.data_loss.assessment.sound_surveys",
         _nothing,
         scenarios.the_configuration_grew_unseen,
     ),
     Mutation(
         8,
         "the mark does not count",
-        "domain.recovery.data_loss.find_loss_below_mark",
+        "domain.recovery.data_loss.assessment.find_loss_below_mark",
         _nothing,
         scenarios.the_ends_of_all_disks_are_lost,
     ),
     Mutation(
         8,
         "every disk keeps what it was given",
-        "domain.recovery.data_loss.doubt_about_disk",
+        "domain.recovery.data_loss.assessment.doubt_about_disk",
         _never,
         scenarios.the_ends_of_all_disks_are_lost_unseen,
     ),
@@ -1297,7 +1301,7 @@ MUTATIONS = (
     Mutation(
         25,
         "a volume that is being backfilled counts",
-        "domain.recovery.data_loss.incomplete_volumes",
+        "domain.recovery.data_loss.assessment.incomplete_volumes",
         lambda _context: set(),
         UnitTest(
             "domain.membership.test_backfill",

@@ -13,7 +13,7 @@ from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.status import Phase
 from ccf_operator.ccf.node_client import SnapshotRefused
 from ccf_operator.ccf.unusable_answer import UnusableAnswer
-from ccf_operator.controller.refused_effects import RefusedEffects
+from ccf_operator.controller.execute.refused_effects import RefusedEffects
 from ccf_operator.domain.effects import CreateSnapshot
 from unit.simulation.events import HARMLESS, events, happen
 from unit.simulation.faulty_endpoints import (

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from ccf_operator.ccf.ledger.lineage import read_lineage
-from ccf_operator.controller import stage_poller
-from ccf_operator.controller.stage_poller import ask
+from ccf_operator.controller.observe import stage_poller
+from ccf_operator.controller.observe.stage_poller import ask
 from ccf_operator.domain.observation import ReadProgress
 from ccf_operator.stage.progress import serve_progress
 from ccf_operator.stage.reading import Reading

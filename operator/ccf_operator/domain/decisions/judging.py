@@ -9,6 +9,7 @@ from collections.abc import Callable, Mapping
 
 from ccf_operator.api.decision import Action, DecisionState
 from ccf_operator.api.status import DecisionRecord
+from ccf_operator.domain.adoption.orphaned_volumes import adopt_volumes, ignore_volumes
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions.handlers import abort, approve, exclude, pin, resume
 from ccf_operator.domain.decisions.rulings import (
@@ -17,8 +18,7 @@ from ccf_operator.domain.decisions.rulings import (
 from ccf_operator.domain.decisions.start_recovery import start
 from ccf_operator.domain.observation import DecisionView
 from ccf_operator.domain.refused_decision import RefusedDecision
-from ccf_operator.domain.restore.orphaned_volumes import adopt_volumes, ignore_volumes
-from ccf_operator.domain.restore.stale_status import describe_evidence
+from ccf_operator.domain.status_repair.stale_status import describe_evidence
 
 KEPT = 20
 """How many answered decisions the status keeps. The decision objects stay until a user deletes them."""

@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from ccf_operator.api.attempt_status import Approval, Candidate, Opening, Paused, Start
-from ccf_operator.domain.restore.orphaned_volumes import AdoptVolumes, IgnoreVolumes
+from ccf_operator.domain.adoption.orphaned_volumes import AdoptVolumes, IgnoreVolumes
 
 
 @dataclass(frozen=True)

@@ -11,7 +11,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions.rulings import Ruling, StartRecovery
 from ccf_operator.domain.nodes.liveness import evidence_of_life, is_reported_running, is_selected_by_service
 from ccf_operator.domain.observation import DecisionView
-from ccf_operator.domain.quorum.loss import deciding_minority, majority
+from ccf_operator.domain.quorum.quorum_loss import deciding_minority, majority
 from ccf_operator.domain.quorum.service import view_recorded_service
 from ccf_operator.domain.quorum.verdict import judge_service_loss
 from ccf_operator.domain.recovery.next_attempt import volumes_of

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence, Set
 from dataclasses import dataclass, field
 
-from ccf_operator.domain.quorum.loss import majority
+from ccf_operator.domain.quorum.quorum_loss import majority
 
 
 @dataclass(frozen=True)

@@ -49,8 +49,8 @@ from ccf_operator.domain.presentation.volume_summary import (
     summarize_expansion,
     summarize_filling,
 )
-from ccf_operator.domain.quorum.loss import majority
-from ccf_operator.domain.recovery.data_loss import incomplete_volumes
+from ccf_operator.domain.quorum.quorum_loss import majority
+from ccf_operator.domain.recovery.data_loss.assessment import incomplete_volumes
 from ccf_operator.domain.transition_times import transition_time
 from ccf_operator.model.command_lines import kubectl_command
 

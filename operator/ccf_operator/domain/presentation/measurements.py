@@ -18,7 +18,7 @@ from ccf_operator.api.status import Phase
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.governance.certificates import certificate_ends
 from ccf_operator.domain.presentation.conditions import ConditionType
-from ccf_operator.domain.recovery.data_loss import tolerated_volume_losses
+from ccf_operator.domain.recovery.data_loss.assessment import tolerated_volume_losses
 
 METRICS: Mapping[str, str] = {
     "ccf_network_phase": "Where the network is in its life: 1 for the present phase",

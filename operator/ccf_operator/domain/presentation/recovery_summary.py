@@ -25,7 +25,7 @@ from ccf_operator.domain.presentation.message import Message, Step, commands_for
 from ccf_operator.domain.presentation.network_advice import check_isolated_operator, check_operator_network
 from ccf_operator.domain.presentation.obstacle_advice import step_for
 from ccf_operator.domain.presentation.silent_nodes_advice import advise_on_silent_nodes, describe_problems
-from ccf_operator.domain.quorum.loss import Deadlock
+from ccf_operator.domain.quorum.quorum_loss import Deadlock
 from ccf_operator.domain.quorum.survivors import judge_deadlock
 from ccf_operator.domain.recovery.fencing import STOPPING
 from ccf_operator.domain.recovery.replay import replay_limit, unmeasured_replay_time

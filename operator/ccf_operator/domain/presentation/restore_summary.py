@@ -8,6 +8,8 @@ from ccf_operator.api.decision import Action
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.restore_status import OrphanedVolumes
+from ccf_operator.domain.adoption.orphaned_volumes import service_without_volumes
+from ccf_operator.domain.adoption.volume_scan import pods_possibly_running
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.observation import FINAL_PHASES, scanner_name
 from ccf_operator.domain.obstacles.tracking import obstacles_of
@@ -20,10 +22,8 @@ from ccf_operator.domain.presentation.message import (
     optional,
 )
 from ccf_operator.domain.presentation.obstacles import advise_on_obstacles
-from ccf_operator.domain.restore.orphaned_volumes import service_without_volumes
-from ccf_operator.domain.restore.rebuild_status import runs_without_status
-from ccf_operator.domain.restore.stale_status import describe_evidence
-from ccf_operator.domain.restore.volume_scan import pods_possibly_running
+from ccf_operator.domain.status_repair.rebuild_status import runs_without_status
+from ccf_operator.domain.status_repair.stale_status import describe_evidence
 from ccf_operator.model import names
 from ccf_operator.model.command_lines import kubectl_command
 from ccf_operator.model.plurals import counted

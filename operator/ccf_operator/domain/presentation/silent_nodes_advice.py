@@ -30,7 +30,7 @@ from ccf_operator.domain.presentation.network_advice import (
     check_node_network,
     check_operator_network,
 )
-from ccf_operator.domain.quorum.loss import Deadlock, cannot_form_again
+from ccf_operator.domain.quorum.quorum_loss import Deadlock, cannot_form_again
 from ccf_operator.domain.quorum.service import ServiceView, terminated_nodes
 from ccf_operator.domain.quorum.survivors import SETTLE_TIME, judge_deadlock, nodes_without_answer, read_survivor
 from ccf_operator.domain.quorum.unheard_by_primary import (

@@ -23,7 +23,7 @@ from dataclasses import dataclass
 
 from ccf_operator.ccf.node_responses import ConsensusConfig, ConsensusDetails
 from ccf_operator.ccf.states import LeadershipState
-from ccf_operator.domain.quorum.loss import NodeIds, cannot_form_again
+from ccf_operator.domain.quorum.quorum_loss import NodeIds, cannot_form_again
 
 _NOT_PRIMARY = frozenset(LeadershipState) - {LeadershipState.LEADER}
 """Known states only: a node in a state that this operator does not know may be the primary."""

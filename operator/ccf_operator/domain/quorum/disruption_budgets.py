@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import ApplyRecoveryBudget, ApplyTrustedBudget, Effect, RemoveRecoveryBudget
 from ccf_operator.domain.nodes.records import current_configuration, trusted_node_ids
-from ccf_operator.domain.quorum.loss import majority
+from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.model import labels
 
 

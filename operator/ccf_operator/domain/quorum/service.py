@@ -20,7 +20,7 @@ from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.termination import may_be_running
 from ccf_operator.domain.observation import Observation
-from ccf_operator.domain.quorum.loss import NodeIds, Testimony, agreed_primary, majority
+from ccf_operator.domain.quorum.quorum_loss import NodeIds, Testimony, agreed_primary, majority
 from ccf_operator.model.txid import TxID
 
 MARK_INTERVAL = timedelta(seconds=5)

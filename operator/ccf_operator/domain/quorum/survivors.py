@@ -9,12 +9,12 @@ from ccf_operator.ccf.node_responses import ConsensusConfig
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.termination import may_be_running
 from ccf_operator.domain.quorum.deadlock import Survivor, find_blocking_configuration
-from ccf_operator.domain.quorum.loss import Deadlock
+from ccf_operator.domain.quorum.quorum_loss import Deadlock
 from ccf_operator.domain.quorum.service import id_or_name, is_pending, may_have_run, terminated_nodes
 
 SETTLE_TIME = timedelta(seconds=15)
 """How long after the last termination the survivors' answers count. An answer can be 12 seconds old when a reconcile
-uses it (`controller.node_poller`), and the last messages of a terminated node need time to arrive."""
+uses it (`controller.observe.node_poller`), and the last messages of a terminated node need time to arrive."""
 
 FENCING_TIME = timedelta(seconds=60)
 """How long after the start of an attempt the fenced nodes are expected to terminate."""

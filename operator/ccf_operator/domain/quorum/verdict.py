@@ -18,7 +18,7 @@ from ccf_operator.domain.nodes.unresponsive import (
     unresponsive_nodes,
 )
 from ccf_operator.domain.pending_events import Event
-from ccf_operator.domain.quorum.loss import Deadlock, QuorumLoss, judge_loss, possible_configurations
+from ccf_operator.domain.quorum.quorum_loss import Deadlock, QuorumLoss, judge_loss, possible_configurations
 from ccf_operator.domain.quorum.service import ServiceView, possibly_trusted, terminated_nodes
 from ccf_operator.domain.quorum.survivors import judge_deadlock
 from ccf_operator.domain.quorum.unheard_by_primary import describe_unheard, is_unheard_by_primary

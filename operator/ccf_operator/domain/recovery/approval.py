@@ -22,8 +22,8 @@ from ccf_operator.api.reasons import Reason
 from ccf_operator.api.spec import RecoveryMode
 from ccf_operator.domain.cluster.newer_formats import newer_formats
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.recovery.data_loss import assess_data_loss, assess_ledgers, committed_beside
-from ccf_operator.domain.recovery.loss_assessment import LossAssessment
+from ccf_operator.domain.recovery.data_loss.assessment import assess_data_loss, assess_ledgers, committed_beside
+from ccf_operator.domain.recovery.data_loss.findings import LossAssessment
 from ccf_operator.domain.recovery.tokens import choice_token, earlier_choice_token
 from ccf_operator.domain.recovery.transitions import AttemptState
 

@@ -19,7 +19,7 @@ from ccf_operator.domain.membership.ledger_history import least_snapshot_of_cand
 from ccf_operator.domain.nodes.termination import prove_pod_termination
 from ccf_operator.domain.nodes.unreported import unreported_state
 from ccf_operator.domain.observation import only_reads
-from ccf_operator.domain.quorum.loss import QuorumLoss
+from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.quorum.survivors import read_survivor
 from ccf_operator.model.durations import milliseconds
 

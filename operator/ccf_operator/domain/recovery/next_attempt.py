@@ -22,7 +22,7 @@ from ccf_operator.api.spec import RecoveryMode
 from ccf_operator.domain.cluster.deletions import deletion_blocking_recovery
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.observation import annotation_on
-from ccf_operator.domain.quorum.loss import QuorumLoss
+from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.recovery.fencing import may_yet_testify
 from ccf_operator.domain.recovery.tokens import attempt_token
 from ccf_operator.model.backoff import Backoff

@@ -17,7 +17,7 @@ from ccf_operator.ccf.states import ServiceState, StartupState
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.pod_progress import may_have_started
 from ccf_operator.domain.nodes.termination import has_run
-from ccf_operator.domain.quorum.loss import cannot_form_again
+from ccf_operator.domain.quorum.quorum_loss import cannot_form_again
 from ccf_operator.domain.quorum.service import id_or_name, terminated_nodes
 
 _BEFORE_OPENING = frozenset({ServiceState.RECOVERING, ServiceState.WAITING_FOR_RECOVERY_SHARES})

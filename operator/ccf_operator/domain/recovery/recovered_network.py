@@ -18,7 +18,7 @@ from ccf_operator.ccf.states import ServiceState
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import WantedJoiners
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
-from ccf_operator.domain.quorum.loss import QuorumLoss, cannot_form_again, judge_loss, possible_configurations
+from ccf_operator.domain.quorum.quorum_loss import QuorumLoss, cannot_form_again, judge_loss, possible_configurations
 from ccf_operator.domain.quorum.service import (
     ServiceView,
     id_or_name,

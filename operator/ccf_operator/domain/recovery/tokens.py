@@ -6,7 +6,7 @@ Each is derived from the UID of the network object, so that none is good for a n
 from __future__ import annotations
 
 from ccf_operator.api.attempt_status import Attempt
-from ccf_operator.domain.recovery.loss_assessment import LossAssessment
+from ccf_operator.domain.recovery.data_loss.findings import LossAssessment
 from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.model.digests import digest
 

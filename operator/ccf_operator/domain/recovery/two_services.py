@@ -10,10 +10,10 @@ from __future__ import annotations
 from ccf_operator.api.attempt_status import Attempt
 from ccf_operator.api.reasons import Reason
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.quorum.loss import QuorumLoss
+from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.quorum.service import ServiceView
-from ccf_operator.domain.recovery.data_loss import committed_since
-from ccf_operator.domain.recovery.loss_sentences import describe_finding
+from ccf_operator.domain.recovery.data_loss.assessment import committed_since
+from ccf_operator.domain.recovery.data_loss.sentences import describe_finding
 from ccf_operator.domain.recovery.tokens import two_services_token
 from ccf_operator.domain.recovery.transitions import AttemptState
 

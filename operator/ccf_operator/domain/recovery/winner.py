@@ -19,9 +19,9 @@ from ccf_operator.api.attempt_status import (
 from ccf_operator.api.reasons import Reason
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.recovery import approval
-from ccf_operator.domain.recovery.data_loss import assess_data_loss, shows_opening
+from ccf_operator.domain.recovery.data_loss.assessment import assess_data_loss, shows_opening
+from ccf_operator.domain.recovery.data_loss.findings import LossAssessment
 from ccf_operator.domain.recovery.fencing import is_next_node_awaited
-from ccf_operator.domain.recovery.loss_assessment import LossAssessment
 from ccf_operator.domain.recovery.ranking import best_candidate, surpassed_candidates
 from ccf_operator.domain.recovery.transitions import AttemptState
 

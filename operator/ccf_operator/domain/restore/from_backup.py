@@ -12,13 +12,13 @@ from dataclasses import dataclass
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.contract.scan_report import ScanReport, parse_report
 from ccf_operator.contract.volume_annotation import write_annotation
+from ccf_operator.domain.adoption.orphaned_volumes import has_begun, orphaned_claims
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import Effect, FillVolume, ShowVolume
 from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_changes, own_pod
 from ccf_operator.domain.helper_pods.outcome import State, classify
 from ccf_operator.domain.helper_pods.policy import Kind
 from ccf_operator.domain.observation import PodView
-from ccf_operator.domain.restore.orphaned_volumes import has_begun, orphaned_claims
 from ccf_operator.model import names
 from ccf_operator.model.identity import BadCertificate, key_fingerprint
 

@@ -16,7 +16,7 @@ from ccf_operator.domain.nodes.image_refusals import joiner_refusal
 from ccf_operator.domain.nodes.pod_progress import UNTIL_IT_RUNS
 from ccf_operator.domain.nodes.records import trusted_node_ids
 from ccf_operator.domain.observation import PodView
-from ccf_operator.domain.quorum.loss import majority
+from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.domain.rollout.failures import describe_failure_to_join, has_way_back
 
 PATIENCE = timedelta(minutes=3)

@@ -9,7 +9,7 @@ from ccf_operator.api.node_status import NodeRecord, Unhealthy, UnhealthyReason
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.scaling import current_membership
 from ccf_operator.domain.nodes.scrubbing import damaged_volumes, present_check
-from ccf_operator.domain.quorum.loss import majority
+from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.domain.quorum.service import ServiceView
 
 REPLACED_AFTER = timedelta(minutes=10)

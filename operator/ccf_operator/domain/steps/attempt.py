@@ -16,7 +16,7 @@ from ccf_operator.api.spec import RecoveryMode
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.trust_objections import is_target_gone
 from ccf_operator.domain.pending_events import Event
-from ccf_operator.domain.quorum.loss import Deadlock, QuorumLoss
+from ccf_operator.domain.quorum.quorum_loss import Deadlock, QuorumLoss
 from ccf_operator.domain.quorum.service import (
     ServiceView,
     updated_configuration,
@@ -24,9 +24,9 @@ from ccf_operator.domain.quorum.service import (
     updated_service,
 )
 from ccf_operator.domain.quorum.survivors import is_fencing_on_time
-from ccf_operator.domain.recovery.data_loss import assess_data_loss
+from ccf_operator.domain.recovery.data_loss.assessment import assess_data_loss
+from ccf_operator.domain.recovery.data_loss.sentences import describe_assessment
 from ccf_operator.domain.recovery.fencing import revocably_fenced
-from ccf_operator.domain.recovery.loss_sentences import describe_assessment
 from ccf_operator.domain.recovery.ranking import find_forks
 from ccf_operator.domain.recovery.recovered_network import (
     admitting_primary,

@@ -11,7 +11,7 @@ from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.service import ServiceView
-from ccf_operator.domain.restore import edited_status
+from ccf_operator.domain.status_repair import edited_status
 
 
 def correct_from_pod(record: NodeRecord, pod: PodView) -> None:

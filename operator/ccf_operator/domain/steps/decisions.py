@@ -12,6 +12,12 @@ from ccf_operator.api.attempt_status import CandidateResult, CandidateStage, Ope
 from ccf_operator.api.decision import DecisionState
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import StopReason
+from ccf_operator.domain.adoption.orphaned_volumes import (
+    AdoptVolumes,
+    IgnoreVolumes,
+    scans_of_orphaned_volumes,
+    updated_orphaned_volumes,
+)
 from ccf_operator.domain.cluster.deletions import Deletion
 from ccf_operator.domain.decisions import rulings
 from ccf_operator.domain.decisions.judging import is_answered, judge_decision, needed_decisions
@@ -20,12 +26,6 @@ from ccf_operator.domain.effects import AnswerDecision
 from ccf_operator.domain.nodes.join_interface import wanted_network_policy
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.phase.facts import Facts
-from ccf_operator.domain.restore.orphaned_volumes import (
-    AdoptVolumes,
-    IgnoreVolumes,
-    scans_of_orphaned_volumes,
-    updated_orphaned_volumes,
-)
 from ccf_operator.domain.steps import attempt_lifecycle
 from ccf_operator.domain.steps.status_repair import write_adoption
 from ccf_operator.domain.steps.summary import write_summary

@@ -12,7 +12,7 @@ from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.nodes.image_refusals import may_start_candidate
 from ccf_operator.domain.nodes.new_records import new_node
 from ccf_operator.domain.pending_events import Event
-from ccf_operator.domain.quorum.loss import QuorumLoss
+from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.recovery import fencing
 from ccf_operator.domain.recovery.volume_snapshots import updated_volume_snapshot
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import Command, StopReason
 from ccf_operator.api.volume_status import VolumeRecord
+from ccf_operator.domain.adoption.orphaned_volumes import has_begun
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership import first_node
 from ccf_operator.domain.nodes.image_refusals import may_start_first_node
@@ -12,7 +13,6 @@ from ccf_operator.domain.nodes.new_records import new_node, new_volume
 from ccf_operator.domain.nodes.pod_progress import describe_state
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.restore.from_backup import awaits_backup
-from ccf_operator.domain.restore.orphaned_volumes import has_begun
 from ccf_operator.domain.spec_digests import first_node_digest
 from ccf_operator.model.plurals import counted
 

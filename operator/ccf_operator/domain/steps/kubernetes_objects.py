@@ -5,6 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from ccf_operator.api.node_status import StopReason
+from ccf_operator.domain.adoption.orphaned_volumes import (
+    releases_of_adopted_pods,
+)
+from ccf_operator.domain.adoption.volume_annotations import annotation_changes
 from ccf_operator.domain.cluster.claims import (
     claim_changes,
 )
@@ -34,10 +38,6 @@ from ccf_operator.domain.quorum.service import (
 from ccf_operator.domain.recovery.certificate_overlap import is_overlap_over, previous_certificate
 from ccf_operator.domain.recovery.comparison import comparer_changes
 from ccf_operator.domain.restore.from_backup import restore_changes
-from ccf_operator.domain.restore.orphaned_volumes import (
-    releases_of_adopted_pods,
-)
-from ccf_operator.domain.restore.volume_annotations import annotation_changes
 from ccf_operator.domain.rollout.drained_machines import evictable_nodes
 from ccf_operator.domain.rollout.host_data import host_data_probe, with_attested_code
 from ccf_operator.domain.steps.nodes import NodesOutcome

@@ -13,7 +13,7 @@ from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.joiner_planning import service_joiners
 from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.pending_events import Event
-from ccf_operator.domain.quorum.loss import QuorumLoss
+from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.quorum.service import ServiceView, raised_high_water_mark
 from ccf_operator.domain.recovery.next_attempt import may_begin_attempt
 from ccf_operator.domain.rollout.progress import suspended_rollout

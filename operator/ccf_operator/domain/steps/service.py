@@ -7,6 +7,7 @@ from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.first_node import identified_service
 from ccf_operator.domain.membership.joiner_planning import service_joiners
 from ccf_operator.domain.membership.known_to_primary import following_nodes, may_serve
+from ccf_operator.domain.membership.volume_user import volume_user
 from ccf_operator.domain.nodes.scrubbing import (
     damage_events,
     damaged_spare_volumes,
@@ -15,7 +16,7 @@ from ccf_operator.domain.nodes.scrubbing import (
     removed_generations,
 )
 from ccf_operator.domain.pending_events import Event
-from ccf_operator.domain.quorum.loss import QuorumLoss
+from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.quorum.service import (
     ServiceView,
     updated_configuration,
@@ -26,7 +27,6 @@ from ccf_operator.domain.quorum.service import (
 from ccf_operator.domain.quorum.verdict import judge_quorum, verdict_events
 from ccf_operator.domain.steps import corrections
 from ccf_operator.domain.steps.joiners import update_joined, update_unknown_joiner
-from ccf_operator.domain.volume_user import volume_user
 
 
 def identify_service(draft: Draft) -> None:

@@ -7,17 +7,17 @@ from __future__ import annotations
 
 from ccf_operator.api.decision import DecisionState
 from ccf_operator.api.service_status import Configuration, QuorumStatus, ServiceStatus
-from ccf_operator.domain.draft import Draft
-from ccf_operator.domain.restore.edited_status import corrected_lineage, is_without_service_and_nodes
-from ccf_operator.domain.restore.given_numbers import (
+from ccf_operator.domain.adoption.orphaned_volumes import AdoptVolumes
+from ccf_operator.domain.cluster.used_numbers import (
     counters_above_all_seen,
     counters_above_records,
     generation_above_all_seen,
     generation_above_records,
 )
-from ccf_operator.domain.restore.orphaned_volumes import AdoptVolumes
-from ccf_operator.domain.restore.rebuild_status import RebuiltStatus, rebuild_status
-from ccf_operator.domain.restore.stale_status import (
+from ccf_operator.domain.draft import Draft
+from ccf_operator.domain.status_repair.edited_status import corrected_lineage, is_without_service_and_nodes
+from ccf_operator.domain.status_repair.rebuild_status import RebuiltStatus, rebuild_status
+from ccf_operator.domain.status_repair.stale_status import (
     find_evidence,
     foreign_claims,
     staleness_events,

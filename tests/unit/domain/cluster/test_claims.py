@@ -7,11 +7,11 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.volume_status import VolumeRecord
+from ccf_operator.domain.adoption.orphaned_volumes import scans_of_orphaned_volumes
 from ccf_operator.domain.cluster.claims import claim_changes
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import RecreateClaim, ScanVolume
 from ccf_operator.domain.observation import ContainerView, PersistentVolumeView, PodView, Terminated
-from ccf_operator.domain.restore.orphaned_volumes import scans_of_orphaned_volumes
 from ccf_operator.domain.steps.records import update_claims
 from ccf_operator.model import names
 from ccf_operator.model.labels import ROLE, Role

@@ -20,8 +20,8 @@ from ccf_operator.domain.nodes.records import label_changes, pod_changes
 from ccf_operator.domain.observation import ContainerView, PodView, ReadProgress
 from ccf_operator.domain.obstacles.sources import find_obstacles
 from ccf_operator.domain.presentation.volume_summary import advise_on_backfills, describe_backfills
-from ccf_operator.domain.recovery.data_loss import tolerated_volume_losses
-from ccf_operator.domain.restore.rebuild_status import records_from_pods
+from ccf_operator.domain.recovery.data_loss.assessment import tolerated_volume_losses
+from ccf_operator.domain.status_repair.rebuild_status import records_from_pods
 from ccf_operator.domain.steps.joiners import plan_joiners
 from ccf_operator.domain.steps.scaling import ensure_nodes
 from ccf_operator.model import labels

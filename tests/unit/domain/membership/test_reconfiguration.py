@@ -11,7 +11,7 @@ from ccf_operator.domain.membership.reconfiguration import (
     next_change,
     next_replacement,
 )
-from ccf_operator.domain.quorum.loss import majority
+from ccf_operator.domain.quorum.quorum_loss import majority
 
 
 def change(

@@ -9,9 +9,9 @@ import pytest
 from ccf_operator.api.attempt_status import Timeline
 from ccf_operator.api.node_status import StopReason
 from ccf_operator.api.required_action import ActionKind
-from ccf_operator.controller.node_poller import CHANCE_SECONDS, FRESH_SECONDS
+from ccf_operator.controller.observe.node_poller import CHANCE_SECONDS, FRESH_SECONDS
 from ccf_operator.domain.presentation.silent_nodes_advice import advise_on_suspected_loss
-from ccf_operator.domain.quorum.loss import Deadlock
+from ccf_operator.domain.quorum.quorum_loss import Deadlock
 from ccf_operator.domain.quorum.survivors import SETTLE_TIME, judge_deadlock
 from unit.domain.given import (
     NEW,

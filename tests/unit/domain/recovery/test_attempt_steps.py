@@ -9,7 +9,7 @@ from ccf_operator.api.attempt_status import Attempt, AttemptPhase, CandidateResu
 from ccf_operator.api.node_status import Command
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.decide import decide
-from ccf_operator.domain.quorum.loss import QuorumLoss
+from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.recovery.results import ABORTS
 from ccf_operator.domain.steps.attempt import reconcile_attempt
 from ccf_operator.domain.steps.fencing import skip_if_silent

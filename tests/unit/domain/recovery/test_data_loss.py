@@ -3,9 +3,9 @@ from __future__ import annotations
 import pytest
 
 from ccf_operator.api.attempt_status import Attempt, CandidateResult
-from ccf_operator.domain.recovery.data_loss import assess_ledgers
-from ccf_operator.domain.recovery.loss_assessment import AttemptNotRead, DiskDoubt
-from ccf_operator.domain.recovery.loss_sentences import describe_assessment
+from ccf_operator.domain.recovery.data_loss.assessment import assess_ledgers
+from ccf_operator.domain.recovery.data_loss.findings import AttemptNotRead, DiskDoubt
+from ccf_operator.domain.recovery.data_loss.sentences import describe_assessment
 from unit.domain.given import NEW, attempt, candidate, node_id, recovered, survey
 
 

@@ -10,7 +10,7 @@ from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.observation import ContainerView
-from ccf_operator.domain.quorum.loss import QuorumLoss
+from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.recovery.fencing import TRIES, revocably_fenced
 from ccf_operator.domain.steps.fencing import fence_volumes
 from ccf_operator.model import labels

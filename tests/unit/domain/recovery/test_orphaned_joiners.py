@@ -11,7 +11,7 @@ from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.node_status import Command, EndEvidence, PodState, StopReason
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.observation import ContainerView
-from ccf_operator.domain.quorum.loss import QuorumLoss
+from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.recovery.orphaned_joiners import are_joiners_orphaned, is_opening_excluded
 from ccf_operator.domain.recovery.recovered_network import find_hopeless, recovering_view
 from ccf_operator.domain.steps.attempt import reconcile_recovered_network

@@ -19,7 +19,7 @@ from ccf_operator.api.status import JoinFailures
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.observation import ContainerView
-from ccf_operator.domain.quorum.loss import QuorumLoss
+from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.recovery.fencing import history_for_candidate
 from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.domain.steps.attempt import reconcile_recovered_network

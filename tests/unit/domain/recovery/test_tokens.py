@@ -1,6 +1,6 @@
 from __future__ import annotations
 
-from ccf_operator.domain.recovery.loss_assessment import (
+from ccf_operator.domain.recovery.data_loss.findings import (
     BelowHighWaterMark,
     ConfigurationName,
     ConfigurationOrigin,

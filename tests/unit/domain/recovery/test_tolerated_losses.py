@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from ccf_operator.api.node_status import Ended, EndEvidence, NodeRecord
-from ccf_operator.domain.recovery.data_loss import tolerated_volume_losses
+from ccf_operator.domain.recovery.data_loss.assessment import tolerated_volume_losses
 from unit.domain.given import configuration, context, end, on, record, spec, status
 
 

@@ -1,0 +1,446 @@
+"""The executor applies the effects of a reconcile, after the status that justifies them is written.
+
+Every effect is idempotent. A failed effect does not stop the others, and the next reconcile requests it again. The
+safety checks that run immediately before an effect are in `effect_checks.py`.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import secrets
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any, assert_never
+
+from ccf_operator.api.decision import CCFRecoveryDecisionStatus
+from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.ccf import node_client
+from ccf_operator.ccf.node_client import RemoveRefused, SnapshotRefused
+from ccf_operator.contract.volume_annotation import read_annotation
+from ccf_operator.controller.execute import effect_checks as checks
+from ccf_operator.controller.execute.owned_objects import OwnedObjects
+from ccf_operator.controller.execute.refused_effects import RefusedEffects, dependencies, refusal
+from ccf_operator.controller.network_object import Unreadable
+from ccf_operator.controller.operator_member import NotSigned, OperatorMember, Recipient
+from ccf_operator.controller.watches.watch_gaps import WatchGaps
+from ccf_operator.domain import effects as fx
+from ccf_operator.domain.cluster.owner_references import known_network_uids
+from ccf_operator.domain.effects import Effect, NodeRequest, Order
+from ccf_operator.domain.observation import Observation, PodView, RefusedEffect, RequestFailure
+from ccf_operator.domain.restore.from_backup import LedgerOrigin, is_recovering_adopted
+from ccf_operator.kube.errors import Conflict, KubeError, NameTaken, Unavailable, retry_after
+from ccf_operator.kube.gateway import Gateway, Raw
+from ccf_operator.kube.watch_cache import CachedReads
+from ccf_operator.model import labels, logs, names, tracing
+from ccf_operator.model.names import NetworkRef
+from ccf_operator.render import helper_pods
+from ccf_operator.render.backup_pods import restored_claim, restorer_pod
+from ccf_operator.render.claim import claim, claim_again
+from ccf_operator.render.disruption_budgets import recovery_budget, trusted_budget
+from ccf_operator.render.network_policy import OperatorPods, network_policy
+from ccf_operator.render.node_objects import node_objects
+from ccf_operator.render.node_spec import NotRenderable, Platform, order
+from ccf_operator.render.service_identity import identity_config_map
+from ccf_operator.render.services import services
+from ccf_operator.render.volume_snapshot import volume_snapshot
+
+NO_RETRY_DELAY = 3600.0
+"""Seconds until the next retry if no effect needs one."""
+
+SHORTEST_RETRY_DELAY = 0.05
+"""Minimum seconds between two attempts of a refused effect."""
+
+_TRANSIENT_ERRORS = (Unavailable, Conflict, RemoveRefused, SnapshotRefused, NotSigned, checks.VolumeWouldBeDeleted)
+_EXPECTED_ERRORS = (*_TRANSIENT_ERRORS, KubeError, NotRenderable, Unreadable, ValueError)
+
+_log = logs.get(__name__)
+
+
+@dataclass(frozen=True)
+class Failure:
+    """An effect that failed."""
+
+    effect: Effect
+    why: str
+    passing: bool
+    """Whether a retry is likely to succeed. The operator publishes no event for such a failure."""
+
+
+@dataclass
+class Executor:
+    """Applies the effects of one network."""
+
+    gateway: Gateway
+    platform: Platform
+    member: OperatorMember
+    namespaces: Sequence[str] = ()
+    """The namespaces that the operator manages. Empty means all namespaces."""
+    gaps: WatchGaps = field(default_factory=WatchGaps)
+    """When the watches may have missed something."""
+    objects: OwnedObjects = field(init=False)
+    _published: set[fx.PublishEvent] = field(default_factory=set)
+    _refusals: RefusedEffects = field(default_factory=RefusedEffects)
+
+    def __post_init__(self) -> None:
+        self.objects = OwnedObjects(self.gateway, self.gaps)
+
+    async def execute(
+        self, effects: tuple[Effect, ...], raw: Raw, observation: Observation, status: NetworkStatus
+    ) -> list[Failure]:
+        """Apply the effects in their `Order`, and return the failures.
+
+        `raw` is the CCFNetwork, and `status` is the status that was just written.
+        """
+        failures: list[Failure] = []
+        taken = self.objects.taken
+        self._published &= {effect for effect in effects if isinstance(effect, fx.PublishEvent)}
+
+        self._refusals.keep(effects)
+
+        async def attempt(effect: Effect) -> None:
+            if not self._refusals.is_due(effect, dependencies(effect, observation)):
+                return
+            with tracing.span(type(effect).__name__):
+                failure = await self._attempt(effect, raw, observation, status)
+            if failure is not None:
+                failures.append(failure)
+
+        volumes, pods, rest = in_order(effects)
+        for urgent in (volumes, pods):
+            async with asyncio.TaskGroup() as tasks:
+                for effect in urgent:
+                    tasks.create_task(attempt(effect))
+        for effect in rest:
+            if not (isinstance(effect, fx.PublishEvent) and self._cannot_publish(failures)):
+                await attempt(effect)
+        if self.objects.taken - taken:
+            await self.objects.find_all_taken(observation, status)
+        return failures
+
+    async def is_shown_done(self, effect: Effect, observation: Observation, cached: CachedReads) -> bool:
+        """Return whether the watch cache shows that an effect would change nothing. Raises KubeError."""
+        if not isinstance(effect, fx.RoutineEffect):
+            return False
+        network = NetworkRef(observation.name, observation.namespace, observation.uid)
+        applied, removed = self.objects.is_shown_applied, self.objects.is_shown_removed
+        match effect:
+            case fx.ApplyServices():
+                return all([await applied(manifest, cached) for manifest in services(network)])
+            case fx.ApplyNetworkPolicy(peers_use_operator_interface):
+                manifest = self._network_policy(observation, network, peers_use_operator_interface)
+                return await (removed if self.platform.operator_pods is None else applied)(manifest, cached)
+            case fx.ApplyTrustedBudget(min_available):
+                return await applied(trusted_budget(network, min_available), cached)
+            case fx.RemoveRecoveryBudget():
+                return await removed(recovery_budget(network), cached)
+            case fx.ApplyIdentity():
+                return await applied(identity_config_map(network, observation.status.service), cached)
+            case _:
+                assert_never(effect)
+
+    @property
+    def published(self) -> frozenset[fx.PublishEvent]:
+        """The requested events that were published or permanently refused."""
+        return frozenset(self._published)
+
+    @property
+    def refusals(self) -> tuple[RefusedEffect, ...]:
+        """The effects that are still requested and whose last attempt was refused."""
+        return self._refusals.standing
+
+    @property
+    def request_failures(self) -> Mapping[NodeRequest, RequestFailure | None]:
+        """The outcome of the last request of each kind to a node."""
+        return dict(self._refusals.request_failures)
+
+    def next_try(self) -> float:
+        """Return the seconds until the next retry of a refused effect."""
+        due = self._refusals.next_due()
+        return NO_RETRY_DELAY if due is None else max(due, SHORTEST_RETRY_DELAY)
+
+    def _cannot_publish(self, failures: list[Failure]) -> bool:
+        """Return whether an event failed temporarily. The remaining events then wait for the next reconcile."""
+        return any(isinstance(one.effect, fx.PublishEvent) and one.effect not in self._published for one in failures)
+
+    async def _attempt(
+        self, effect: Effect, raw: Raw, observation: Observation, status: NetworkStatus
+    ) -> Failure | None:
+        subject = effect.subject
+        node = subject.name if subject is not None and subject.kind in ("Pod", "ConfigMap") else None
+        log = _log.bind(effect=type(effect).__name__, node=node)
+        try:
+            outcome = await self._do(effect, raw, observation, status)
+        except _EXPECTED_ERRORS as error:
+            is_event = isinstance(effect, fx.PublishEvent)  # Do not publish an event about a failed event.
+            log.log(
+                logging.INFO if is_event else logging.WARNING, "effect failed", error=str(error), detail=effect.detail
+            )
+            passing = is_event or isinstance(error, _TRANSIENT_ERRORS)
+            self._refusals.record_answer(effect, error)
+            if not isinstance(error, NameTaken | checks.VolumeWouldBeDeleted):
+                self._refusals.refuse(
+                    refusal(effect, error, observation, passing=passing),
+                    dependencies(effect, observation),
+                    urgent=status.attempt is not None or status.start is not None,
+                    least_pause=retry_after(error),
+                )
+            return Failure(effect, str(error), passing)
+        if outcome:
+            log.info(outcome, detail=effect.detail)
+            self._refusals.done(effect)
+        else:
+            self._refusals.forget(effect)
+        return None
+
+    async def _do(self, effect: Effect, raw: Raw, observation: Observation, status: NetworkStatus) -> str:
+        """Apply one effect. Return a word for the log, or an empty string if there was nothing to do."""
+        network = NetworkRef(observation.name, observation.namespace, observation.uid)
+        namespace, spec, image = network.namespace, observation.spec, self.platform.stage_image
+        gateway, objects, owners = self.gateway, self.objects, known_network_uids(observation, status)
+        match effect:
+            case fx.CreateClaim(volume):
+                return await objects.create(claim(spec, network, volume, _last_node_on(status, volume)))
+            case fx.RecreateClaim(volume):
+                return await objects.create(claim_again(spec, network, effect, _last_node_on(status, volume)))
+            case fx.AnnotateClaim(volume, uid, annotation):
+                observed_claim = observation.claims.get(volume)
+                version = observed_claim.version if observed_claim is not None else None
+                changes = {labels.VOLUME_ANNOTATION: annotation}
+                # Require the observed version, because a newer annotation may describe a later service.
+                return str(await gateway.annotate_claim(namespace, volume, uid, version, changes))
+            case fx.ExpandClaim(volume, uid, size):
+                return str(await gateway.expand_claim(namespace, volume, uid, size))
+            case fx.CreateVolumeSnapshot(name, volume, class_name):
+                return await objects.create(volume_snapshot(network, name, volume, class_name))
+            case fx.ScanVolume(volume, claim_uid):
+                return await objects.create(helper_pods.scanner_pod(spec, network, image, volume, claim_uid))
+            case fx.ProbeImage():
+                return await objects.create(helper_pods.image_probe_pod(spec, network, effect))
+            case fx.FillVolume(volume):
+                wanted, restorer = restored_claim(spec, network, volume), restorer_pod(spec, network, image, volume)
+                checks.check_restore_source(network, await gateway.get_claim(namespace, volume), wanted)
+                return await objects.create_all(wanted, restorer)
+            case fx.ShowVolume(volume, annotation):
+                return await self._label_restored_volume(observation, network, volume, annotation)
+            case fx.SendHistory():
+                return await objects.create(self._history_sender(observation, network, status, effect))
+            case fx.BackfillVolume(node, name):
+                record = _record_of(status, node)
+                return await objects.create(
+                    helper_pods.backfill_pod(spec, network, record.stage_image or image, record, name)
+                )
+            case fx.CompareLedger(node):
+                record = _record_of(status, node)
+                return await objects.create(
+                    helper_pods.comparer_pod(spec, network, record.stage_image or image, record)
+                )
+            case fx.ScrubVolume():
+                return await objects.create(self._scrubber(observation, network, status, effect))
+            case fx.ScrubSpareVolume(volume, generation):
+                return await objects.create(helper_pods.spare_scrubber_pod(spec, network, image, volume, generation))
+            case fx.CreateNode(node):
+                return await self._create_node(observation, network, status, node)
+            case fx.DeletePod(pod, uid, grace_seconds):
+                return str(await gateway.delete_pod(namespace, pod, uid, grace_seconds))
+            case fx.ReleasePod(pod, uid):
+                if _is_released(observation.pods.get(pod), uid):
+                    return ""  # The kubelet does the rest.
+                await checks.check_volume_survives(gateway, observation, pod)
+                # Delete first. If the operator stops in between, the finalizer shows that the release is unfinished.
+                await gateway.delete_pod(namespace, pod, uid)
+                return str(await gateway.remove_pod_finalizer(namespace, pod, uid))
+            case fx.DeleteConfigMap(name):
+                return str(await gateway.delete_config_map(namespace, name))
+            case fx.LabelPod(pod, uid, changes):
+                return str(await gateway.patch_labels(namespace, pod, uid, dict(changes)))
+            case fx.HoldPod(pod, uid):
+                return str(await gateway.add_pod_finalizer(namespace, pod, uid))
+            case fx.SetOwnerReference(kind, name, uid):
+                return str(await gateway.take_over("v1", kind, name, uid, network, owners))
+            case fx.ApplyServices():
+                return await objects.apply_all(services(network), network, owners)
+            case fx.ApplyNetworkPolicy(peers_use_operator_interface):
+                manifest = self._network_policy(observation, network, peers_use_operator_interface)
+                if self.platform.operator_pods is None:
+                    return await objects.remove(manifest, network, owners, gateway.delete_network_policy)
+                return await objects.apply(manifest, network, owners)
+            case fx.ApplyTrustedBudget(min_available):
+                confirm = checks.status_unchanged(gateway, network, status, checks.trusted_budget_inputs)
+                return await objects.apply(trusted_budget(network, min_available), network, owners, confirm)
+            case fx.ApplyRecoveryBudget():
+                confirm = checks.status_unchanged(gateway, network, status, checks.recovery_budget_inputs)
+                return await objects.apply(recovery_budget(network), network, owners, confirm)
+            case fx.RemoveRecoveryBudget():
+                confirm = checks.status_unchanged(gateway, network, status, checks.recovery_budget_inputs)
+                return await objects.remove(recovery_budget(network), network, owners, gateway.delete_budget, confirm)
+            case fx.ApplyIdentity(instead_of):
+                manifest = identity_config_map(network, status.service)
+                confirm = checks.status_unchanged(
+                    gateway, network, status, lambda stored: identity_config_map(network, stored.service)
+                )
+                check = checks.identity_not_newer(instead_of, manifest)
+                return await objects.apply(manifest, network, owners, confirm, check)
+            case fx.DeleteRetiredNode(through, node_id):
+                host, through_id = _address_and_id(observation, status, through, RemoveRefused)
+                await node_client.remove_row(host, names.OPERATOR_PORT, through_id, node_id)
+                return "removed"
+            case fx.CreateSnapshot(through):
+                host, through_id = _address_and_id(observation, status, through, SnapshotRefused)
+                await node_client.create_snapshot(host, names.OPERATOR_PORT, through_id)
+                return "requested"
+            case fx.AcknowledgeState() | fx.Propose() | fx.Withdraw():
+                return await self._sign(effect, network, observation, status)
+            case fx.AnswerDecision(decision, uid, state, message, at):
+                answer = CCFRecoveryDecisionStatus(state=state, message=message, at=at)
+                body = answer.model_dump(mode="json", by_alias=True)
+                return str(await gateway.answer_decision(namespace, decision, uid, body))
+            case fx.RemoveFinalizer():
+                return str(await gateway.remove_network_finalizer(namespace, network.name, network.uid))
+            case fx.PublishEvent():
+                return await self._publish(effect, raw)
+            case _:
+                assert_never(effect)
+
+    async def _create_node(
+        self, observation: Observation, network: NetworkRef, status: NetworkStatus, node: str
+    ) -> str:
+        if is_recovering_adopted(status):  # Another network may have started from this ledger since the adoption.
+            service = status.service
+            origin = LedgerOrigin({*(service.adopted_from or ())}, service.public_key or "", service.first_key)
+            await checks.check_no_second_service(self.gateway, self.namespaces, observation, origin)
+        token = secrets.token_urlsafe()
+        wanted = order(self.platform, network, observation.spec, status, observation.inputs, node, token)
+        config_map, pod = node_objects(wanted)
+        if node in observation.pods:
+            await checks.check_config_digest(self.gateway, network.namespace, node, config_map)
+        return await self.objects.create_all(config_map, pod)
+
+    def _history_sender(
+        self, observation: Observation, network: NetworkRef, status: NetworkStatus, effect: fx.SendHistory
+    ) -> dict[str, Any]:
+        """Raises NotRenderable if the receiver or the source no longer exists."""
+        joiner, source = status.node(effect.node), status.node(effect.source)
+        pod = observation.pods.get(effect.receiver)
+        if joiner is None or source is None or pod is None or pod.ip is None:
+            raise NotRenderable(f"{effect.receiver} or {effect.source} is gone")
+        image = joiner.stage_image or self.platform.stage_image
+        return helper_pods.history_sender_pod(observation.spec, network, image, joiner, pod.name, pod.ip, source)
+
+    def _scrubber(
+        self, observation: Observation, network: NetworkRef, status: NetworkStatus, effect: fx.ScrubVolume
+    ) -> dict[str, Any]:
+        record = _record_of(status, effect.node)
+        volume = status.volume(record.volume)
+        return helper_pods.scrubber_pod(
+            observation.spec,
+            network,
+            self.platform.stage_image,  # The node's own stage image may be too old to scrub.
+            record,
+            whole=effect.whole,
+            remove=effect.remove,
+            peers=_snapshot_sources(observation, status, record),
+            lineage=volume.lineage if volume is not None else (),
+            prune=effect.prune,
+            at_least=effect.at_least,
+        )
+
+    async def _publish(self, event: fx.PublishEvent, raw: Raw) -> str:
+        if event in self._published:
+            return ""
+        try:
+            outcome = await self.gateway.publish_event(
+                raw,
+                reason=event.reason,
+                note=event.message,
+                warning=event.warning,
+                key=event.at.isoformat(),
+                at=event.at,
+            )
+        except Unavailable:
+            raise
+        except KubeError:
+            self._published.add(event)  # The API server would refuse it again.
+            raise
+        self._published.add(event)
+        return "created" if outcome == "created" else ""
+
+    async def _label_restored_volume(
+        self, observation: Observation, network: NetworkRef, volume: str, annotation: str
+    ) -> str:
+        known = read_annotation(annotation)
+        if known is None or known.service_key is None:
+            raise NotRenderable(f"nothing is known of {volume}")
+        origin = LedgerOrigin({known.network_uid}, known.service_key, known.first_service_key)
+        await checks.check_no_second_service(self.gateway, self.namespaces, observation, origin)
+        existing = await self.gateway.get_claim(network.namespace, volume)
+        checks.check_restore_source(network, existing, restored_claim(observation.spec, network, volume))
+        if existing is None:
+            return ""
+        metadata = {"labels": {labels.NETWORK: network.name}, "annotations": {labels.VOLUME_ANNOTATION: annotation}}
+        return str(await self.gateway.mark_claim(network.namespace, volume, existing["metadata"]["uid"], metadata))
+
+    def _network_policy(
+        self, observation: Observation, network: NetworkRef, peers_use_operator_interface: bool
+    ) -> dict[str, Any]:
+        return network_policy(
+            network,
+            self.platform.operator_pods or OperatorPods("", {}),
+            observation.spec.network_policy.clients,
+            peers_use_operator_interface=peers_use_operator_interface,
+        )
+
+    async def _sign(
+        self, message: fx.SignAsMember, network: NetworkRef, observation: Observation, status: NetworkStatus
+    ) -> str:
+        host, node_id = _address_and_id(observation, status, message.through, NotSigned)
+        wanted, certificate = observation.spec.governance.operator_member, status.service.certificate
+        if wanted is None or certificate is None:
+            raise NotSigned("no member may sign for the operator")
+        confirm = checks.safe_to_sign(self.gateway, network, status, observation.now)
+        recipient = Recipient(host, node_id, certificate)
+        return await self.member.sign(message, network.namespace, wanted.secret_ref.name, recipient, confirm)
+
+
+def in_order(effects: tuple[Effect, ...]) -> tuple[list[Effect], list[Effect], list[Effect]]:
+    """Split effects into the two concurrent batches and the sequence that follows them."""
+    groups: dict[Order, list[Effect]] = {position: [] for position in Order}
+    for effect in effects:
+        groups[effect.order].append(effect)
+    return groups[Order.VOLUMES], groups[Order.PODS], groups[Order.NORMAL] + groups[Order.LAST]
+
+
+def _address_and_id(
+    observation: Observation, status: NetworkStatus, node: str, refused: type[Exception]
+) -> tuple[str, str]:
+    """Return a node's IP address and the node ID that it must prove. Raises `refused` if either is unknown."""
+    record, pod = status.node(node), observation.pods.get(node)
+    if record is None or record.node_id is None or pod is None or pod.ip is None:
+        raise refused(f"{node} cannot be reached")
+    return pod.ip, record.node_id
+
+
+def _last_node_on(status: NetworkStatus, volume: str) -> str:
+    return next((record.name for record in reversed(status.nodes) if record.volume == volume), "")
+
+
+def _snapshot_sources(observation: Observation, status: NetworkStatus, node: NodeRecord) -> list[str]:
+    """Return the `host:port` addresses at which the other serving nodes offer their snapshots."""
+    serving = ((it, observation.pods.get(it.name)) for it in status.nodes if it.serving and it is not node)
+    return [
+        names.authority(pod.ip, it.join_port or names.OPERATOR_PORT)
+        for it, pod in serving
+        if pod is not None and pod.ip is not None
+    ]
+
+
+def _is_released(pod: PodView | None, uid: str) -> bool:
+    return pod is not None and pod.uid == uid and pod.deleting and labels.POD_FINALIZER not in pod.finalizers
+
+
+def _record_of(status: NetworkStatus, node: str) -> NodeRecord:
+    """Return the record of a node. Raises NotRenderable if there is none."""
+    if (record := status.node(node)) is None:
+        raise NotRenderable(f"{node} is gone")
+    return record

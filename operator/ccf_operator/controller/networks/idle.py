@@ -1,0 +1,95 @@
+"""Keeps a steady network from costing API requests.
+
+While a network is idle, only the node monitor runs. When the loop wakes up without a known change, or the operator
+starts, `confirm_idle` first reconciles on the watch cache. That reconcile writes nothing and executes nothing, so no
+status and no effect ever depends on the cache. If it finds any work, a reconcile on fresh reads follows.
+"""
+
+from __future__ import annotations
+
+import random
+import time
+from datetime import datetime
+
+from ccf_operator.controller.network_object import Unreadable, to_wire
+from ccf_operator.controller.networks.loop_state import Outcome
+from ccf_operator.controller.networks.reconcile import Reconciler, Result, has_finalizer
+from ccf_operator.controller.networks.status_writer import resource_version
+from ccf_operator.controller.networks.wake_event import WakeEvent
+from ccf_operator.controller.watches.watch_gaps import WatchGaps
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.steady_state import IDLE_CHECK_INTERVAL, LastReconcile, SteadyNetwork, steady_network
+from ccf_operator.kube.watch_cache import CachedReads
+from ccf_operator.model import labels, tracing
+from ccf_operator.model.interruptible_sleep import interruptible_sleep
+
+LISTS_COMPLETE_AFTER, LISTS_TIMEOUT = 0.5, 30.0
+"""Seconds without a listed object after which the watches' initial lists count as complete, and the longest wait for
+that. A reconcile that starts too early costs requests, or has to be repeated."""
+
+
+async def wait_for_lists(gaps: WatchGaps, wake: WakeEvent) -> None:
+    """Wait until the watches have finished listing, or until the loop is woken."""
+    began = time.monotonic()
+    while not wake.is_set() and gaps.since((now := time.monotonic()) - LISTS_COMPLETE_AFTER):
+        if now - began > LISTS_TIMEOUT:
+            return
+        # The interval grows, because a thousand loops may be waiting.
+        await interruptible_sleep(wake, max(LISTS_COMPLETE_AFTER, now - began) / 3)
+
+
+async def confirm_idle(reconciler: Reconciler, cached: CachedReads) -> Result | None:
+    """Reconcile on the watch cache. Return None unless the network is steady and there is nothing to do.
+
+    Raises KubeError and StatusNotPersisted.
+    """
+    began = time.monotonic()
+    if reconciler.withheld() is not None:
+        return None
+    raw = await cached.shown(labels.KIND, reconciler.namespace, reconciler.name)
+    if raw is None or raw["metadata"]["uid"] != reconciler.uid or not has_finalizer(raw):
+        return None
+    version = resource_version(raw)
+    if reconciler.read_version not in ("", version) or reconciler.status_writer.needs_rewrite(raw):
+        return None
+    try:
+        with reconciler.observer.reading_from(cached):
+            observation = await reconciler.observe(raw)
+    except Unreadable:
+        return None
+    with tracing.span("decide"):
+        plan = reconciler.decide(observation)
+    steady = steady_network(ReadOnlyContext(observation, plan.status))
+    if steady is None or to_wire(plan.status) != to_wire(observation.status):
+        return None
+    for effect in plan.effects:
+        if not await reconciler.executor.is_shown_done(effect, observation, cached):
+            return None
+    if reconciler.watched_version != version:
+        return None
+    reconciler.status_writer.check_read(raw)
+    reconciler.record_metrics(observation, plan.status)
+    reconciler.read_version = version
+    if reconciler.may_miss_changes(began):
+        return Result(Outcome.WATCH_GAP, observation, plan.wake_after)
+    return Result(Outcome.STEADY, observation, plan.wake_after, (steady, LastReconcile(observation, plan.effects)))
+
+
+async def stay_idle(reconciler: Reconciler, wake: WakeEvent, network: SteadyNetwork, last: LastReconcile) -> Outcome:
+    """Monitor the nodes until the loop is woken or a reconcile is due. Only a reconcile finds out what changed."""
+    monitor, began = reconciler.monitor, time.monotonic()
+    assert monitor is not None
+    with reconciler.observer.reachability.while_idle(reconciler.uid):
+        async with monitor.watching(network, lambda: reconciler.gaps.since(began)):
+            while True:
+                await interruptible_sleep(wake, random.uniform(0.8, 1.0) * IDLE_CHECK_INTERVAL.total_seconds())
+                if wake.is_set() or _is_reconcile_due(last, monitor.clock()):
+                    break
+    return Outcome.MARK_OUTDATED if monitor.is_mark_old(network.mark) else Outcome.WOKEN
+
+
+def _is_reconcile_due(last: LastReconcile, now: datetime) -> bool:
+    try:
+        return not last.stays_steady(now)
+    except Exception:  # here the error would stop the loop; the reconcile meets the same error and reports it
+        return True

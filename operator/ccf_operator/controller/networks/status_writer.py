@@ -1,0 +1,95 @@
+"""Writes the status of a network by compare-and-swap, and verifies that the API server kept it.
+
+Effects are safe only after the status that records them is stored. Every write here either stores the whole status on
+top of the object that the decision was based on, or raises an error.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import Any
+
+from ccf_operator.api.compatibility import needs_rewrite, to_stored
+from ccf_operator.controller.network_object import status_json
+from ccf_operator.controller.networks.dropped_status_fields import Status, StatusPersistence
+from ccf_operator.kube.errors import Conflict
+from ccf_operator.kube.gateway import Gateway, Raw
+from ccf_operator.model import logs
+
+_MAX_SWAPS = 20
+"""How often a write is tried while other writers change parts of the object that no decision reads."""
+
+_log = logs.get(__name__)
+
+
+@dataclass
+class StatusWriter:
+    """Writes the status of one network."""
+
+    gateway: Gateway
+    persistence: StatusPersistence = field(default_factory=StatusPersistence)
+    _drops_deprecated_fields: bool = False
+    """Whether the API server dropped deprecated fields from the last write, so that another write would not help."""
+
+    def needs_rewrite(self, raw: Raw) -> bool:
+        """Return whether an unchanged status must be written for older plugins, as after an upgrade of the operator."""
+        return not self._drops_deprecated_fields and needs_rewrite(raw.get("status") or {})
+
+    def check_read(self, raw: Raw) -> None:
+        """Raise StatusNotPersisted if the status has lost fields since it was last read or written."""
+        self.persistence.read(resource_version(raw), status_json(raw))
+
+    async def compare_and_swap(self, raw: Raw, status: Status) -> Raw:
+        """Write the status and return the stored object, unless an input of the decision has changed since `raw`.
+
+        Annotations are not such an input. Otherwise a controller that keeps writing annotations would block every
+        status. Raises Conflict, NotFound, other KubeErrors and StatusNotPersisted.
+        """
+        for _ in range(_MAX_SWAPS):
+            try:
+                return await self._replace(raw, status)
+            except Conflict:
+                current = await self.gateway.get_network(raw["metadata"]["namespace"], raw["metadata"]["name"])
+                if current is None or _decision_inputs(current) != _decision_inputs(raw):
+                    raise
+                raw = current
+        raise Conflict("somebody else always wrote first")
+
+    async def restore_lost_fields(self, raw: Raw) -> Raw:
+        """Write back any fields that the status has lost, and return the object.
+
+        Raises KubeError and StatusNotPersisted.
+        """
+        lost = self.persistence.to_restore(status_json(raw))
+        if lost is None:
+            return raw
+        written = await self._replace(raw, lost)
+        _log.warning("what the status had lost is written back")
+        return written
+
+    async def _replace(self, raw: Raw, status: Status) -> Raw:
+        metadata = raw["metadata"]
+        written = await self.gateway.replace_status(
+            metadata["namespace"], metadata["name"], metadata["resourceVersion"], to_stored(status), metadata["uid"]
+        )
+        self.persistence.written(resource_version(written), status, status_json(written))
+        self._drops_deprecated_fields = needs_rewrite(written.get("status") or {})
+        return written
+
+
+def resource_version(raw: Raw) -> str:
+    """Return the resourceVersion of an object."""
+    return str(raw["metadata"]["resourceVersion"])
+
+
+def _decision_inputs(raw: Raw) -> tuple[Any, ...]:
+    """Return every part of a network object that a decision reads."""
+    metadata = raw["metadata"]
+    return (
+        metadata["uid"],
+        metadata.get("generation"),
+        metadata.get("deletionTimestamp"),
+        sorted(metadata.get("finalizers") or ()),
+        raw.get("spec"),
+        raw.get("status"),
+    )

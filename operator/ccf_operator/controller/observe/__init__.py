@@ -1,0 +1,1 @@
+"""The first step of a reconcile: reading the Kubernetes objects of a network and querying its nodes."""

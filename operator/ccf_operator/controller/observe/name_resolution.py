@@ -1,0 +1,73 @@
+"""Resolves the DNS names of nodes in the background, with the operator's own resolver.
+
+This is done only for joiners that the service has not heard from. If a joiner cannot resolve a name, the operator
+usually cannot resolve it either.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import socket
+from collections.abc import Callable, Iterable
+from pathlib import Path
+
+from ccf_operator.controller.observe.background_reader import BackgroundReader, Reading
+from ccf_operator.domain.observation import NamesView, Resolution
+
+RESOLVE_SECONDS = 5.0
+"""How long the resolver may take; glibc asks each server for five seconds."""
+KNOWN_SECONDS = 30.0
+"""How long a result is reused."""
+
+_CONFIGURATION = Path("/etc/resolv.conf")
+_SERVICES = "svc."
+"""How the search domain of the cluster's Services begins."""
+
+
+class NameResolver:
+    """Resolves the names of one network's nodes."""
+
+    def __init__(self, notify: Callable[[], None], configuration: Path = _CONFIGURATION) -> None:
+        """`notify` is called after each lookup, whether or not it succeeded."""
+        self._configuration = configuration
+        self._reader = BackgroundReader(self._read, notify)
+
+    def latest(self, names: Iterable[str]) -> NamesView:
+        """Return the last known results for these names, and start the lookups that are due."""
+        wanted = set(names)
+        found = self._reader.latest(wanted)
+        return NamesView(found, self._search_domain()) if wanted else NamesView()
+
+    async def _read(self, name: str, reading: Reading[Resolution]) -> bool:
+        reading.update(await _resolve(name))
+        reading.repeat_after(KNOWN_SECONDS)
+        return True
+
+    def _search_domain(self) -> str | None:
+        with contextlib.suppress(OSError, UnicodeDecodeError):
+            return search_domain(self._configuration.read_text())
+        return None
+
+
+def search_domain(configuration: str) -> str | None:
+    """The cluster's domain by the `search` line of a pod's resolv.conf; None where there is no such entry."""
+    for line in configuration.splitlines():
+        keyword, *domains = line.split() or [""]
+        if keyword == "search":
+            return next((one.removeprefix(_SERVICES) for one in domains if one.startswith(_SERVICES)), None)
+    return None
+
+
+async def _resolve(name: str) -> Resolution:
+    try:
+        async with asyncio.timeout(RESOLVE_SECONDS):
+            found = await asyncio.get_running_loop().getaddrinfo(name, None, type=socket.SOCK_STREAM)
+    except TimeoutError:
+        return Resolution.NO_ANSWER
+    except socket.gaierror as error:
+        return Resolution.NO_ANSWER if error.errno == socket.EAI_AGAIN else Resolution.UNKNOWN
+    except OSError:
+        return Resolution.NO_ANSWER
+    families = {family for family, *_ in found}
+    return Resolution.ADDRESS if socket.AF_INET in families else Resolution.NO_IPV4

@@ -1,0 +1,79 @@
+"""Polls the progress of each running `stage` container in the background.
+
+A reconcile uses the last reported progress. New progress does not wake the loop, which reconciles often anyway while a
+pod is staging.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import Protocol
+
+from ccf_operator.controller.observe.background_reader import BackgroundReader, Reading
+from ccf_operator.domain.observation import ReadProgress
+from ccf_operator.model import names
+
+ASK_SECONDS = 5.0
+"""How long one may take to answer: it may have next to no CPU, and all of that reads."""
+
+AGAIN_SECONDS = 1.0
+"""The shortest interval between two polls of one pod."""
+
+_LIMIT = 4096
+
+
+class AskStage(Protocol):
+    """How `stage` is asked (`ask`)."""
+
+    async def __call__(self, host: str, port: int) -> ReadProgress | None:
+        """What it says of its progress; None if nothing that can be understood."""
+        ...
+
+
+async def ask(host: str, port: int) -> ReadProgress | None:
+    """Ask the `stage` of the pod with this IP (`ccf_operator.stage.progress`). Never raises."""
+    with suppress(OSError, TimeoutError, ValueError, RecursionError):
+        async with asyncio.timeout(ASK_SECONDS):
+            reader, writer = await asyncio.open_connection(host, port)
+            try:
+                writer.write(b"GET / HTTP/1.0\r\n\r\n")
+                said = b""
+                while len(said) < _LIMIT and (piece := await reader.read(_LIMIT)):
+                    said += piece
+            finally:
+                writer.close()
+        return _parse(said)
+    return None
+
+
+def _parse(said: bytes) -> ReadProgress | None:
+    found = json.loads(said.partition(b"\r\n\r\n")[2])
+    if not isinstance(found, dict):
+        return None
+    done, total, file = found.get("done"), found.get("total"), found.get("file")
+    if type(done) is not int or type(total) is not int or not 0 <= done <= total <= 2**53:
+        return None
+    return ReadProgress(done, total, file[:100] if isinstance(file, str) else "", found.get("awaitsHistory") is True)
+
+
+class StagePoller:
+    """Polls the staging pods of one network."""
+
+    def __init__(self, ask: AskStage = ask) -> None:
+        """`ask` sends one request."""
+        self._ask = ask
+        self._reader = BackgroundReader(self._read)
+
+    def latest(self, hosts: Mapping[str, str]) -> dict[str, ReadProgress]:
+        """Return the last known progress by pod name, and start the polls that are due. `hosts` maps names to IPs."""
+        found = self._reader.latest(hosts.values())
+        return {name: found[host] for name, host in hosts.items() if host in found}
+
+    async def _read(self, host: str, reading: Reading[ReadProgress]) -> bool:
+        if (progress := await self._ask(host, names.STAGE_PORT)) is not None:
+            reading.update(progress)
+        reading.repeat_after(AGAIN_SECONDS)
+        return False

@@ -1,0 +1,1 @@
+"""Running several operators: leader election, the standby replica and sharding."""

@@ -1,0 +1,1 @@
+"""Recovers a network from existing PVCs that its status does not know."""

@@ -1,0 +1,173 @@
+"""Reading orphaned volumes of which the claims say nothing, or not the last word: a pod for each.
+
+What it finds is written onto the claim. A claim's word is not the last where the status was lost while nodes ran: a
+later service may have been opened since.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from datetime import datetime, timedelta
+
+from ccf_operator.api.node_status import StageProgress
+from ccf_operator.api.restore_status import OrphanedVolume
+from ccf_operator.contract.scan_report import ScanReport, parse_report
+from ccf_operator.contract.stage_report import ExitCode
+from ccf_operator.contract.volume_annotation import VolumeAnnotation, write_annotation
+from ccf_operator.domain.cluster.newer_formats import newer_annotation, newer_format
+from ccf_operator.domain.cluster.used_numbers import GAP
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.effects import AnnotateClaim, Effect, ScanVolume
+from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_changes, own_pod
+from ccf_operator.domain.helper_pods.outcome import Outcome, State, classify
+from ccf_operator.domain.helper_pods.policy import Kind
+from ccf_operator.domain.nodes.pod_progress import reads_no_further, update_read_progress
+from ccf_operator.domain.nodes.termination import prove_pod_termination
+from ccf_operator.domain.observation import (
+    ClaimView,
+    PodView,
+    annotation_on,
+    only_reads,
+    scanner_name,
+)
+from ccf_operator.domain.spec_digests import scanner_digest
+
+UNPLACED = timedelta(seconds=30)
+"""How long the scheduler may find no machine for a scanner; the volume may be bound to one that is gone."""
+
+
+def pods_possibly_running(context: ReadOnlyContext) -> list[str]:
+    """Names of pods of an earlier network whose end is not proven."""
+    return sorted(
+        pod.name
+        for pod in context.observation.pods.values()
+        if not only_reads(pod) and prove_pod_termination(None, pod, context.observation.machines, context.now) is None
+    )
+
+
+def scan_changes(
+    context: ReadOnlyContext, claims: list[ClaimView], others: Mapping[str, ScanVolume | None] | None = None
+) -> Iterator[Effect]:
+    """Scan each of these PVCs that has no final annotation, and annotate it with the result.
+
+    `others` are the scanners that another feature wants, by name. They are not retried.
+    """
+    wanted = [WantedPod(name, create, keep=True) for name, create in (others or {}).items()]
+    for claim in claims:
+        if is_scanned(claim) or claim.deleting or newer_annotation(claim) or pods_possibly_running(context):
+            continue
+        pod = _scanner(context, claim)
+        wanted.append(_wanted_scanner(context, claim, pod))
+        if pod is not None and (found := _last_word(annotation_on(claim), pod)) is not None:
+            yield AnnotateClaim(volume=claim.name, uid=claim.uid, annotation=write_annotation(found))
+    yield from helper_pod_changes(context.observation, wanted, Kind.SCANNER)
+
+
+def _wanted_scanner(context: ReadOnlyContext, claim: ClaimView, pod: PodView | None) -> WantedPod[ScanVolume]:
+    name, create = scanner_name(context.observation, claim.uid), ScanVolume(volume=claim.name, claim_uid=claim.uid)
+    if pod is None or pod.scanner.running:
+        return WantedPod(name, create)
+    image, ended = context.observation.stage_image, pod.scanner.terminated
+    spec_changed = bool(image) and pod.spec_digest not in (None, scanner_digest(context.spec, image))
+    # Only a different release can read a newer format. Until that release is installed, this pod is the evidence.
+    is_newer = ended is not None and ended.exit_code == ExitCode.NEWER_FORMAT
+    has_result = is_newer or _report(pod) is not None
+    return WantedPod(name, create, keep=has_result, outdated=spec_changed and (ended is None or is_newer))
+
+
+def scan_progress(context: ReadOnlyContext, claim: ClaimView, known: OrphanedVolume | None) -> StageProgress | None:
+    """How far the reading of a volume has come; `known`: as it was last described."""
+    pod = _scanner(context, claim)
+    if pod is None or not pod.scanner.running:
+        return None
+    return update_read_progress(
+        known.read if known is not None else None,
+        context.observation.read.get(pod.name),
+        context.spec.recovery,
+        context.now,
+    )
+
+
+def describe_scan(read: StageProgress | None) -> str:
+    """How far a reading has come, in words."""
+    if read is None or read.total == 0:
+        return "being read"
+    return f"being read, {read.done / 2**20:.1f} of {read.total / 2**20:.1f} MiB so far"
+
+
+def _last_word(known: VolumeAnnotation | None, scanner: PodView) -> VolumeAnnotation | None:
+    """What claim and volume say together: the volume knows of a later service, the claim more about the same one.
+
+    How often that was recovered its ledger says, whatever somebody has written onto the claim.
+    """
+    report = _report(scanner)
+    if report is None:
+        return None
+    found = report.annotation
+    if known is not None and found is not None and found.service_key == known.service_key:
+        first = found.first_service_key or known.first_service_key
+        known = known.model_copy(update={"recovery_count": found.recovery_count, "first_service_key": first})
+    if known is not None and (found is None or found.recovery_count <= known.recovery_count):
+        unused = [known.lineage[-1] + 1, known.next_generation or 0]
+        # A volume that shows nothing does not tell either which of its generations were given away.
+        unused.append(found.next_generation or 0 if found is not None else max(unused) + GAP)
+        return known.model_copy(update={"final": True, "next_generation": max(unused)})
+    return found.model_copy(update={"final": True}) if found is not None else None
+
+
+def is_scanned(claim: ClaimView) -> bool:
+    """Whether a claim tells the last word on its volume."""
+    known = annotation_on(claim)
+    return known is not None and known.final
+
+
+def scan_failure(
+    context: ReadOnlyContext, claim: ClaimView, since: datetime | None, read: StageProgress | None = None
+) -> str | None:
+    """Why the last word on a volume is not waited for (any longer), in a sentence; None while it is.
+
+    `since`: when the volume was first to be read; `read`: how far that has come.
+
+    Every wait ends: reading that goes on is still heard, if it ends.
+    """
+    if claim.deleting:
+        return "its claim is being deleted"
+    if newer := newer_format(context, claim):
+        return newer
+    pod, recovery, now = _scanner(context, claim), context.spec.recovery, context.now
+    if context.refusal(ScanVolume, AnnotateClaim, of=claim.name) is not None:
+        return None  # nothing is late that could not be done
+    since = since or now
+    # These waits count from `since`, so that they span all the pods that replace each other.
+    outcome = classify(Kind.SCANNER, pod, now, recovery) if pod is not None else Outcome(State.PENDING)
+    if pod is not None and (ended := outcome.exit) is not None:
+        if _last_word(annotation_on(claim), pod) is None:
+            return _nothing_found(pod, ended.message)
+        late = now - (ended.finished_at or since) > recovery.start_deadline
+        return "what was read could not be written onto its claim" if late else None
+    if pod is not None and outcome.state is State.RUNNING:
+        late = reads_no_further(pod.scanner.started_at or since, read, recovery, now)
+        said = f" for {recovery.candidate_deadline}" if read is not None else ", as far as is known"
+        return f"it is being read, and comes no further{said}" if late else None
+    if pod is not None and pod.unschedulable is not None and now - since > UNPLACED:
+        return f"no machine can read it: {pod.unschedulable}"
+    if now - since <= recovery.start_deadline:
+        return None
+    said = pod.scanner.waiting_reason or pod.phase if pod is not None else "it could not be made"
+    return f"the pod that reads it did not start within {recovery.start_deadline} ({said})"
+
+
+def _nothing_found(scanner: PodView, message: str) -> str:
+    report = _report(scanner)
+    if report is None:
+        return f"it could not be read: {message[-200:]}"
+    return f"it shows no ledger of a service that was open: {'; '.join(report.problems)}"
+
+
+def _scanner(context: ReadOnlyContext, claim: ClaimView) -> PodView | None:
+    return own_pod(context.observation, Kind.SCANNER, scanner_name(context.observation, claim.uid))
+
+
+def _report(scanner: PodView) -> ScanReport | None:
+    ended = scanner.scanner.terminated
+    return parse_report(ended.message) if ended is not None else None

@@ -1,0 +1,1 @@
+"""Assesses which committed transactions might be missing from a recovered ledger."""

@@ -1,0 +1,1 @@
+"""Detects and repairs a status that was edited, lost or restored from an older copy."""

@@ -1,0 +1,308 @@
+"""A network whose status is gone, or is older than what runs: it is rebuilt from what its nodes and claims say.
+
+Only where nothing is in doubt: its own pods show one service, open on a quorum, and no claim or pod hints at a later
+one. Anything else is shown to a person, like the volumes of an earlier network (`domain.adoption.orphaned_volumes`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+from ccf_operator.api.base import MalformedTxID
+from ccf_operator.api.event_reasons import EventReason
+from ccf_operator.api.node_status import Backfill, Command, LedgerHistory, NodeRecord
+from ccf_operator.api.service_status import HighWaterMark, ServiceStatus
+from ccf_operator.api.status import Counters
+from ccf_operator.api.volume_status import VolumeRecord
+from ccf_operator.ccf.node_responses import NetworkInfo, NodeAnswers
+from ccf_operator.contract.volume_annotation import VolumeAnnotation
+from ccf_operator.domain.adoption.orphaned_volumes import (
+    annotated_first_key,
+    annotated_high_water_mark,
+    has_begun,
+    orphaned_claims,
+)
+from ccf_operator.domain.cluster.used_numbers import GAP, counters_above_all_seen
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.observation import ClaimView, PodView, annotation_on, only_reads
+from ccf_operator.domain.pending_events import Event
+from ccf_operator.domain.quorum.service import ServiceView, view_service
+from ccf_operator.domain.status_repair.stale_status import describe_evidence, is_newer_than, read_claims
+from ccf_operator.model.labels import BACKFILL, COMMAND, NETWORK_UID, ROLE, Role
+
+
+def records_from_pods(pods: Iterable[PodView], owner_uid: str) -> list[NodeRecord]:
+    """The nodes that pods of a network tell of; pods whose labels do not say what they are tell of none."""
+    return [
+        NodeRecord(
+            name=pod.name,
+            volume=pod.volume,
+            generation=pod.generation,
+            command=Command(pod.labels[COMMAND]),
+            planned_at=pod.created_at,
+            pod_uid=pod.uid,
+            spec_digest=pod.spec_digest,
+            image=pod.revision.image if pod.revision is not None else None,
+            entrypoint=pod.revision.command if pod.revision is not None else [],
+            revision=pod.revision.digest if pod.revision is not None else None,
+            join_port=pod.join_port,
+            history=LedgerHistory(backfill=True) if BACKFILL in pod.labels else None,
+            backfill=Backfill() if BACKFILL in pod.labels else None,
+        )
+        for pod in pods
+        if pod.owner_uid == owner_uid
+        and not only_reads(pod)
+        and pod.volume is not None
+        and pod.generation is not None
+        and COMMAND in pod.labels
+    ]
+
+
+def runs_without_status(context: ReadOnlyContext) -> bool:
+    """Whether pods of this very network are there, though its status knows of none."""
+    own = (pod for pod in context.observation.pods.values() if pod.owner_uid == context.uid and not only_reads(pod))
+    return not has_begun(context) and any(pod.ccf.running for pod in own)
+
+
+@dataclass(frozen=True)
+class RebuiltStatus:
+    """What takes the place of all that a status has said of its service; the fields are those of the status."""
+
+    service: ServiceStatus
+    recoveries: int
+    volumes: list[VolumeRecord]
+    nodes: list[NodeRecord]
+    high_water_mark: HighWaterMark | None
+    counters: Counters
+    ignored: list[str]
+    event: Event
+
+
+def rebuild_status(context: ReadOnlyContext) -> RebuiltStatus | None:
+    """What is known of a network that runs, if it shows that beyond doubt.
+
+    So it is where the status is gone, in whole or in part, and where it is older than what runs.
+    """
+    if (
+        (has_begun(context) and context.status.outdated is None)
+        or context.observation.name_taken
+        or not orphaned_claims(context)
+    ):
+        return None
+    records = _records(context)
+    observed = _open_service(context, records)
+    if observed is None or observed.leader is None or observed.leader.network is None or _says_more(observed.leader):
+        return None
+    claims = _own_claims(context, records)
+    annotated = {claim.name: known for claim in claims if (known := annotation_on(claim)) is not None}
+    if not _fits(observed, annotated.values()) or is_newer_than(
+        context, observed.leader.network.recovery_count, observed.key
+    ):
+        return None
+    volumes = [_volume(context, claim, annotated.get(claim.name), records, observed) for claim in claims]
+    if not _have_lineages(volumes, records, observed):
+        return None
+    return _rebuilt(context, observed, observed.leader.network, volumes, records, annotated)
+
+
+def _says_more(leader: NodeAnswers) -> bool:
+    """Whether the certificate of the service before is on its way: clients go on being told of it."""
+    recovered = leader.network is not None and leader.network.recovery_count > 0
+    return recovered and leader.previous_identity is None and leader.awaited
+
+
+def _records(context: ReadOnlyContext) -> list[NodeRecord]:
+    """The nodes that pods tell of, with what the status knows of these very pods.
+
+    Those that `stage` has refused to start never were, and what they were told is out of date.
+    """
+    pods = [p for p in context.observation.pods.values() if not read_claims(p.stage.terminated)]
+    return [_known(context, record) for record in records_from_pods(pods, context.uid)]
+
+
+def _known(context: ReadOnlyContext, found: NodeRecord) -> NodeRecord:
+    known = context.status.node(found.name)
+    if known is None or known.pod_uid != found.pod_uid:
+        return found
+    pod = context.observation.pods[found.name]
+    stop = known.stop if pod.deleting else None
+    return known.model_copy(update={"attempt": None, "serving": False, "released": False, "note": None, "stop": stop})
+
+
+def _open_service(context: ReadOnlyContext, records: list[NodeRecord]) -> ServiceView | None:
+    """The one service that the pods show, if it is open on a quorum and no candidate may be of another."""
+    said = {record.name: context.answers(record) for record in records}
+    keys = {answers.network.service_key for answers in said.values() if answers is not None and answers.network}
+    own = sum(p.owner_uid == context.uid and not only_reads(p) for p in context.observation.pods.values())
+    unlabelled = own - len(records)
+    if len(keys) != 1 or unlabelled:
+        return None
+    observed = view_service(context, next(iter(keys)), records)
+    candidates = (r for r in records if context.observation.pods[r.name].labels.get(ROLE) != Role.NODE.value)
+    return observed if observed.is_open() and all(record.name in observed.answers for record in candidates) else None
+
+
+def _own_claims(context: ReadOnlyContext, records: list[NodeRecord]) -> list[ClaimView]:
+    """Claims made for this network, or used by its nodes; a network that runs has been told to leave others alone."""
+    used = {record.volume for record in records} | {volume.name for volume in context.status.volumes}
+    return [
+        claim
+        for claim in orphaned_claims(context)
+        if claim.labels.get(NETWORK_UID) == context.uid
+        or claim.name in used
+        or ((known := annotation_on(claim)) is not None and known.network_uid == context.uid)
+    ]
+
+
+def _fits(observed: ServiceView, annotated: Iterable[VolumeAnnotation]) -> bool:
+    """Whether all that the claims say is of this service, or of one that it has come from."""
+    leader = observed.leader
+    if leader is None or leader.network is None:
+        return False
+    count = leader.network.recovery_count
+    keys = {count: observed.key, count - 1: leader.previous_identity_key}
+    return all(
+        known.recovery_count <= count and keys.get(known.recovery_count, known.service_key) == known.service_key
+        for known in annotated
+    )
+
+
+def _volume(
+    context: ReadOnlyContext,
+    claim: ClaimView,
+    annotation: VolumeAnnotation | None,
+    records: list[NodeRecord],
+    observed: ServiceView,
+) -> VolumeRecord:
+    """What is known of a volume; a generation that may have been given away is never given again."""
+    written = [record.generation for record in records if record.volume == claim.name]
+    known = context.status.volume(claim.name)
+    lineage = _lineage(claim, annotation, records, observed)
+    if known is not None and known.service == observed.key and known.lineage[-1:] > lineage[-1:]:
+        lineage = list(known.lineage)
+    beyond = [annotation.next_generation or 0] if annotation is not None else []
+    given = known.next_generation if known is not None else 0
+    return VolumeRecord(
+        name=claim.name,
+        uid=claim.uid,
+        lineage=lineage,
+        service=observed.key if lineage else None,
+        next_generation=max(given, max([*written, *lineage, *beyond], default=0) + GAP),
+        machine=known.machine if known is not None else None,
+        set_aside=known.set_aside if known is not None else None,
+    )
+
+
+def _lineage(
+    claim: ClaimView, annotation: VolumeAnnotation | None, records: list[NodeRecord], observed: ServiceView
+) -> list[int]:
+    """The generations that hold the service's ledger: as the claim says, or what its winner has added to that.
+
+    The generations of joiners are whole copies, and found as ever (`quorum.service.updated_volumes`).
+    """
+    if annotation is None:
+        return []
+    if annotation.service_key == observed.key:
+        return list(annotation.lineage)
+    winner = [
+        r for r in records if r.volume == claim.name and r.command is Command.RECOVER and r.name in observed.answers
+    ]
+    leader = observed.leader
+    follows = leader is not None and leader.previous_identity_key == annotation.service_key
+    return [*annotation.lineage, winner[0].generation] if winner and follows else []
+
+
+def _have_lineages(volumes: list[VolumeRecord], records: list[NodeRecord], observed: ServiceView) -> bool:
+    """Whether the ledger of each node that has recovered is known with its ancestors: it is not whole without."""
+    known = {volume.name for volume in volumes if volume.lineage}
+    return all(
+        record.volume in known
+        for record in records
+        if record.command is Command.RECOVER and record.name in observed.answers
+    )
+
+
+def _rebuilt(
+    context: ReadOnlyContext,
+    observed: ServiceView,
+    network: NetworkInfo,
+    volumes: list[VolumeRecord],
+    records: list[NodeRecord],
+    annotated: dict[str, VolumeAnnotation],
+) -> RebuiltStatus:
+    status, gone = context.status, not has_begun(context)
+    left = [
+        record.model_copy(update={"attempt": None})
+        for record in status.nodes
+        if _still_matters(context, record, records, annotated, observed)
+    ]
+    others = [claim.uid for claim in orphaned_claims(context) if claim.name not in {v.name for v in volumes}]
+    counters = counters_above_all_seen(context)
+    next_attempt = max(counters.next_attempt, network.recovery_count + GAP)
+    annotated_mark = annotated_high_water_mark(context, observed.key, annotated.values())
+    found = describe_evidence(status.outdated.evidence) if status.outdated is not None else ""
+    what = "the status was gone" if gone else f"the status was out of date ({found})"
+    return RebuiltStatus(
+        service=ServiceStatus(
+            public_key=observed.key,
+            certificate=network.service_certificate,
+            opened_at=context.now,
+            previous_certificate=observed.leader.previous_identity if observed.leader is not None else None,
+            approved_loss=status.service.approved_loss if status.service.public_key == observed.key else None,
+            first_public_key=annotated_first_key(observed.key, annotated.values()),
+            versions=next((it.versions.model_copy() for it in annotated.values() if it.versions is not None), None),
+        ),
+        recoveries=network.recovery_count,
+        volumes=volumes,
+        nodes=[*(_completed(context, record, annotated.get(record.volume), observed) for record in records), *left],
+        high_water_mark=_greatest(observed.key, annotated_mark, status.high_water_mark),
+        counters=counters.model_copy(update={"next_attempt": next_attempt}),
+        ignored=[*status.ignored, *others] if gone else status.ignored,
+        event=Event(
+            EventReason.STATUS_RESUMED,
+            f"{what}; {observed.primary} leads the open service, and the status is rebuilt from what its "
+            "nodes and their claims say",
+            warning=True,
+        ),
+    )
+
+
+def _completed(
+    context: ReadOnlyContext, found: NodeRecord, annotation: VolumeAnnotation | None, observed: ServiceView
+) -> NodeRecord:
+    """A node with the id that its claim tells of, and with whom it asks if it still joins."""
+    record = found.model_copy()
+    if record.node_id is None and annotation is not None and annotation.lineage[-1] == record.generation:
+        record.node_id = annotation.node_id
+    if record.command is Command.JOIN and record.name not in observed.answers:
+        record.join_target = context.observation.pods[record.name].join_target or observed.primary
+    return record
+
+
+def _still_matters(
+    context: ReadOnlyContext,
+    old: NodeRecord,
+    records: list[NodeRecord],
+    annotated: dict[str, VolumeAnnotation],
+    observed: ServiceView,
+) -> bool:
+    """Whether a node that has no pod stays on record: it is part of the service, or its end was never seen.
+
+    Where a later node was given its volume, its end had been proven by then.
+    """
+    if any(record.name == old.name for record in records) or old.pod_uid is None:
+        return False
+    if old.ended is not None:
+        return any(old.node_id in config.nodes for config in observed.configs)
+    later = [record.generation for record in records if record.volume == old.volume]
+    known = annotated.get(old.volume)
+    if known is not None and known.network_uid == context.uid:
+        later += [known.lineage[-1], (known.next_generation or 0) - 1]
+    return max(later, default=-1) <= old.generation
+
+
+def _greatest(key: str, *marks: HighWaterMark | None) -> HighWaterMark | None:
+    """Of what was seen committed of the service with this key, the greatest."""
+    own = [mark for mark in marks if mark is not None and mark.service == key]
+    return max((it for it in own if not isinstance(it.tx_id, MalformedTxID)), key=lambda it: it.tx_id, default=None)

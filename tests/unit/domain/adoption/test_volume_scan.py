@@ -1,0 +1,170 @@
+"""Reading found volumes: every wait for what one holds ends, with a reason."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+from typing import Any
+
+import pytest
+
+from ccf_operator.api.restore_status import OrphanedVolume
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.contract.volume_annotation import read_annotation
+from ccf_operator.domain.adoption.volume_scan import UNPLACED, scan_changes, scan_failure, scan_progress
+from ccf_operator.domain.draft import Draft
+from ccf_operator.domain.effects import AnnotateClaim, DeletePod
+from ccf_operator.domain.observation import ClaimView, ContainerView, PodView, ReadProgress, Terminated
+from ccf_operator.domain.spec_digests import scanner_digest
+from ccf_operator.model import names
+from ccf_operator.model.labels import ROLE, VOLUME_ANNOTATION, Role
+from ccf_operator.model.txid import TxID
+from unit.domain.given import START, at, claim, context, pod, spec
+
+CLAIM = claim("v-x")
+UNREPORTED = ContainerView()
+ANNOTATION = {"lineage": [0], "serviceKey": "0" * 64, "serviceCertificate": "PEM", "recoveryCount": 0}
+ENDED_AT = at(100)
+PLACED_AFTER = UNPLACED.total_seconds()
+
+
+def scanner(container: ContainerView = UNREPORTED, **fields: Any) -> PodView:
+    named = pod(names.volume_scanner("bank", CLAIM.uid), phase="Pending", ccf=UNREPORTED, stage=UNREPORTED)
+    return replace(named, labels={ROLE: Role.SCANNER.value}, scanner=container, **fields)
+
+
+def said(message: dict[str, Any] | str) -> ContainerView:
+    text = message if isinstance(message, str) else json.dumps(message)
+    return ContainerView(terminated=Terminated(0, message=text, finished_at=ENDED_AT))
+
+
+def given_up(scanner: PodView | None, seconds: float, of: ClaimView = CLAIM) -> str | None:
+    """Why the volume is given up so many seconds after it was first to be read."""
+    ctx = context(
+        NetworkStatus(),
+        after=seconds,
+        pods={scanner.name: scanner} if scanner is not None else {},
+        claims={of.name: of},
+        spec=spec(recovery={"startDeadline": "3m", "candidateDeadline": "5m"}),
+    )
+    return scan_failure(ctx, of, START)
+
+
+@pytest.mark.parametrize(
+    ("scanner", "limit", "data"),
+    [
+        (None, 180, ""),
+        (scanner(), 180, "3m"),
+        (scanner(ContainerView(waiting_reason="ImagePullBackOff")), 180, "ImagePullBackOff"),
+        (scanner(phase="Failed"), 180, "Failed"),
+        (scanner(unschedulable="no machine has the volume"), PLACED_AFTER, "no machine has the volume"),
+        (scanner(ContainerView(running=True, started_at=at(40))), 1840, ""),
+        (scanner(ContainerView(running=True)), 1800, ""),
+        (scanner(said({"annotation": ANNOTATION, "problems": []})), 280, ""),
+    ],
+    ids=[
+        "no pod can be made",
+        "its machine is silent",
+        "no image",
+        "refused by its kubelet",
+        "no machine",
+        "hangs",
+        "hangs, and nobody knows since when",
+        "nothing can be written onto the claim",
+    ],
+)
+def test_every_wait_ends_with_a_reason(scanner: PodView | None, limit: float, data: str, wording) -> None:
+    assert given_up(scanner, limit) is None
+    reason = given_up(scanner, limit + 1)
+    assert reason
+    assert data in reason
+    assert reason == wording
+
+
+@pytest.mark.parametrize(
+    ("message", "why"),
+    [
+        ({"annotation": None, "problems": ["no generation of any ledger"]}, "no generation of any ledger"),
+        ("Traceback: MemoryError", "Traceback"),
+        ("", ""),
+    ],
+    ids=["it shows nothing", "it crashed", "it was killed"],
+)
+def test_what_has_ended_without_a_word_is_not_waited_for(message: dict[str, Any] | str, why: str, wording) -> None:
+    reason = given_up(scanner(said(message)), 0)
+    assert reason
+    assert why in reason
+    assert reason == wording
+
+
+def test_a_claim_that_is_being_deleted_is_not_waited_for(wording) -> None:
+    reason = given_up(None, 0, of=replace(CLAIM, deleting=True))
+    assert reason
+    assert reason == wording
+
+
+READS = scanner(ContainerView(running=True, started_at=START))
+
+
+def test_a_reading_may_last_as_long_as_it_comes_further(wording) -> None:
+    known = OrphanedVolume(name=CLAIM.name, uid=CLAIM.uid, reading_since=START)
+    for after in range(0, 10_000, 290):
+        ctx = scanning(READS, after, read={READS.name: ReadProgress(after, 10_000)})
+        known.read = scan_progress(ctx, CLAIM, known)
+        assert scan_failure(ctx, CLAIM, START, known.read) is None
+    stuck = scanning(READS, 9_860 + 301, read={READS.name: ReadProgress(9_860, 10_000)})
+    reason = scan_failure(stuck, CLAIM, START, scan_progress(stuck, CLAIM, known))
+    assert reason
+    assert reason == wording
+
+
+def scanning(of: PodView, after: float, **fields: Any) -> Draft:
+    recovery = {"startDeadline": "3m", "candidateDeadline": "5m"}
+    known: dict[str, Any] = {"spec": spec(recovery=recovery), "stage_image": "operator:1"}
+    return context(NetworkStatus(), after=after, pods={of.name: of}, claims={CLAIM.name: CLAIM}, **{**known, **fields})
+
+
+SPEC_DIGEST = scanner_digest(spec(), "operator:1")
+
+
+@pytest.mark.parametrize(
+    ("of", "after", "makes_way"),
+    [
+        (scanner(spec_digest=SPEC_DIGEST), 180, False),
+        (scanner(spec_digest=SPEC_DIGEST), 181, True),
+        (scanner(spec_digest=SPEC_DIGEST, unschedulable="no room"), 10**6, False),
+        (scanner(spec_digest="another"), 1, True),
+        (replace(READS, spec_digest="another"), 10**6, False),
+        (scanner(said("Killed")), 280, False),
+        (scanner(said("Killed")), 281, True),
+        (scanner(said({"annotation": None, "problems": ["none"]})), 10**6, False),
+    ],
+    ids=[
+        "starts", "does not start", "waits for a machine", "was made of another spec", "reads already",
+        "was killed just now", "was killed a while ago", "has read that there is nothing",
+    ],
+)  # fmt: skip
+def test_another_pod_reads_in_the_place_of_one_that_did_not_become(of: PodView, after: float, makes_way: bool) -> None:
+    ctx = scanning(of, after)
+    assert (DeletePod(pod=of.name, uid=of.uid) in scan_changes(ctx, [CLAIM])) is makes_way
+
+
+def test_a_scanner_of_an_earlier_operator_is_heard_out_and_then_deleted() -> None:
+    name = names.volume_scanner("bank", CLAIM.uid).replace("-scan-", "-explore-")
+    assert list(scan_changes(scanning(replace(READS, name=name), 1), [CLAIM])) == []
+    ended = replace(scanner(said({"facts": ANNOTATION, "problems": []})), name=name)
+    [written] = scan_changes(scanning(ended, 200), [CLAIM])
+    assert isinstance(written, AnnotateClaim)
+    scanned = replace(CLAIM, annotations={VOLUME_ANNOTATION: written.annotation})
+    assert list(scan_changes(scanning(ended, 201), [scanned])) == [DeletePod(pod=name, uid=ended.uid)]
+
+
+@pytest.mark.parametrize(("key", "count"), [("0" * 64, 0), ("f" * 64, 5)], ids=["the same service", "a later one"])
+def test_how_often_a_service_was_recovered_its_ledger_says_and_not_its_claim(key: str, count: int) -> None:
+    written = {**ANNOTATION, "serviceKey": key, "recoveryCount": 5, "highWaterMark": "2.9"}
+    annotated = replace(CLAIM, annotations={VOLUME_ANNOTATION: json.dumps(written)})
+    ctx = scanning(scanner(said({"annotation": ANNOTATION, "problems": []})), 200)
+    changes = scan_changes(ctx, [annotated])
+    [known] = [read_annotation(effect.annotation) for effect in changes if isinstance(effect, AnnotateClaim)]
+    assert known is not None
+    assert (known.recovery_count, known.service_key, known.high_water_mark) == (count, key, TxID(2, 9))

@@ -1,0 +1,62 @@
+"""Pods run as the user that can read the volumes, whatever the spec says by now."""
+
+from __future__ import annotations
+
+import pytest
+
+from ccf_operator.domain.decide import decide
+from ccf_operator.domain.membership.volume_user import with_volume_user
+from ccf_operator.domain.observation import Observation
+from unit.domain.given import configuration, observation, pod, quorum, record, spec, status
+
+
+def observation_with(*, recorded: int | None, a: int | None, b: int | None = None, leads: bool = True) -> Observation:
+    """Two nodes, `a` the primary, whose pods run as these users."""
+    of = status(record("a"), record("b"), configuration=configuration("a", "b"), run_as_user=recorded)
+    pods = {name: pod(name, run_as_user=user) for name, user in (("a", a), ("b", b))}
+    return observation(of, pods=pods, answers=quorum("a", "b") if leads else {})
+
+
+@pytest.mark.parametrize(
+    ("observed", "user"),
+    [
+        (observation_with(recorded=None, a=1000), 1000),
+        (observation_with(recorded=None, a=1000, leads=False), None),
+        (observation_with(recorded=1000, a=2000, b=1000), 1000),
+        (observation_with(recorded=7, a=1000, b=1000), 1000),
+        (observation_with(recorded=7, a=1000, b=1000, leads=False), 7),
+    ],
+    ids=["the primary's", "not known yet", "the first counts", "edited", "nobody to ask"],
+)
+def test_the_user_of_the_volumes_is_on_record(observed: Observation, user: int | None) -> None:
+    assert decide(observed).status.run_as_user == user
+
+
+@pytest.mark.parametrize(
+    ("users", "user"), [((2000, 1000, 1000), 1000), ((2000, 1000), 2000), ((2000, 2000, 1000), 2000)]
+)
+def test_where_nodes_of_an_earlier_operator_differ_most_volumes_stay_readable(
+    users: tuple[int, ...], user: int
+) -> None:
+    """The first is the primary."""
+    names = ("a", "b", "c")[: len(users)]
+    of = status(*(record(name) for name in names), configuration=configuration(*names))
+    pods = {name: pod(name, run_as_user=runs_as) for name, runs_as in zip(names, users, strict=True)}
+    assert decide(observation(of, pods=pods, answers=quorum(*names))).status.run_as_user == user
+
+
+def test_another_user_in_the_spec_changes_no_pod() -> None:
+    changed = spec(pods={"runAsUser": 2000, "hostSpread": "Preferred"})
+    kept = with_volume_user(changed, status(run_as_user=1000)).pods
+    assert (kept.run_as_user, kept.host_spread) == (1000, changed.pods.host_spread)
+    assert with_volume_user(changed, status()) == changed
+
+
+def test_people_are_told_that_it_does_not_count(wording) -> None:
+    of = status(record("a"), run_as_user=1000)
+    told = decide(observation(of, requested_user=2000)).status.obstacles
+    assert [(one.object, one.reason) for one in told] == [("CCFNetwork bank", "OtherUser")]
+    assert "2000" in told[0].message
+    assert "1000" in told[0].message
+    assert told[0].message == wording
+    assert decide(observation(of, requested_user=1000)).status.obstacles == []

@@ -15,7 +15,6 @@ from typing import Any
 
 import pytest
 
-from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.ledger.files import LedgerFile
 from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.ccf.ledger.survey import survey
@@ -29,7 +28,7 @@ from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.room import NoRoom
 from ccf_operator.stage.staging import stage
 from contract.sandbox import RunningNode, Sandbox
-from contract.services import newest_snapshot, snapshots_of, write
+from contract.services import another_snapshot, newest_snapshot, snapshots_of
 from contract.versions import DEV5, LATEST, LTS, interfaces
 from members import generate_member
 from simulator import file_serving
@@ -111,15 +110,6 @@ class Service:
         expected = {file.path.name: file.path.read_bytes() for file in sent if file.first <= self.seqno}
         assert {path.name: path.read_bytes() for path in (volume / "gen-0" / "history").iterdir()} == expected
         return [request.after for request in self.asked]
-
-
-async def another_snapshot(sandbox: Sandbox, node: RunningNode) -> tuple[int, Path]:
-    """One that is made now, with its evidence committed."""
-    before = node.node.store.current.seqno
-    await sandbox.propose(node, gov_api.trigger_snapshot())
-    made = await newest_snapshot(node, after=before)
-    await write(sandbox, node, 1)
-    return made
 
 
 async def serving(sandbox: Sandbox, *features: str) -> Service:

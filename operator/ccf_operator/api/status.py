@@ -5,6 +5,7 @@ The operator keeps no other state: whatever it must not forget between two effec
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from enum import StrEnum
 
 from pydantic import Field
@@ -268,12 +269,46 @@ class NetworkStatus(StatusModel):
         default_factory=list, description="Events that may not have been published yet, the oldest first."
     )
 
+    @property
+    def active_fallback(self) -> Fallback | None:
+        """The fallback, if new nodes currently use it instead of the spec."""
+        return self.fallback if self.fallback is not None and self.fallback.is_used else None
+
     def node(self, name: str) -> NodeRecord | None:
         """The record of the node with this name."""
         for node in self.nodes:  # not `next`: a pass asks very often
             if node.name == name:
                 return node
         return None
+
+    def by_node_id(self, node_id: str) -> NodeRecord | None:
+        """Return the record of the node with this CCF node ID."""
+        return next((record for record in self.nodes if record.node_id == node_id), None)
+
+    def live_nodes(self) -> Iterator[NodeRecord]:
+        """Return the nodes whose termination is not proven."""
+        return (record for record in self.nodes if record.ended is None)
+
+    def joined_nodes(self) -> list[NodeRecord]:
+        """Return the live nodes that have caught up with a primary and are not being stopped."""
+        return [record for record in self.live_nodes() if record.joined_at is not None and record.stop is None]
+
+    def service_nodes(self) -> list[NodeRecord]:
+        """Return the nodes of the recorded service, which excludes those of an attempt in progress."""
+        return [record for record in self.nodes if record.attempt is None]
+
+    def nodes_on_volume(self, volume: str) -> Iterator[NodeRecord]:
+        """Return the recorded nodes that write or wrote to a volume."""
+        return (record for record in self.nodes if record.volume == volume)
+
+    def node_names(self) -> dict[str, str]:
+        """Return the names of the nodes by their CCF node IDs, where the ID is known."""
+        return {record.node_id: record.name for record in self.nodes if record.node_id is not None}
+
+    def node_title(self, node_id: str) -> str:
+        """Return how a message refers to a CCF node: by its name if that is known, otherwise by its ID."""
+        record = self.by_node_id(node_id)
+        return record.name if record is not None else f"node {node_id[:8]}"
 
     def volume(self, name: str) -> VolumeRecord | None:
         """The record of the volume with this name."""

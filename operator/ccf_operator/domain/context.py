@@ -1,26 +1,25 @@
-"""The read-only view that rules take: the observation, the status so far, and common queries on both.
+"""The read-only view for rules that combine many sources: the observation, the status so far, and queries on both.
 
 A rule returns a value and never changes what it is given. Only steps change the status, through `draft.Draft`.
+A rule that needs only a few values, such as the attempt or the time, takes those instead of the context.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, TypeVar, TypeVarTuple
 
 from ccf_operator.api.attempt_status import Attempt, Winner
 from ccf_operator.api.node_status import NodeRecord
-from ccf_operator.api.rollout_status import Fallback
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
 from ccf_operator.contract.layout import CCF
-from ccf_operator.domain.effects import Effect
 from ccf_operator.domain.image_versions import version_of_image
-from ccf_operator.domain.observation import ClaimView, Observation, PodView, RefusedEffect
+from ccf_operator.domain.observation import ClaimView, Observation, PodView
 from ccf_operator.domain.spec_digests import revision_digest, with_image, with_settings
 
 _Given = TypeVarTuple("_Given")
@@ -54,12 +53,6 @@ class ReadOnlyContext:
         return self.compute_once(_revision)
 
     @property
-    def fallback(self) -> Fallback | None:
-        """What new nodes are made of instead of what the spec says; None: of that."""
-        known = self.status.fallback
-        return known if known is not None and known.is_used else None
-
-    @property
     def node_spec(self) -> CCFNetworkSpec:
         """What new nodes are made of, but for those that a rollout tries: what the spec says.
 
@@ -67,7 +60,7 @@ class ReadOnlyContext:
         nor what replaces a node that has ended may depend on these. With all else of before, too, after a failed
         rollout or where the spec's settings do not fit that image.
         """
-        fallback = self.fallback
+        fallback = self.status.active_fallback
         if fallback is None:
             return self.spec
         return self.compute_once(_fallback_spec, fallback.settings, fallback.image, tuple(fallback.command))
@@ -108,17 +101,6 @@ class ReadOnlyContext:
         """The chosen candidate of the attempt in progress, for steps that are taken only once it is chosen."""
         assert self.attempt.winner is not None
         return self.attempt.winner
-
-    def refusal(self, *kinds: type[Effect], of: str) -> RefusedEffect | None:
-        """That an effect of one of these kinds was refused, for the node, pod or volume of this name."""
-        return next(
-            (
-                one
-                for one in self.observation.refusals
-                if isinstance(one.effect, kinds) and one.effect.subject is not None and one.effect.subject.name == of
-            ),
-            None,
-        )
 
     def pod(self, record: NodeRecord) -> PodView | None:
         """The pod of a node: the very one that was recorded, not another of its name."""
@@ -172,35 +154,6 @@ class ReadOnlyContext:
                 return version_or_none(known.version)
             return version_or_none(node.ccf_version if node is not None else known.previous_version)
         return version_or_none(node.ccf_version) if node is not None else version_of_image(spec, self.status.images)
-
-    def live_nodes(self) -> Iterator[NodeRecord]:
-        """Nodes whose end is not proven."""
-        return (record for record in self.status.nodes if record.ended is None)
-
-    def joined_nodes(self) -> list[NodeRecord]:
-        """Those of them that have caught up with a primary, and that the operator does not stop."""
-        return [record for record in self.live_nodes() if record.joined_at is not None and record.stop is None]
-
-    def service_nodes(self) -> list[NodeRecord]:
-        """Nodes of the service on record, which no attempt in progress has made."""
-        return [record for record in self.status.nodes if record.attempt is None]
-
-    def node_names(self) -> dict[str, str]:
-        """Names of the nodes by their CCF node ids, as far as those are known."""
-        return {record.node_id: record.name for record in self.status.nodes if record.node_id is not None}
-
-    def nodes_on_volume(self, volume: str) -> Iterator[NodeRecord]:
-        """Nodes that write or wrote on a volume, as far as they are on record."""
-        return (record for record in self.status.nodes if record.volume == volume)
-
-    def by_node_id(self, node_id: str) -> NodeRecord | None:
-        """The record of the node with this CCF node id."""
-        return next((record for record in self.status.nodes if record.node_id == node_id), None)
-
-    def node_title(self, node_id: str) -> str:
-        """What to call a CCF node in a sentence: its name where it is known."""
-        record = self.by_node_id(node_id)
-        return record.name if record is not None else f"node {node_id[:8]}"
 
 
 def _fallback_spec(

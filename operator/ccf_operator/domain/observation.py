@@ -443,6 +443,17 @@ class Observation:
     operator_member: OperatorMemberView | None = None
     """The member of `spec.governance.operatorMember`; None where the spec names none."""
 
+    def refusal(self, *kinds: type[Effect], of: str) -> RefusedEffect | None:
+        """Return a refused effect of one of these kinds for the node, pod or volume with this name."""
+        return next(
+            (
+                one
+                for one in self.refusals
+                if isinstance(one.effect, kinds) and one.effect.subject is not None and one.effect.subject.name == of
+            ),
+            None,
+        )
+
 
 _read_annotation = lru_cache(maxsize=64)(read_annotation)
 """A pass asks some six times what each claim says."""

@@ -25,7 +25,7 @@ SIGNED = timedelta(seconds=10)
 def requeue_after(context: ReadOnlyContext) -> float:
     """Seconds until the next pass."""
     status = context.status
-    if any(_may_be_ready_soon(context, record) for record in context.live_nodes()):
+    if any(_may_be_ready_soon(context, record) for record in context.status.live_nodes()):
         return EAGER
     own = status.operator_member
     if own is not None and own.last_signed is not None and context.now - own.last_signed.at < SIGNED:
@@ -38,7 +38,7 @@ def requeue_after(context: ReadOnlyContext) -> float:
         return WAITING if waits and attempt.timeline.accepted_at is None else BUSY
     if status.phase is Phase.CREATING or status.start is not None or _is_rolling_out(context):
         return BUSY
-    if any(_awaits_sender(context, record) for record in context.live_nodes()):
+    if any(_awaits_sender(context, record) for record in context.status.live_nodes()):
         return BUSY
     if status.phase is Phase.RUNNING and status.quorum.unseen_since is None and status.required_action is None:
         return STEADY
@@ -60,7 +60,7 @@ def _is_rolling_out(context: ReadOnlyContext) -> bool:
 def _is_blocked_on_input(context: ReadOnlyContext) -> bool:
     """Whether the network cannot start before a person has done something, which is noticed when it happens."""
     status, observation = context.status, context.observation
-    if status.service.public_key is not None or status.attempt is not None or any(context.live_nodes()):
+    if status.service.public_key is not None or status.attempt is not None or any(context.status.live_nodes()):
         return False
     decidable = status.orphaned_volumes is not None and status.orphaned_volumes.token is not None
     return bool(observation.inputs.problems or observation.name_taken or decidable)

@@ -62,7 +62,7 @@ def steady_network(context: ReadOnlyContext) -> SteadyNetwork | None:
         return None
     if _may_have_to_propose(context) or _keeps_snapshot_interval(context):
         return None
-    records = list(context.live_nodes())
+    records = list(context.status.live_nodes())
     if len(records) != context.spec.nodes or _is_due_soon(context):
         return None
     nodes = [_steady_node(context, record) for record in records]
@@ -119,7 +119,7 @@ def _keeps_snapshot_interval(context: ReadOnlyContext) -> bool:
     if not interval:
         return False
     has_member = context.spec.governance.operator_member is not None
-    late = (record for record in context.live_nodes() if not makes_snapshots_within(record, interval))
+    late = (record for record in context.status.live_nodes() if not makes_snapshots_within(record, interval))
     return any(has_member or can_be_asked_for_snapshot(record) for record in late)
 
 

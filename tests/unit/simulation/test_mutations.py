@@ -156,7 +156,7 @@ def _winner_is_chosen_again(context: Draft, base: Any, loss: Any) -> Any:
     return observed
 
 
-def _no_record(_self: Draft, _volume: str) -> Iterator[Any]:
+def _no_record(_self: Any, _volume: str) -> Iterator[Any]:
     return iter(())
 
 
@@ -671,7 +671,7 @@ MUTATIONS = (
     Mutation(
         3,
         "nobody is fenced",
-        "domain.context.ReadOnlyContext.nodes_on_volume",
+        "api.status.NetworkStatus.nodes_on_volume",
         _no_record,
         scenarios.a_majority_is_killed,
     ),

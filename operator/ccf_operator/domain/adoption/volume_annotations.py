@@ -57,7 +57,7 @@ def annotation_of(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeAnnot
     known = _known(context, volume)
     if known is not None and (known.lineage, known.service_key) != (volume.lineage, volume.service):
         known = None
-    writers = (it for it in context.nodes_on_volume(volume.name) if it.generation == volume.lineage[-1])
+    writers = (it for it in context.status.nodes_on_volume(volume.name) if it.generation == volume.lineage[-1])
     writer = next(writers, None)
     current = status.configuration
     return VolumeAnnotation(

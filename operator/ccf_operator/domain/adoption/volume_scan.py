@@ -135,7 +135,7 @@ def scan_failure(
     if newer := newer_format(context, claim):
         return newer
     pod, recovery, now = _scanner(context, claim), context.spec.recovery, context.now
-    if context.refusal(ScanVolume, AnnotateClaim, of=claim.name) is not None:
+    if context.observation.refusal(ScanVolume, AnnotateClaim, of=claim.name) is not None:
         return None  # nothing is late that could not be done
     since = since or now
     # These waits count from `since`, so that they span all the pods that replace each other.

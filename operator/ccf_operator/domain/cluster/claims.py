@@ -85,7 +85,7 @@ def _why_not_read(context: ReadOnlyContext, volume: VolumeRecord, claim: ClaimVi
         return f"its new claim waits for {known}"
     if volume_on_record(context, volume) is None:
         return f"another claim of its name is there, on a volume of the name {known} that is not the one it was"
-    if alive := [record.name for record in context.nodes_on_volume(volume.name) if record.ended is None]:
+    if alive := [record.name for record in context.status.nodes_on_volume(volume.name) if record.ended is None]:
         return f"another claim of its name is there; it is read when {', '.join(alive)} has provably ended"
     return None
 

@@ -81,12 +81,12 @@ def deletion_blocking_recovery(context: ReadOnlyContext, volumes: Iterable[str])
 
 def in_the_way(context: ReadOnlyContext) -> list[str]:
     """Names of the pods that run on claims which cannot be made anew before they have gone; none while others come."""
-    used = {record.volume for record in context.live_nodes()}
+    used = {record.volume for record in context.status.live_nodes()}
     if any(_comes_again(context, volume) for volume in context.status.volumes if volume.name not in used):
         return []
     return sorted(
         pod.name
-        for record in context.live_nodes()
+        for record in context.status.live_nodes()
         if (pod := context.pod(record)) is not None and hinders_recreation(context.observation, pod)
     )
 
@@ -228,7 +228,7 @@ def _replace_nodes(context: ReadOnlyContext, lost: Set[str]) -> str:
     """What to do about nodes that run on volumes which are gone, while there are members who can replace them."""
     if context.status.attempt is not None or context.status.quorum.verdict is Verdict.LOST:
         return ""
-    nodes = [record.name for record in context.live_nodes() if record.volume in lost and record.stop is None]
+    nodes = [record.name for record in context.status.live_nodes() if record.volume in lost and record.stop is None]
     if not nodes:
         return ""
     return (
@@ -240,7 +240,7 @@ def _replace_nodes(context: ReadOnlyContext, lost: Set[str]) -> str:
 def _machines_terminating(context: ReadOnlyContext, _: list[VolumeRecord]) -> Deletion | None:
     """Nodes whose Node objects are being deleted: whoever holds these ends what runs there, and then the machine."""
     on: dict[str, list[str]] = {}
-    for record in context.live_nodes() if not context.observation.deleting else ():
+    for record in context.status.live_nodes() if not context.observation.deleting else ():
         pod = context.pod(record)
         machine = (context.observation.machines or {}).get((pod.machine if pod is not None else None) or "")
         if machine is not None and machine.deleting:

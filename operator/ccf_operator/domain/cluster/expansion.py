@@ -42,12 +42,12 @@ def pending_expansions(context: ReadOnlyContext) -> tuple[Expansion, ...]:
     The volume of a node that has ended is left out once its claim asks for enough: its file system grows when the next
     node mounts it.
     """
-    live = {record.volume for record in context.live_nodes()}
+    live = {record.volume for record in context.status.live_nodes()}
     wanted = to_bytes(context.spec.storage.size) or 0
     found = []
     for claim in _too_small(context):
         if claim.name in live or (to_bytes(claim.requested) or 0) < wanted:
-            refusal = context.refusal(ExpandClaim, of=claim.name)
+            refusal = context.observation.refusal(ExpandClaim, of=claim.name)
             found.append(Expansion(claim.name, claim.capacity, refusal, claim.expansion_problem))
     return tuple(sorted(found, key=lambda one: one.volume))
 
@@ -95,7 +95,9 @@ def _is_left_behind(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
 
     Not in a recovery, which may need room on any volume, nor one on which nodes could not start: it is tried again.
     """
-    if context.status.attempt is not None or any(record.volume == volume.name for record in context.live_nodes()):
+    if context.status.attempt is not None or any(
+        record.volume == volume.name for record in context.status.live_nodes()
+    ):
         return False
     return (volume.set_aside is not None and volume.unstarted == 0) or is_of_another_class(context, volume.name)
 

@@ -63,7 +63,7 @@ def _scanned_layout(context: ReadOnlyContext, claim: ClaimView) -> str | None:
 
 def updated_newer_layout(context: ReadOnlyContext, volume: VolumeRecord) -> int | None:
     """Return the layout version that the volume's latest node refused. A node that stages the volume clears it."""
-    for record in context.nodes_on_volume(volume.name):
+    for record in context.status.nodes_on_volume(volume.name):
         pod = context.pod(record)
         ended = pod.stage.terminated if pod is not None else None
         if ended is None or record.generation + 1 < volume.next_generation:

@@ -56,7 +56,7 @@ def counters_above_all_seen(context: ReadOnlyContext) -> Counters:
 
 def generation_above_records(context: ReadOnlyContext, volume: VolumeRecord) -> int:
     """The next generation of a volume, above what the records show to have been written on it."""
-    written = (record.generation for record in context.nodes_on_volume(volume.name))
+    written = (record.generation for record in context.status.nodes_on_volume(volume.name))
     return _above(volume.next_generation, [*written, *volume.lineage, *volume.possibly_opened])
 
 

@@ -54,7 +54,9 @@ def start(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str
 
 def _against(context: ReadOnlyContext) -> str:
     """What speaks against it where nodes run that the operator does not hear; it is done all the same."""
-    unheard = [r for r in context.service_nodes() if is_reported_running(context, r) and context.answers(r) is None]
+    unheard = [
+        r for r in context.status.service_nodes() if is_reported_running(context, r) and context.answers(r) is None
+    ]
     return f". Against it speaks that {evidence_of_life(context, unheard)}" if unheard else ""
 
 
@@ -88,7 +90,7 @@ def _disks_will_be_proof(context: ReadOnlyContext) -> bool:
     if context.spec.recovery.trust_machine_disks or context.status.configuration is None:
         return True
     nodes = context.status.configuration.nodes
-    known = [record for node in nodes if (record := context.by_node_id(node)) is not None]
+    known = [record for node in nodes if (record := context.status.by_node_id(node)) is not None]
     sure = [r for r in known if (r.ended.disk_kept if r.ended else r.machine is not None and r.machine.boot_id)]
     return len(sure) >= deciding_minority(len(nodes))
 
@@ -108,6 +110,6 @@ def _token(context: ReadOnlyContext) -> str | None:
 
 def may_end_nodes(context: ReadOnlyContext) -> bool:
     """Whether the start was on record before this pass, and no node gets new clients any more."""
-    pods = (context.pod(record) for record in context.service_nodes() if record.ended is None)
+    pods = (context.pod(record) for record in context.status.service_nodes() if record.ended is None)
     have_clients = any(pod is not None and is_selected_by_service(pod) for pod in pods)
     return context.observation.status.start is not None and not have_clients

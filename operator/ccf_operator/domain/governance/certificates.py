@@ -157,6 +157,6 @@ def _node_ends(context: ReadOnlyContext) -> Iterator[tuple[str, datetime]]:
     """Living nodes of the current configuration: only of trusted nodes are certificates renewed."""
     configuration = current_configuration(context)
     trusted = set(configuration.nodes) if configuration is not None else set()
-    for record in context.live_nodes():
+    for record in context.status.live_nodes():
         if record.node_id in trusted and record.certificate_expires_at is not None:
             yield record.name, record.certificate_expires_at

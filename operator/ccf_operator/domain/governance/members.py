@@ -130,7 +130,7 @@ def _has_share(member: MemberState) -> bool:
 def _proposal(
     context: ReadOnlyContext, one: ProposalState, active: list[MemberState], names: Mapping[str, str], service: str
 ) -> ProposalStatus:
-    known = {**context.node_names(), **names}
+    known = {**context.status.node_names(), **names}
     sentences = [_legible(sentence[:LONGEST]) for sentence in describe_actions(one.actions[:SHOWN], known)]
     if len(one.actions) > SHOWN:
         sentences.append(f"and {len(one.actions) - SHOWN} more")

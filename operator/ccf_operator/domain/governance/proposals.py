@@ -159,7 +159,9 @@ def _awaited(context: ReadOnlyContext, said: GovernanceState, due: _Due, member:
     if found is None or any(trust_objections(context.status, found.actions)):
         return None
     return AwaitedProposal(
-        id=found.proposal_id, what=describe_actions(found.actions, context.node_names()), ballots=len(found.ballots)
+        id=found.proposal_id,
+        what=describe_actions(found.actions, context.status.node_names()),
+        ballots=len(found.ballots),
     )
 
 
@@ -363,4 +365,4 @@ def _in_words(context: ReadOnlyContext, message: SignAsMember) -> list[str]:
         case Withdraw(proposal_id=proposal_id):
             return [f"withdraw proposal {proposal_id[:8]}…, which is not right any more"]
         case Propose(actions=actions):
-            return describe_actions(actions, context.node_names())
+            return describe_actions(actions, context.status.node_names())

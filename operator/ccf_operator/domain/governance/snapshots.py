@@ -113,7 +113,7 @@ def _is_due_by_growth(context: ReadOnlyContext, last: ProposedSnapshot | None) -
     by as much as the ledger. So few are made between two scrubbings, and none that might fill a volume.
     """
     mark, opened_at = context.status.high_water_mark, context.status.service.opened_at
-    checks = [it for record in context.live_nodes() if (it := present_check(context, record)) is not None]
+    checks = [it for record in context.status.live_nodes() if (it := present_check(context, record)) is not None]
     if mark is None or opened_at is None or not checks:
         return False
     spacing = max(LEAST, *(snapshot_spacing(context, it) for it in checks))

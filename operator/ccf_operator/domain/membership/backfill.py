@@ -34,7 +34,7 @@ def may_backfill(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
     """
     if joiner.generation > 0 or context.status.attempt is not None or context.status.service.opened_at is None:
         return False
-    one_is_filled = any(record.backfill is not None for record in context.live_nodes())
+    one_is_filled = any(record.backfill is not None for record in context.status.live_nodes())
     return not one_is_filled and len(_sources(context)) >= WHOLE_BESIDE
 
 
@@ -84,7 +84,7 @@ def backfill_events(record: NodeRecord, now: Backfill | None) -> Iterator[Event]
 def backfill_changes(context: ReadOnlyContext) -> Iterator[Effect]:
     """Run a backfill pod alongside each node whose volume is incomplete, unless a recovery needs the disks."""
     wanted = []
-    for record in context.live_nodes():
+    for record in context.status.live_nodes():
         if (known := record.backfill) is not None and _can_be_filled(context, record):
             name = names.backfill(record.name, known.failures)
             is_due = known.failed_at is None or context.now - known.failed_at >= BACKFILL_BACKOFF.delay(known.failures)
@@ -123,7 +123,7 @@ def source_in_turn(
 def _sources(context: ReadOnlyContext) -> list[NodeRecord]:
     """The nodes of the service that have the whole ledger, as far as is known."""
     damaged = damaged_volumes(context)
-    serving = (it for it in context.live_nodes() if it.serves_whole_ledger and it.stop is None and it.machine)
+    serving = (it for it in context.status.live_nodes() if it.serves_whole_ledger and it.stop is None and it.machine)
     mountable = (it for it in serving if (claim := context.claim(it.volume)) is not None and not claim.deleting)
     return [it for it in mountable if it.volume not in damaged]
 

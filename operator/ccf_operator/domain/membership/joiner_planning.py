@@ -39,7 +39,7 @@ PLACELESS = timedelta(seconds=30)
 
 def service_joiners(context: ReadOnlyContext) -> list[NodeRecord]:
     """The joiners of the service on record, which no attempt in progress has made."""
-    return [record for record in context.service_nodes() if record.command is Command.JOIN]
+    return [record for record in context.status.service_nodes() if record.command is Command.JOIN]
 
 
 def free_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
@@ -51,7 +51,7 @@ def free_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
     """
     failures, wanted = context.status.join_failures, storage_digest(context.spec)
     full = failures.full_volume if failures is not None else None
-    lacks_no_node = context.status.attempt is None and len(context.joined_nodes()) >= context.spec.nodes
+    lacks_no_node = context.status.attempt is None and len(context.status.joined_nodes()) >= context.spec.nodes
     found = [
         volume
         for volume in unused_volumes(context)
@@ -61,7 +61,7 @@ def free_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
         and not (lacks_no_node and is_of_another_class(context, volume.name))
         and not (volume.name == full and volume.storage != wanted)
     ]
-    held = {record.machine.name for record in context.live_nodes() if record.machine is not None}
+    held = {record.machine.name for record in context.status.live_nodes() if record.machine is not None}
 
     def order(volume: VolumeRecord) -> tuple[bool, datetime, bool]:
         refused_at = refused_for_room_at(context, volume)
@@ -85,7 +85,7 @@ def unused_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
         if candidate.result in (CandidateResult.UNREACHABLE, CandidateResult.TIMED_OUT, CandidateResult.EXCLUDED)
     }
     needed = set(context.status.configuration.nodes) if context.status.configuration and attempt is None else set()
-    held = {record.volume for record in context.live_nodes() if not _makes_way(context, record)}
+    held = {record.volume for record in context.status.live_nodes() if not _makes_way(context, record)}
     apart = context.spec.pods.host_spread is Spread.REQUIRED
     taken = {it.machine for it in context.status.volumes if apart and it.name in held and it.machine is not None}
     for volume in context.status.volumes:
@@ -98,7 +98,7 @@ def unused_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
             volume.machine in taken or not is_machine_available(context, volume.machine)
         ):
             continue
-        if any(record.node_id in needed for record in context.nodes_on_volume(volume.name)):
+        if any(record.node_id in needed for record in context.status.nodes_on_volume(volume.name)):
             continue
         yield volume
 
@@ -160,7 +160,7 @@ def next_joiner(context: ReadOnlyContext, wanted: WantedJoiners) -> NewJoiner | 
         return None
     volume, again = next(free_volumes(context), None), None
     if volume is None:
-        if any(_is_being_placed(context, record) for record in context.live_nodes()):
+        if any(_is_being_placed(context, record) for record in context.status.live_nodes()):
             return None
         volume = _blank(context) or (again := _once_more(context)) or new_volume(context)
     port, domain = port_to_join_through(context, target), context.observation.cluster_domain
@@ -176,7 +176,7 @@ def next_joiner(context: ReadOnlyContext, wanted: WantedJoiners) -> NewJoiner | 
 
 def _blank(context: ReadOnlyContext) -> VolumeRecord | None:
     """A volume that was planned, and on which nothing can have been written, of the storage that is wanted now."""
-    held = {record.volume for record in context.live_nodes()}
+    held = {record.volume for record in context.status.live_nodes()}
     wanted = storage_digest(context.spec)
     return next(
         (

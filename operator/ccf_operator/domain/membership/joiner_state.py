@@ -266,7 +266,7 @@ def _is_elsewhere_room(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Whether another used volume is free, or a machine on which a new one could be made."""
     if next(free_volumes(context), None) is not None:
         return True
-    others = [other for other in context.live_nodes() if other is not record and other.stop is None]
+    others = [other for other in context.status.live_nodes() if other is not record and other.stop is None]
     held = {other.machine.name for other in others if other.machine is not None}
     unplaced = sum(other.machine is None for other in others)
     bound = context.status.volume(record.volume)

@@ -35,7 +35,7 @@ REPORTED_AFTER = timedelta(seconds=20)
 
 def following_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[NodeRecord]:
     """The nodes that are trusted, and say that they follow the primary, with no answer still on its way."""
-    heard = (it for it in context.live_nodes() if not _is_still_heard(context.observation.answers.get(it.name)))
+    heard = (it for it in context.status.live_nodes() if not _is_still_heard(context.observation.answers.get(it.name)))
     return [record for record in heard if _takes_part(observed, record)]
 
 

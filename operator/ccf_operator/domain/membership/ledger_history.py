@@ -150,7 +150,7 @@ def is_copying_long_ledger(context: ReadOnlyContext, target: NodeRecord) -> bool
     """
     if not _is_ledger_long(context, context.answers(target)):
         return False
-    return any(_copies(context, record) for record in context.live_nodes() if record.join_target == target.name)
+    return any(_copies(context, record) for record in context.status.live_nodes() if record.join_target == target.name)
 
 
 def copying_joiners(context: ReadOnlyContext, leader: NodeAnswers, trusted: Set[str]) -> frozenset[str]:
@@ -161,7 +161,7 @@ def copying_joiners(context: ReadOnlyContext, leader: NodeAnswers, trusted: Set[
     """
     if not _is_ledger_long(context, leader):
         return frozenset()
-    coming = (it for it in context.live_nodes() if it.command is Command.JOIN and it.joined_at is None)
+    coming = (it for it in context.status.live_nodes() if it.command is Command.JOIN and it.joined_at is None)
     acks = leader.consensus.acks if leader.consensus is not None else {}
     unheard = {node for node, ack in acks.items() if ack.last_received_ms >= UNHEARD_MS}
     staying = (it for it in coming if it.stop is None)
@@ -218,7 +218,7 @@ def sender_changes(context: ReadOnlyContext) -> Iterator[Effect]:
 def _outlives_its_node(context: ReadOnlyContext, sender: PodView) -> bool:
     """Whether it backfills from the volume of a node that leaves, and nobody else needs that: the files stay what
     they were, and another pod would take seconds to start. One on a machine that is lost is not ready."""
-    staying = [record for record in context.live_nodes() if record.stop is None]
+    staying = [record for record in context.status.live_nodes() if record.stop is None]
     receivers = (receiving_pod(context, record) for record in staying)
     is_awaited = any(pod is not None and names.history_sender(pod.name) == sender.name for pod in receivers)
     claim = context.claim(sender.volume or "")
@@ -249,7 +249,7 @@ def _transfers(context: ReadOnlyContext) -> Iterator[SendHistory]:
 
     One that has not been heard yet, by an operator that has just been started, may be receiving it.
     """
-    for joiner in context.live_nodes():
+    for joiner in context.status.live_nodes():
         if joiner.history is None or joiner.stop is not None:
             continue
         if (pod := context.pod(joiner)) is not None and pod.stage.running:

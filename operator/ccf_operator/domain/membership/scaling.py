@@ -67,8 +67,8 @@ def scale(
     """
     trusted, certificate = observed.trusted, context.status.service.certificate
     assert certificate is not None
-    living = [node for node in trusted if (r := context.by_node_id(node)) is not None and r.ended is None]
-    unknown = sum(context.by_node_id(node) is None for node in trusted)
+    living = [node for node in trusted if (r := context.status.by_node_id(node)) is not None and r.ended is None]
+    unknown = sum(context.status.by_node_id(node) is None for node in trusted)
     there = len(living) + unknown
     untried = [r for r in joiners if _is_untried(context, r)]
     missing = context.spec.nodes - there - (len(joiners) - len(untried))
@@ -90,7 +90,7 @@ def coming_joiners(joiners: Iterable[NodeRecord], trusted: Set[str]) -> list[Nod
 
 def _is_untried(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
     """Whether nothing is known yet of a joiner of an image that nobody has seen run: no ended node's place is its."""
-    fallback = context.fallback
+    fallback = context.status.active_fallback
     if fallback is None or joiner.node_id is not None:
         return False
     if fallback.settings is not None:
@@ -124,7 +124,9 @@ def membership_changes(
     heard_first = [r.node_id or "" for r in sorted(able, key=lambda r: context.answers(r) is None)]
     in_turn = joiners_in_turn(heard_first, trusted, copying_joiners(context, leader, trusted))
     trust = tuple(r for r in waiting if r.node_id in in_turn)
-    dead = [node for node in sorted(trusted) if (r := context.by_node_id(node)) is not None and r.ended is not None]
+    dead = [
+        node for node in sorted(trusted) if (r := context.status.by_node_id(node)) is not None and r.ended is not None
+    ]
     # Nodes that lack some of the ledger need another beside them.
     staying = max(context.spec.nodes, len(_incomplete(context, trusted)) + 1)
     too_many = max(0, len(trusted) - len(dead) - staying)
@@ -143,7 +145,7 @@ def _spare(context: ReadOnlyContext, observed: ServiceView, trusted: frozenset[s
     """
     proposed = proposed_by_operator_member(context)
     incomplete = _incomplete(context, trusted)
-    could_go = {node: (True, False, context.now, node) for node in trusted if context.by_node_id(node) is None}
+    could_go = {node: (True, False, context.now, node) for node in trusted if context.status.by_node_id(node) is None}
     could_go |= {
         record.node_id: (
             record.name not in observed.answers,
@@ -151,7 +153,7 @@ def _spare(context: ReadOnlyContext, observed: ServiceView, trusted: frozenset[s
             record.planned_at,
             record.name,
         )
-        for record in context.live_nodes()
+        for record in context.status.live_nodes()
         if record.node_id is not None and record.node_id in trusted and record.name != observed.primary
     }
     return sorted(could_go, key=lambda node: (canonical(remove_node(node)) in proposed, could_go[node]), reverse=True)
@@ -182,14 +184,16 @@ def current_membership(context: ReadOnlyContext, observed: ServiceView) -> Membe
         primary=leader.node_id,
         behind=frozenset(node for node in trusted if _is_behind(context, leader, node)),
         incomplete=_incomplete(context, trusted),
-        disrupted=frozenset(node for node in trusted if (r := context.by_node_id(node)) and disruption_of(context, r)),
+        disrupted=frozenset(
+            node for node in trusted if (r := context.status.by_node_id(node)) and disruption_of(context, r)
+        ),
         copying=copying_joiners(context, leader, trusted),
     )
 
 
 def _incomplete(context: ReadOnlyContext, trusted: Set[str]) -> frozenset[str]:
     """The trusted nodes that are being backfilled and, if there are any, those that they could not be filled from."""
-    nodes = [it for it in context.live_nodes() if it.node_id in trusted]
+    nodes = [it for it in context.status.live_nodes() if it.node_id in trusted]
     if all(it.backfill is None for it in nodes):
         return frozenset()
     damaged = damaged_volumes(context)

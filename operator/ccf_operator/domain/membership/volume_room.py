@@ -40,7 +40,7 @@ def missing_room(context: ReadOnlyContext, volume: VolumeRecord) -> int:
 
 def _is_known(context: ReadOnlyContext, volume: VolumeRecord, measured_at: datetime) -> bool:
     """Whether it is as it was: nobody looks at a volume any more whose node has ended, and somebody may make room."""
-    ends = (record.ended.at for record in context.nodes_on_volume(volume.name) if record.ended is not None)
+    ends = (record.ended.at for record in context.status.nodes_on_volume(volume.name) if record.ended is not None)
     return context.now - max([measured_at, *ends]) < REMEMBERED
 
 
@@ -54,5 +54,5 @@ def refused_for_room_at(context: ReadOnlyContext, volume: VolumeRecord) -> datet
     failures = context.status.join_failures
     if failures is not None and failures.full_volume == volume.name:
         return failures.last_at
-    last = max(context.nodes_on_volume(volume.name), key=lambda record: record.generation, default=None)
+    last = max(context.status.nodes_on_volume(volume.name), key=lambda record: record.generation, default=None)
     return last.ended.at if last is not None and last.ended is not None and found_no_room(last.ended) else None

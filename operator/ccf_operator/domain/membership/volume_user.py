@@ -21,7 +21,9 @@ def volume_user(context: ReadOnlyContext, service: ServiceView) -> int | None:
     """
     recorded, leader = context.status.run_as_user, context.observation.pods.get(service.primary or "")
     of_leader = leader.run_as_user if leader is not None else None
-    users = [(record.node_id, pod.run_as_user) for record in context.live_nodes() if (pod := context.pod(record))]
+    users = [
+        (record.node_id, pod.run_as_user) for record in context.status.live_nodes() if (pod := context.pod(record))
+    ]
     if of_leader is None or recorded in {user for _, user in users} - {None}:
         return recorded
     trusted = service.trusted

@@ -25,7 +25,9 @@ def may_start_first_node(context: ReadOnlyContext) -> bool:
 
 def may_start_candidate(context: ReadOnlyContext) -> bool:
     """Whether a node may be started now that recovers the ledger: of the spec's image, or of one that runs."""
-    return context.fallback is not None or (not is_awaited(context) and candidate_refusal(context) is None)
+    return context.status.active_fallback is not None or (
+        not is_awaited(context) and candidate_refusal(context) is None
+    )
 
 
 def may_start_joiner(context: ReadOnlyContext) -> bool:
@@ -56,7 +58,7 @@ def joiner_refusal(context: ReadOnlyContext) -> Refused | None:
     version = context.version_of(context.spec)
     running = {
         found
-        for record in context.live_nodes()
+        for record in context.status.live_nodes()
         if record.stop is None and (found := version_or_none(record.ccf_version)) is not None
     }
     if not running:
@@ -94,7 +96,7 @@ def _is_not_judged(context: ReadOnlyContext) -> bool:
 def _snapshot_version(context: ReadOnlyContext) -> CCFVersion | None:
     """The oldest version that ran when the newest snapshot was made that is known of; None if there is none."""
     written = context.status.service.versions
-    checks = (present_check(context, record) for record in context.live_nodes())
+    checks = (present_check(context, record) for record in context.status.live_nodes())
     newest = max((check.newest_snapshot or 0 for check in checks if check is not None), default=0)
     if written is None or newest == 0:
         return None

@@ -25,7 +25,7 @@ def port_to_join_through(context: ReadOnlyContext, target: NodeRecord) -> int:
     if target.join_port is None:
         return names.CLIENT_PORT
     takes_joins_there = JOIN not in (target.closed_endpoints or ())
-    is_beside_older = any(record.join_port is None for record in context.live_nodes())
+    is_beside_older = any(record.join_port is None for record in context.status.live_nodes())
     return names.CLIENT_PORT if takes_joins_there and is_beside_older else target.join_port
 
 
@@ -38,7 +38,7 @@ def endpoints_to_close(context: ReadOnlyContext) -> list[str]:
     is_joined_there = any(
         record.join_port is None
         or (record.joined_at is None and (record.join_address or "").endswith(f":{names.CLIENT_PORT}"))
-        for record in context.live_nodes()
+        for record in context.status.live_nodes()
     )
     return [NODE_ROW] if is_joined_there else [JOIN, NODE_ROW]
 

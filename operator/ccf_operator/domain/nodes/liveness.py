@@ -27,7 +27,7 @@ def is_reported_running(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 def evidence_of_life(context: ReadOnlyContext, living: Collection[NodeRecord]) -> str:
     """What speaks against ending nodes: `2 of 3 containers are reported running on Ready machines (…), …`."""
-    own = [record for record in context.service_nodes() if record.stop is None or record.ended is None]
+    own = [record for record in context.status.service_nodes() if record.stop is None or record.ended is None]
     machines = sorted({pod.machine for r in living if (pod := context.pod(r)) is not None and pod.machine is not None})
     where = f" ({', '.join(machines)})" if machines else ""
     said = f"{len(living)} of {counted(len(own), 'container')} are reported running on Ready machines{where}"
@@ -40,7 +40,9 @@ def evidence_of_life(context: ReadOnlyContext, living: Collection[NodeRecord]) -
 
 def _endpoints(context: ReadOnlyContext) -> tuple[int, int]:
     """Ready ones, and all, of the Service that clients use."""
-    behind = [pod for pod in map(context.pod, context.live_nodes()) if pod is not None and is_selected_by_service(pod)]
+    behind = [
+        pod for pod in map(context.pod, context.status.live_nodes()) if pod is not None and is_selected_by_service(pod)
+    ]
     return sum(pod.ready for pod in behind), len(behind)
 
 

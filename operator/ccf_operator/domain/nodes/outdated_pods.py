@@ -20,7 +20,7 @@ def has_outdated_spec(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Whether a node has not started, and what it is made of has been corrected since it was planned."""
     if record.ended is not None or record.stop is not None or may_have_started(record, context.pod(record)):
         return False
-    refused = context.refusal(CreateNode, of=record.name)
+    refused = context.observation.refusal(CreateNode, of=record.name)
     if refused is not None and refused.made_otherwise:  # by an operator of another version, for one
         return True
     return _is_of_another_spec(context, record) or _is_of_another_stage(context, record)

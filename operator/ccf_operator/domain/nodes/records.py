@@ -108,7 +108,7 @@ def _of_service(context: ReadOnlyContext) -> list[NodeAnswers]:
     attempt = context.status.attempt
     recovering = attempt.winner.public_key if attempt is not None and attempt.winner is not None else None
     keys = {context.status.service.public_key, recovering}
-    found = (context.answers(record) for record in context.live_nodes())
+    found = (context.answers(record) for record in context.status.live_nodes())
     return [a for a in found if a is not None and a.network is not None and a.network.service_key in keys]
 
 
@@ -163,7 +163,7 @@ def _has_lost_its_finalizer(context: ReadOnlyContext, pod: PodView) -> bool:
 
 def joiners_without_spec(context: ReadOnlyContext) -> list[NodeRecord]:
     """Joiners to give up, whoever leads, or nobody: they cannot be made, and would hold their volumes for nothing."""
-    unmade = (record for record in context.live_nodes() if record.stop is None and record.pod_uid is None)
+    unmade = (record for record in context.status.live_nodes() if record.stop is None and record.pod_uid is None)
     return [record for record in unmade if _cannot_be_made(context, record)]
 
 
@@ -185,7 +185,7 @@ def _may_be_released(context: ReadOnlyContext, record: NodeRecord, pod: PodView)
 
 def would_read_beside_writer(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Whether a node runs, or may again, on the volume of a candidate that was planned when it was said to be gone."""
-    others = (other for other in context.nodes_on_volume(record.volume) if other is not record)
+    others = (other for other in context.status.nodes_on_volume(record.volume) if other is not record)
     return record.command is Command.RECOVER and any(o.ended is None or may_return(context, o) for o in others)
 
 
@@ -218,7 +218,7 @@ def label_changes(context: ReadOnlyContext) -> Iterator[LabelPod]:
     """The labels that Services and disruption budgets select by, and those of its creation that others have changed."""
     trusted = trusted_node_ids(context)
     winner = context.status.attempt.winner if context.status.attempt else None
-    for record in context.live_nodes():
+    for record in context.status.live_nodes():
         pod = context.pod(record)
         if pod is None or (record.stop is not None and pod.deleting):
             continue

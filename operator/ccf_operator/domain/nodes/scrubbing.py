@@ -106,7 +106,7 @@ def _damage_found_by_copiers(context: ReadOnlyContext) -> Iterator[tuple[NodeRec
         ended = pod.scanner.terminated
         report = backup_report.parse_report(ended.message) if ended is not None else None
         if report is not None and report.damage is not None and not pod.deleting:
-            for record in context.live_nodes():
+            for record in context.status.live_nodes():
                 if record.volume == pod.volume and record.planned_at <= pod.created_at:
                     yield record, pod.created_at, report.damage
 
@@ -115,7 +115,7 @@ def scrub_changes(context: ReadOnlyContext) -> Iterator[Effect]:
     """Scrub one volume at a time. A scrubber is deleted when it finishes, or when the network needs the disks."""
     observation, spare = context.observation, spare_volumes(context) if _has_settled(context) else []
     to_measure = {_spare_name(volume): volume for volume in _volumes_to_measure(context)}
-    eligible = {names.scrubber(record.name) for record in context.live_nodes() if record.stop is None}
+    eligible = {names.scrubber(record.name) for record in context.status.live_nodes() if record.stop is None}
     eligible.update(map(_spare_name, spare), to_measure)
     pods = (pod for pod in own_pods(observation, *_KINDS) if pod.name in eligible and not pod.deleting)
     working = [pod.name for pod in pods if not _outcome(context, pod).is_over]
@@ -168,7 +168,7 @@ def _volumes_to_measure(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
 
 def spare_volumes(context: ReadOnlyContext) -> list[VolumeRecord]:
     """Those that hold a ledger of the service and have no node: a recovery or a joiner may start one there."""
-    used, service = {record.volume for record in context.live_nodes()}, context.status.service.public_key
+    used, service = {record.volume for record in context.status.live_nodes()}, context.status.service.public_key
     return [
         volume
         for volume in context.status.volumes
@@ -193,7 +193,7 @@ def _has_settled(context: ReadOnlyContext) -> bool:
     rollout = context.status.rollout
     if not is_at_rest(context) or (rollout is not None and rollout.is_progressing):
         return False
-    return all(record.serves_whole_ledger and record.stop is None for record in context.live_nodes())
+    return all(record.serves_whole_ledger and record.stop is None for record in context.status.live_nodes())
 
 
 def _is_spare_due(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
@@ -223,7 +223,7 @@ def is_scrubbed(storage: Storage) -> bool:
 
 def damaged_volumes(context: ReadOnlyContext) -> dict[str, str]:
     """What is damaged, by volume, in the ledgers that nodes write at present."""
-    checks = {record.volume: present_check(context, record) for record in context.live_nodes()}
+    checks = {record.volume: present_check(context, record) for record in context.status.live_nodes()}
     return {volume: it.damage for volume, it in checks.items() if it is not None and it.damage is not None}
 
 
@@ -233,7 +233,7 @@ def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
     if mark is None or not is_scrubbed(storage):
         return
     committed = mark.tx_id.seqno
-    for record in context.live_nodes():
+    for record in context.status.live_nodes():
         claim, there = context.claim(record.volume), names.scrubber(record.name) in context.observation.pods
         if not record.serves_whole_ledger or record.stop is not None or record.machine is None or there:
             continue
@@ -282,7 +282,7 @@ def _gives_way_to_joiners(context: ReadOnlyContext, joined_at: datetime) -> bool
     """Whether the volume of a node that has just joined is left unread: the next joiner of a rollout needs disks and
     processors, and so does a backfill."""
     rollout = context.status.rollout
-    is_backfilled = any(record.backfill is not None for record in context.live_nodes())
+    is_backfilled = any(record.backfill is not None for record in context.status.live_nodes())
     is_busy = is_backfilled or (rollout is not None and rollout.is_progressing)
     return is_busy and context.now - joined_at < LEAST_INTERVAL
 
@@ -304,7 +304,7 @@ def _lacks_snapshot(context: ReadOnlyContext, check: LedgerCheck | None) -> bool
         return False
     if context.now - check.at < min(context.spec.storage.scrub_interval, AFTER_A_PROBLEM):
         return False
-    others = (present_check(context, record) for record in context.live_nodes())
+    others = (present_check(context, record) for record in context.status.live_nodes())
     newest = max((it.newest_snapshot or 0 for it in others if it is not None), default=0)
     return newest - (check.newest_snapshot or 0) >= context.spec.snapshots.tx_count
 
@@ -367,7 +367,7 @@ def _stays_degraded(context: ReadOnlyContext) -> bool:
     status = context.status
     if status.phase is not Phase.DEGRADED or status.phase_since is None or _is_recovery_near(context):
         return False
-    for record in context.live_nodes():
+    for record in context.status.live_nodes():
         pod, is_new = context.pod(record), context.now - (record.joined_at or record.planned_at) < LEAST_INTERVAL
         if is_new or record.backfill is not None or (pod is not None and pod.stage.running):
             return False

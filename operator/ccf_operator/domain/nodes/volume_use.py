@@ -89,7 +89,7 @@ def has_grown_since(context: ReadOnlyContext, volume: VolumeRecord, check: Ledge
 def updated_room(context: ReadOnlyContext, volume: VolumeRecord) -> StagedRoom | None:
     """The room that the last node on a volume has found whose `stage` has ended well."""
     known = volume.room
-    for record in context.nodes_on_volume(volume.name):
+    for record in context.status.nodes_on_volume(volume.name):
         pod = context.pod(record)
         if pod is None or pod.stage.terminated is None or (known is not None and known.generation >= record.generation):
             continue
@@ -120,7 +120,7 @@ def known_ledger_bytes(context: ReadOnlyContext) -> int:
     longer one that was not chosen.
     """
     status, sizes = context.status, [0]
-    for record in context.live_nodes():
+    for record in context.status.live_nodes():
         if record.stop is not None or (volume := status.volume(record.volume)) is None:
             continue
         measured = last_measurement(volume)
@@ -140,7 +140,7 @@ def known_ledger_bytes(context: ReadOnlyContext) -> int:
 
 def volumes_in_use(context: ReadOnlyContext) -> dict[str, VolumeUse | None]:
     """Room on the volumes of the nodes that serve, by their names."""
-    names = sorted({record.volume for record in context.live_nodes() if record.serving})
+    names = sorted({record.volume for record in context.status.live_nodes() if record.serving})
     records = (context.status.volume(name) for name in names)
     return {it.name: volume_use(context, it) for it in records if it is not None}
 

@@ -146,7 +146,7 @@ def _containers_of_others(context: ReadOnlyContext) -> Iterator[Obstacle]:
 
 def _not_ready(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Yield the nodes that are serving, but that Services exclude because their pods are not Ready."""
-    for record in context.live_nodes():
+    for record in context.status.live_nodes():
         pod, answers = context.pod(record), context.answers(record)
         said = pod.not_ready if pod is not None and not pod.deleting and pod.ccf.running else None
         if said is None or answers is None or not record.serving or record.stop is not None:
@@ -208,13 +208,13 @@ def _short_of_memory(context: ReadOnlyContext) -> Iterator[Obstacle]:
 
 def _unanswering_nodes(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Yield the running nodes that do not answer, and the joiners that have not reached their service."""
-    for record in unresponsive.unresponsive_nodes(context, context.live_nodes()):
+    for record in unresponsive.unresponsive_nodes(context, context.status.live_nodes()):
         if record.stop is None and record.silence is not None and record.silence.cause is not None:
             reason = record.silence.cause.value
             yield _obstacle(
                 context, ObstacleSource.NETWORK, f"Pod {record.name}", reason, unresponsive.describe_silence(record)
             )
-    for record in unregistered_joiners(context, context.live_nodes()):
+    for record in unregistered_joiners(context, context.status.live_nodes()):
         words = describe_unregistered(context, record)
         yield _obstacle(context, ObstacleSource.NETWORK, f"Pod {record.name}", ObstacleReason.NOT_HEARD_OF, words)
 
@@ -246,7 +246,7 @@ def _full_candidates(context: ReadOnlyContext) -> Iterator[Obstacle]:
 
 def _full_volumes(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Yield the volumes that lack the disk space for a missing node."""
-    if len(context.joined_nodes()) >= context.spec.nodes:
+    if len(context.status.joined_nodes()) >= context.spec.nodes:
         return
     failures = context.status.join_failures
     if failures is not None and failures.full_volume is not None:
@@ -260,7 +260,7 @@ def _full_volumes(context: ReadOnlyContext) -> Iterator[Obstacle]:
 
 def _full_backfills(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Yield the volumes of running nodes that lack the disk space for a backfill."""
-    for record in context.live_nodes():
+    for record in context.status.live_nodes():
         if (backfill := record.backfill) is not None and backfill.no_room and record.stop is None:
             words = f"{_TOO_FULL} to backfill the ledger: {backfill.message}"
             yield _too_full(context, record.volume, words, backfill.missing_bytes)

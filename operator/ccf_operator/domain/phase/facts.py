@@ -70,7 +70,7 @@ class Facts:
         """Whether the operator reaches no network at all, and a node of this one is running."""
         context = self.context
         return is_isolated(context.observation.operator, context.now) and any(
-            is_running_unheard(context, record) for record in context.live_nodes()
+            is_running_unheard(context, record) for record in context.status.live_nodes()
         )
 
     # Creation
@@ -97,13 +97,13 @@ class Facts:
 
     @property
     def joined_nodes(self) -> int:
-        return sum(record.joined_at is not None for record in self.context.live_nodes())
+        return sum(record.joined_at is not None for record in self.context.status.live_nodes())
 
     # The image
 
     @property
     def needs_first_node(self) -> bool:
-        return not self.has_service and all(record.stop is not None for record in self.context.live_nodes())
+        return not self.has_service and all(record.stop is not None for record in self.context.status.live_nodes())
 
     @property
     def needs_candidates(self) -> bool:
@@ -111,7 +111,9 @@ class Facts:
         attempt = self.status.attempt
         if not self.has_service or attempt is None or attempt.winner is not None:
             return False
-        return self.context.fallback is None and not all(one.node or one.result for one in attempt.candidates)
+        return self.context.status.active_fallback is None and not all(
+            one.node or one.result for one in attempt.candidates
+        )
 
     @cached_property
     def image_refusal(self) -> Refused | None:
@@ -171,7 +173,7 @@ class Facts:
     def ended_nodes(self) -> list[str]:
         """The nodes of the committed configuration that have terminated."""
         configuration = self.status.configuration
-        records = map(self.context.by_node_id, configuration.nodes if configuration else ())
+        records = map(self.context.status.by_node_id, configuration.nodes if configuration else ())
         return [record.name for record in records if record is not None and record.ended is not None]
 
     @property

@@ -315,7 +315,7 @@ def _ledgers(context: ReadOnlyContext) -> ConditionState:
     damaged = damaged_volumes(context)
     if damaged:
         volume, what = min(damaged.items())
-        node = next(record for record in context.live_nodes() if record.volume == volume)
+        node = next(record for record in context.status.live_nodes() if record.volume == volume)
         others = f" (and {len(damaged) - 1} more)" if len(damaged) > 1 else ""
         message = Message(f"{volume}{others}: {what}", (_replace(context, node),))
         return ConditionState(False, "Damaged", str(message))
@@ -326,7 +326,7 @@ def _ledgers(context: ReadOnlyContext) -> ConditionState:
         return ConditionState(False, "SpareVolumeDamaged", str(message))
     if not is_scrubbed(context.spec.storage):
         return ConditionState(None, "NotScrubbed", describe_no_scrubbing(context.spec.storage))
-    checks = {record.volume: present_check(context, record) for record in context.live_nodes() if record.serving}
+    checks = {record.volume: present_check(context, record) for record in context.status.live_nodes() if record.serving}
     for volume, check in sorted(checks.items()):
         if check is not None and check.problem is not None:
             return ConditionState(None, "NotReadable", f"{volume}: {check.problem}")
@@ -339,9 +339,9 @@ def _ledgers(context: ReadOnlyContext) -> ConditionState:
 
 def _discard(context: ReadOnlyContext, volume: str) -> Step:
     """What to do about a spare volume with a damaged ledger: it goes only where the nodes' ledgers do without it."""
-    checks = [present_check(context, record) for record in context.live_nodes()]
+    checks = [present_check(context, record) for record in context.status.live_nodes()]
     known, claim = context.status.configuration, context.claim(volume)
-    counts = known is None or any(record.node_id in known.nodes for record in context.nodes_on_volume(volume))
+    counts = known is None or any(record.node_id in known.nodes for record in context.status.nodes_on_volume(volume))
     are_whole = checks and all(it is not None and it.up_to is not None and it.problem is None for it in checks)
     if claim is None or counts or not are_whole or not is_at_rest(context):
         return Step("Keep it until the network is well, and the ledgers of all nodes are verified")
@@ -353,7 +353,7 @@ def _discard(context: ReadOnlyContext, volume: str) -> Step:
 
 def _replace(context: ReadOnlyContext, node: NodeRecord) -> Step:
     """What to do about a node with a damaged ledger: it is ended only where the others can do without."""
-    others = [record for record in context.live_nodes() if record.serving and record is not node]
+    others = [record for record in context.status.live_nodes() if record.serving and record is not node]
     whole = [r for r in others if (it := present_check(context, r)) is not None and it.damage is None and it.up_to]
     known, ids = context.status.configuration, {record.node_id for record in others}
     configurations = [known.nodes, *known.pending] if known is not None else []
@@ -372,7 +372,7 @@ def _recoverable(context: ReadOnlyContext, deletion: Deletion | None) -> Conditi
     if status.service.opened_at is None:
         return ConditionState(False, "NotOpenYet", "the service has never been open")
     nodes = status.configuration.nodes if status.configuration is not None else []
-    volumes = [r.volume for node in nodes if (r := context.by_node_id(node)) is not None]
+    volumes = [r.volume for node in nodes if (r := context.status.by_node_id(node)) is not None]
     claims = {volume: context.claim(volume) for volume in volumes}
     lost = sorted(volume for volume, claim in claims.items() if claim is None)
     if lost or len(volumes) < len(nodes):

@@ -103,7 +103,7 @@ def quorum_suspected(context: ReadOnlyContext, service: ServiceView) -> Message:
 
 
 def joining(context: ReadOnlyContext, service: ServiceView, joined: int) -> Message:
-    waiting = next((r for r in context.live_nodes() if r.joined_at is None and r.stop is None), None)
+    waiting = next((r for r in context.status.live_nodes() if r.joined_at is None and r.stop is None), None)
     return (
         Message(f"{joined} of {context.spec.nodes} nodes have joined")
         .with_details(_describe_wait(context, service, waiting), describe_join_failures(context.status))
@@ -121,7 +121,7 @@ def members_must_open(context: ReadOnlyContext) -> Message:
 
 def _advise_on_unheard(context: ReadOnlyContext, service: ServiceView) -> Message | None:
     """Advise on nodes that answer the operator, but that the primary does not hear."""
-    unheard = [record.name for record in nodes_unheard_by_primary(context, service, context.live_nodes())]
+    unheard = [record.name for record in nodes_unheard_by_primary(context, service, context.status.live_nodes())]
     return for_person(ActionKind.FIX_NETWORK, Step(check_node_network(context)), targets=unheard) if unheard else None
 
 

@@ -34,7 +34,9 @@ _WORDS = {
 
 def oldest_version(context: ReadOnlyContext) -> CCFVersion | None:
     """Return the oldest version that a live node reports, or the version of the image if no node reports one."""
-    reported = (found for record in context.live_nodes() if (found := version_or_none(record.ccf_version)) is not None)
+    reported = (
+        found for record in context.status.live_nodes() if (found := version_or_none(record.ccf_version)) is not None
+    )
     return min(reported, default=None) or context.version_of(context.node_spec)
 
 
@@ -60,16 +62,20 @@ def add_image_refusal(context: ReadOnlyContext, message: Message) -> Message:
     refused = joiner_refusal(context) if can_join else None
     if refused is None:
         return message
-    who = f"only nodes of {context.fallback.image} join" if context.fallback is not None else "no node joins"
+    who = (
+        f"only nodes of {context.status.active_fallback.image} join"
+        if context.status.active_fallback is not None
+        else "no node joins"
+    )
     advice = for_person(ActionKind.FIX_INPUTS, _step(context, refused.next))
     return message.with_details(f"{who}: {describe_refusal(context, refused)}").with_advice(advice)
 
 
 def add_fallback(context: ReadOnlyContext, message: Message) -> Message:
     """Add which image a recovery uses, if it is not the one in the spec."""
-    if context.status.attempt is None or context.fallback is None:
+    if context.status.attempt is None or context.status.active_fallback is None:
         return message
-    return message.with_details(describe_fallback(context.fallback))
+    return message.with_details(describe_fallback(context.status.active_fallback))
 
 
 def describe_refusal(context: ReadOnlyContext, refused: Refused) -> str:

@@ -28,7 +28,9 @@ _DECLARE_ENDED = f"{_taint('NoSchedule')}, and take the taint off again later"
 def release_machines(context: ReadOnlyContext, records: Iterable[NodeRecord]) -> Message:
     """Advise on nodes whose termination is awaited. If the API server refuses to delete them, that comes first."""
     nodes = [record for record in records if may_be_running(record)]
-    refused = {r.name for r in nodes if r.stop is not None and context.refusal(DeletePod, of=r.name) is not None}
+    refused = {
+        r.name for r in nodes if r.stop is not None and context.observation.refusal(DeletePod, of=r.name) is not None
+    }
     return advise_on_obstacles(obstacles_of(context.status.obstacles, refused), context.namespace) or for_person(
         ActionKind.RELEASE_MACHINES, Step(advise_on_machines(context, nodes)), targets=[one.name for one in nodes]
     )

@@ -110,7 +110,7 @@ def _commit_lag(context: ReadOnlyContext) -> int | None:
 
 def _volumes(context: ReadOnlyContext) -> Iterator[Sample]:
     """Room on the volumes of the nodes there are; a network may keep any number of others."""
-    for name in sorted({record.volume for record in context.live_nodes()}):
+    for name in sorted({record.volume for record in context.status.live_nodes()}):
         volume = context.status.volume(name)
         if volume is None or volume.check is None:
             continue

@@ -125,7 +125,7 @@ def _offer_replay(context: ReadOnlyContext, message: Message) -> Message:
 
 
 def _describe_missing_nodes(context: ReadOnlyContext, awaited: AwaitedStep) -> Iterator[str]:
-    nodes = [r for r in context.live_nodes() if r.attempt == context.attempt.number and r.stop is None]
+    nodes = [r for r in context.status.live_nodes() if r.attempt == context.attempt.number and r.stop is None]
     joined = sum(r.joined_at is not None for r in nodes)
     if joined < context.spec.nodes:
         yield f"{joined} of {context.spec.nodes} nodes have joined"

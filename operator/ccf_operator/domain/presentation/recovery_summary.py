@@ -105,7 +105,7 @@ def awaiting_approval(context: ReadOnlyContext) -> Message:
 
 def advise_on_doubt(context: ReadOnlyContext) -> Message:
     """Advise on an attempt that waits because new observations contradict the proof of quorum loss."""
-    nodes = context.service_nodes()
+    nodes = context.status.service_nodes()
     if has_given_up_the_old(context):
         return release_machines(context, nodes).with_preface("if it stays so, ")
     fenced = [r for r in nodes if r.stop is not None and r.ended is None]
@@ -117,7 +117,7 @@ def advise_on_doubt(context: ReadOnlyContext) -> Message:
     if unclear:
         step = Step(f"{advise_on_unreported(context, unclear)} . Or end this attempt", abort)
         return for_decision(Action.ABORT, step)
-    if alive := [record.name for record in context.live_nodes() if record.alive_evidence is not None]:
+    if alive := [record.name for record in context.status.live_nodes() if record.alive_evidence is not None]:
         step = Step(
             f"{', '.join(alive)} still runs, whatever was said of its machine: if its service is to go on, take that "
             "back (remove the taint, let its kubelet register). Else end its process where it runs; then end this "
@@ -198,7 +198,11 @@ def _unreported_writers(context: ReadOnlyContext) -> list[NodeRecord]:
     """Return the nodes that may still write to a candidate's volume, and whose termination no kubelet will report."""
     without_node = (one for one in context.attempt.candidates if one.node is None)
     unread = {one.volume for one in without_node if one.result is CandidateResult.UNREACHABLE}
-    return [r for r in context.live_nodes() if r.volume in unread and unreported.unreported_end(context, r) is not None]
+    return [
+        r
+        for r in context.status.live_nodes()
+        if r.volume in unread and unreported.unreported_end(context, r) is not None
+    ]
 
 
 def _candidate_nodes(context: ReadOnlyContext) -> list[NodeRecord]:

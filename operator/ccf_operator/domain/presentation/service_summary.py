@@ -34,7 +34,7 @@ from ccf_operator.model.plurals import counted
 
 
 def running(context: ReadOnlyContext, service: ServiceView, membership: MembershipChanges) -> Message:
-    status, nodes = context.status, context.service_nodes()
+    status, nodes = context.status, context.status.service_nodes()
     excluded = excluded_from_service(context, nodes)
     message = Message("the service is open").with_details(
         status.quorum.message,
@@ -72,7 +72,7 @@ def nodes_silent(context: ReadOnlyContext, service: ServiceView) -> Message:
     status = context.status
     advice = advise_on_degraded_service(context, service)
     nodes = status.configuration.nodes if status.configuration else []
-    if unknown := [node for node in nodes if context.by_node_id(node) is None]:
+    if unknown := [node for node in nodes if context.status.by_node_id(node) is None]:
         actions = "; ".join(f"remove_node {node}" for node in unknown)
         remove = Step(
             f"{len(unknown)} node(s) of the service have no known pod; if they run nowhere, members propose: {actions}"
@@ -164,7 +164,7 @@ def _ask_members(context: ReadOnlyContext, membership: MembershipChanges) -> Mes
         return _ask_for_votes(commands, own.proposal) if own.proposal is not None else None
     actions = [
         *(f"transition_node_to_trusted {r.node_id} ({r.name})" for r in membership.trust),
-        *(f"remove_node {node} ({context.node_title(node)})" for node in membership.remove),
+        *(f"remove_node {node} ({context.status.node_title(node)})" for node in membership.remove),
     ]
     if not actions:
         return None
@@ -172,7 +172,7 @@ def _ask_members(context: ReadOnlyContext, membership: MembershipChanges) -> Mes
     return for_members(
         ActionKind.TRUST_OR_REMOVE_NODES,
         Step(f"members: propose and vote{together}: {'; '.join(actions)}"),
-        targets=[*(record.name for record in membership.trust), *map(context.node_title, membership.remove)],
+        targets=[*(record.name for record in membership.trust), *map(context.status.node_title, membership.remove)],
         command=commands.plugin("trust") if membership.trust or membership.ended or membership.replaced else None,
     )
 

@@ -67,7 +67,7 @@ def describe_join_failures(status: NetworkStatus) -> str:
 
 def advise_on_silent_nodes(context: ReadOnlyContext) -> Message | None:
     """What to look at where nodes run and do not answer, or cannot join; None if there are none."""
-    living = list(context.live_nodes())
+    living = list(context.status.live_nodes())
     silent = [record for record in unresponsive.unresponsive_nodes(context, living) if record.stop is None]
     dark = [record for record in silent if not is_reported_running(context, record)]
     stuck = unregistered_joiners(context, living)
@@ -136,7 +136,7 @@ def _blocked_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[str]
         return []
     survivors = {
         record.name: survivor
-        for record in context.service_nodes()
+        for record in context.status.service_nodes()
         if record.name in observed.answers and (survivor := read_survivor(context, record)) is not None
     }
     committed = max((survivor.configs[0].seqno for survivor in survivors.values() if survivor.configs), default=0)
@@ -186,7 +186,7 @@ def advise_on_degraded_service(context: ReadOnlyContext, observed: ServiceView) 
     silent = [record for record in silent_nodes(context, observed) if record.node_id in known]
     living = [record for record in silent if is_reported_running(context, record)]
     dark = [record for record in silent if record not in living]
-    unheard = nodes_unheard_by_primary(context, observed, context.service_nodes())
+    unheard = nodes_unheard_by_primary(context, observed, context.status.service_nodes())
     unheard += [record for record in nodes_without_primary(context, observed) if record not in unheard]
     said = (
         check_network_before_ending(context, living) if living else "",
@@ -209,7 +209,7 @@ def silent_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[NodeRe
     One that was told to stop is among them where it counts in the quorum and no kubelet is about to report its end.
     """
     known = context.status.configuration.nodes if context.status.configuration is not None else ()
-    silent = (r for r in context.service_nodes() if r.ended is None and r.name not in observed.answers)
+    silent = (r for r in context.status.service_nodes() if r.ended is None and r.name not in observed.answers)
     return [r for r in silent if r.stop is None or (r.node_id in known and not is_reported_running(context, r))]
 
 

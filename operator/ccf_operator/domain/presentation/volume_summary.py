@@ -74,7 +74,7 @@ def describe_no_scrubbing(storage: Storage) -> str:
 def describe_backfills(context: ReadOnlyContext) -> str:
     """Which volumes of nodes that run still receive the beginning of the ledger, and how that goes; empty: none."""
     said = []
-    for record in context.live_nodes():
+    for record in context.status.live_nodes():
         if (backfill := record.backfill) is None or record.started_at is None or record.stop is not None:
             continue
         read = f" ({readable_size(backfill.read.done)} so far)" if backfill.read and backfill.read.done else ""
@@ -87,7 +87,7 @@ def describe_backfills(context: ReadOnlyContext) -> str:
 
 def advise_on_backfills(context: ReadOnlyContext) -> Message | None:
     """What a person can do about a backfill that fails again and again."""
-    for record in context.live_nodes():
+    for record in context.status.live_nodes():
         if record.backfill is not None and record.backfill.no_room:
             continue  # that is an obstacle, with its own advice
         if record.backfill is not None and record.backfill.failures >= TRIES_OF_BACKFILL and record.stop is None:

@@ -32,7 +32,7 @@ def _leaving(context: ReadOnlyContext) -> int:
     They make up for no other. Nor may they go yet: a primary that is retired hands over first (CCF facts §7.2).
     """
     trusted = trusted_node_ids(context)
-    pods = (context.pod(record) for record in context.live_nodes() if record.node_id not in trusted)
+    pods = (context.pod(record) for record in context.status.live_nodes() if record.node_id not in trusted)
     running = (pod for pod in pods if pod is not None and pod.ccf.running and not pod.deleting)
     return sum(
         pod.labels.get(labels.TRUSTED) == "true" and pod.labels.get(labels.ROLE) == labels.Role.NODE for pod in running

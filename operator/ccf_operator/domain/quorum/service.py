@@ -115,7 +115,7 @@ def _view(observation: Observation, key: str, nodes: tuple[str, ...]) -> Service
 
 def view_recorded_service(context: ReadOnlyContext) -> ServiceView:
     """The service on record, as its own nodes show it."""
-    return view_service(context, context.status.service.public_key, context.service_nodes())
+    return view_service(context, context.status.service.public_key, context.status.service_nodes())
 
 
 def updated_service(context: ReadOnlyContext, observed: ServiceView) -> ServiceStatus:
@@ -232,7 +232,7 @@ def updated_volumes(context: ReadOnlyContext) -> list[VolumeRecord]:
 
 def _with_ledger(context: ReadOnlyContext, volume: VolumeRecord, trusted: Set[str]) -> VolumeRecord:
     key = context.status.service.public_key
-    for record in context.nodes_on_volume(volume.name):
+    for record in context.status.nodes_on_volume(volume.name):
         if record.node_id not in trusted or record.generation <= max(volume.lineage, default=-1):
             continue
         holds_a_copy = bool(volume.lineage) and volume.service == key
@@ -272,7 +272,7 @@ def may_have_run(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 
 def _has_testified(context: ReadOnlyContext, observed: ServiceView, node: str) -> bool:
-    record = context.by_node_id(node) or context.status.node(node)
+    record = context.status.by_node_id(node) or context.status.node(node)
     if record is None or record.ended is not None:
         return record is not None
     answers = observed.answers.get(record.name)

@@ -28,7 +28,9 @@ def judge_deadlock(context: ReadOnlyContext) -> Deadlock:
     silent = nodes_without_answer(context)
     if not all(_is_being_fenced(context, record) for record in silent):
         return Deadlock.NOT_SHOWN
-    survivors = [found for record in context.service_nodes() if (found := read_survivor(context, record)) is not None]
+    survivors = [
+        found for record in context.status.service_nodes() if (found := read_survivor(context, record)) is not None
+    ]
     ended = terminated_nodes(context) | {id_or_name(record) for record in silent}
     recorded = ConsensusConfig(known.seqno, known.seqno, frozenset(known.nodes))
     accounted = ended | {survivor.node_id for survivor in survivors}
@@ -44,7 +46,7 @@ def nodes_without_answer(context: ReadOnlyContext) -> list[NodeRecord]:
 
     Joiners and removed nodes count too. Any of them may be the only node that knows of a commit.
     """
-    running = (r for r in context.service_nodes() if may_be_running(r) and may_have_run(context, r))
+    running = (r for r in context.status.service_nodes() if may_be_running(r) and may_have_run(context, r))
     return [record for record in running if read_survivor(context, record) is None]
 
 
@@ -66,7 +68,7 @@ def read_survivor(context: ReadOnlyContext, record: NodeRecord) -> Survivor | No
 
 def have_terminations_settled(context: ReadOnlyContext) -> bool:
     """Return whether this reconcile's answers are newer than the last message from any terminated node."""
-    ends = (record.ended for record in context.service_nodes() if record.ended is not None)
+    ends = (record.ended for record in context.status.service_nodes() if record.ended is not None)
     return all(context.now - ended.at >= SETTLE_TIME for ended in ends)
 
 

@@ -43,7 +43,7 @@ def nodes_without_primary(context: ReadOnlyContext, observed: ServiceView) -> li
     since = {evidence.node: evidence.at for evidence in context.status.quorum.evidence}
     return [
         record
-        for record in context.service_nodes()
+        for record in context.status.service_nodes()
         if record.ended is None
         and observed.leader is not None
         and (said := observed.answers.get(record.name)) is not None

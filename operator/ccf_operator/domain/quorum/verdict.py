@@ -37,7 +37,7 @@ def judge_service_loss(context: ReadOnlyContext, observed: ServiceView) -> Quoru
     if configuration is None:
         return QuorumLoss(False, "no committed configuration is known")
     known = set(configuration.nodes).union(*configuration.pending)
-    joiners = [r for r in context.service_nodes() if r.command is Command.JOIN]
+    joiners = [r for r in context.status.service_nodes() if r.command is Command.JOIN]
     possible = possible_configurations(
         set(configuration.nodes),
         [set(p) for p in configuration.pending],
@@ -83,7 +83,7 @@ def verdict_events(before: QuorumStatus, quorum: QuorumStatus) -> Iterator[Event
 
 def _silent(context: ReadOnlyContext) -> str:
     """Which nodes of the service run and do not answer, and why."""
-    said = describe_all_unresponsive(unresponsive_nodes(context, context.service_nodes()))
+    said = describe_all_unresponsive(unresponsive_nodes(context, context.status.service_nodes()))
     return f"; {said}" if said else ""
 
 
@@ -98,7 +98,7 @@ def _evidence(context: ReadOnlyContext, observed: ServiceView) -> Iterator[Quoru
     for node in context.status.configuration.nodes if context.status.configuration else ():
         state, words = _participation(context, observed, node)
         yield QuorumEvidence(
-            node=context.node_title(node),
+            node=context.status.node_title(node),
             state=state,
             primary=_primary_of(context, observed, node),
             observation=words,
@@ -108,7 +108,7 @@ def _evidence(context: ReadOnlyContext, observed: ServiceView) -> Iterator[Quoru
 
 
 def _detail(context: ReadOnlyContext, observed: ServiceView, node: str) -> str:
-    record = context.by_node_id(node)
+    record = context.status.by_node_id(node)
     if record is None:
         return ""
     if is_unresponsive(context, record):
@@ -117,14 +117,14 @@ def _detail(context: ReadOnlyContext, observed: ServiceView, node: str) -> str:
 
 
 def _primary_of(context: ReadOnlyContext, observed: ServiceView, node: str) -> str | None:
-    record = context.by_node_id(node)
+    record = context.status.by_node_id(node)
     answers = observed.answers.get(record.name) if record is not None else None
     return answers.consensus.primary_id if answers is not None and answers.consensus is not None else None
 
 
 def _participation(context: ReadOnlyContext, observed: ServiceView, node: str) -> tuple[Participation, str]:
     """How a node takes part, and the same in words."""
-    record = context.by_node_id(node)
+    record = context.status.by_node_id(node)
     if record is None:
         return Participation.NO_RECORD, "not known to the operator"
     if record.ended is not None:
@@ -142,7 +142,7 @@ def _participation(context: ReadOnlyContext, observed: ServiceView, node: str) -
         return Participation.NO_PRIMARY, "answers, sees no primary"
     if primary == node:
         return Participation.PRIMARY, "answers, leads"
-    return Participation.BACKUP, f"answers, follows {context.node_title(primary)}"
+    return Participation.BACKUP, f"answers, follows {context.status.node_title(primary)}"
 
 
 def _with_earlier_times(before: Iterable[QuorumEvidence], after: Iterable[QuorumEvidence]) -> list[QuorumEvidence]:

@@ -56,9 +56,11 @@ def with_silence(context: ReadOnlyContext, record: NodeRecord, found: Judgement 
 
 def refusal_of_node(context: ReadOnlyContext, record: NodeRecord) -> RefusedEffect | None:
     """Return the API server's refusal to create a candidate's pod, or to remove an earlier pod on its volume."""
-    others = (other.name for other in context.nodes_on_volume(record.volume) if other is not record)
-    removals = (context.refusal(DeletePod, ReleasePod, of=name) for name in others)
-    return context.refusal(CreateNode, of=record.name) or next((one for one in removals if one is not None), None)
+    others = (other.name for other in context.status.nodes_on_volume(record.volume) if other is not record)
+    removals = (context.observation.refusal(DeletePod, ReleasePod, of=name) for name in others)
+    return context.observation.refusal(CreateNode, of=record.name) or next(
+        (one for one in removals if one is not None), None
+    )
 
 
 def lasting_refusal(context: ReadOnlyContext, candidate: Candidate, record: NodeRecord) -> RefusedEffect | None:

@@ -55,7 +55,7 @@ def observe_comparison(context: ReadOnlyContext, candidate: Candidate, record: N
         return known
     pod, recovery = own_pod(context.observation, Kind.COMPARER, names.comparer(record.name)), context.spec.recovery
     if pod is None:
-        refused = context.refusal(CompareLedger, of=record.name)
+        refused = context.observation.refusal(CompareLedger, of=record.name)
         if refused is not None and context.now - refused.since >= REFUSED_FOR:
             return replace(known, failure=f"its comparer is refused ({refused.reason})")
         return known

@@ -57,7 +57,11 @@ def nodes_to_fence(context: ReadOnlyContext, candidate: Candidate, loss: QuorumL
             return True
         return loss.permits_fencing and (record.attempt is not None or read_survivor(context, record) is not None)
 
-    return [record for record in context.nodes_on_volume(candidate.volume) if record.stop is None and may_stop(record)]
+    return [
+        record
+        for record in context.status.nodes_on_volume(candidate.volume)
+        if record.stop is None and may_stop(record)
+    ]
 
 
 def is_fenced(context: ReadOnlyContext, candidate: Candidate) -> bool:
@@ -81,12 +85,12 @@ def why_fencing_failed(context: ReadOnlyContext, candidate: Candidate, loss: Quo
 
 
 def _running_nodes(context: ReadOnlyContext, candidate: Candidate) -> list[NodeRecord]:
-    return [record for record in context.nodes_on_volume(candidate.volume) if record.ended is None]
+    return [record for record in context.status.nodes_on_volume(candidate.volume) if record.ended is None]
 
 
 def revocably_fenced(context: ReadOnlyContext) -> Iterator[NodeRecord]:
     """Nodes that are to be fenced, and whose end Kubernetes was not asked for yet: they can still be spared."""
-    for record in context.live_nodes():
+    for record in context.status.live_nodes():
         pod = context.pod(record)
         if record.attempt is None and record.stop is StopReason.FENCED and pod is not None and not pod.deleting:
             yield record
@@ -181,7 +185,7 @@ def is_hopeless(context: ReadOnlyContext, candidate: Candidate, record: NodeReco
 
 def _cannot_be_stopped(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Whether the API server refuses to end its pod: then it has not been told to stop."""
-    return record.stop is not None and context.refusal(DeletePod, of=record.name) is not None
+    return record.stop is not None and context.observation.refusal(DeletePod, of=record.name) is not None
 
 
 def _waited(context: ReadOnlyContext) -> timedelta:
@@ -198,6 +202,6 @@ def _machine_is_down(context: ReadOnlyContext, record: NodeRecord) -> bool:
 def bystanders(context: ReadOnlyContext) -> Iterator[NodeRecord]:
     """Joiners of the lost service, on volumes that hold none of its ledger: they only keep machines from others."""
     volumes = {candidate.volume for candidate in context.attempt.candidates}
-    for record in context.live_nodes():
+    for record in context.status.live_nodes():
         if record.attempt is None and record.volume not in volumes and context.answers(record) is not None:
             yield record

@@ -39,7 +39,7 @@ def may_begin_attempt(context: ReadOnlyContext, loss: QuorumLoss) -> bool:
         and status.attempt is None
         and status.service.opened_at is not None
         and status.service.certificate is not None
-        and not any(may_yet_testify(context, record) for record in context.service_nodes())
+        and not any(may_yet_testify(context, record) for record in context.status.service_nodes())
         and (status.start is not None or _begins_by_itself(context))
         and deletion_blocking_recovery(context, _volumes_with_a_ledger(context)) is None
     )

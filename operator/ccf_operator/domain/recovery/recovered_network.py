@@ -237,7 +237,7 @@ def state_while_loss_is_unproven(context: ReadOnlyContext, base: ServiceView, lo
 def trusted_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[NodeRecord]:
     """Nodes of the attempt that answer, and are in the newest configuration of its network."""
     trusted = observed.trusted
-    mine = (record for record in context.live_nodes() if record.attempt == context.attempt.number)
+    mine = (record for record in context.status.live_nodes() if record.attempt == context.attempt.number)
     return [record for record in mine if record.name in observed.answers and record.node_id in trusted]
 
 

@@ -59,7 +59,7 @@ def _judge(
     found = context.observation.volume_snapshots.get(record.name)
     if found is not None and (found.ready or (found.taken and not required)):
         return VolumeSnapshotState.TAKEN, None
-    refusal = context.refusal(CreateVolumeSnapshot, of=volume)
+    refusal = context.observation.refusal(CreateVolumeSnapshot, of=volume)
     problem = found.error if found is not None else refusal.message if refusal is not None else None
     if not required and (is_overdue(context, record) or (refusal is not None and not refusal.passing)):
         return VolumeSnapshotState.SKIPPED, problem or f"it was not taken within {wanted.deadline}"

@@ -40,7 +40,7 @@ def drained_machine(context: ReadOnlyContext, record: NodeRecord) -> str | None:
 
 def drained_machines(context: ReadOnlyContext) -> list[str]:
     """Those on which nodes of the network run."""
-    joined = context.joined_nodes()
+    joined = context.status.joined_nodes()
     return sorted({machine for record in joined if (machine := drained_machine(context, record)) is not None})
 
 

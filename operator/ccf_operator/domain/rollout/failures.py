@@ -52,7 +52,7 @@ def awaits_permission(context: ReadOnlyContext) -> bool:
 
 def has_way_back(context: ReadOnlyContext) -> bool:
     """Whether the rollout has failed, and nodes can be made as they were before it."""
-    fallback, rollout = context.fallback, context.status.rollout
+    fallback, rollout = context.status.active_fallback, context.status.rollout
     if rollout is None or rollout.failure is None or fallback is None or fallback.reason is not FallbackReason.FAILED:
         return False
     return revision_digest(context.node_spec) != context.revision
@@ -83,7 +83,7 @@ def _crash(context: ReadOnlyContext, since: datetime, trusted: Set[str]) -> tupl
 
 
 def _lag(context: ReadOnlyContext, since: datetime) -> tuple[str | None, str] | None:
-    for record in context.live_nodes():
+    for record in context.status.live_nodes():
         lags = record.unhealthy is not None and record.unhealthy.reason is UnhealthyReason.LAGGING
         is_new = record.revision == context.revision and record.planned_at >= since
         if lags and is_new and is_unhealthy_for_long(context, record):

@@ -45,7 +45,7 @@ _FAILS = frozenset({CandidateResult.UNREACHABLE, CandidateResult.TIMED_OUT, Cand
 
 def fallback_events(context: ReadOnlyContext, before: Fallback | None) -> list[Event]:
     """That a recovery goes on with another image than the spec's, if it does, and did not with that one `before`."""
-    fallback = context.fallback
+    fallback = context.status.active_fallback
     if (
         context.status.attempt is None
         or fallback is None

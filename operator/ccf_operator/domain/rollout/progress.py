@@ -80,7 +80,7 @@ def plan_rollout(context: ReadOnlyContext, observed: ServiceView, left: NodesLef
     if rollout is None or not (old or left.goes_back):
         return RolloutPlan()
     if rollout.failure is not None:
-        new = [r for r in context.live_nodes() if r.node_id in trusted and r not in old]
+        new = [r for r in context.status.live_nodes() if r.node_id in trusted and r not in old]
         old = nodes_to_replace(context, observed, is_to_be_rolled_back) if left.goes_back else []
         if not old or _describe_failed_rollback(context) is not None:
             return RolloutPlan(0, _ids(new), in_progress=True)
@@ -90,7 +90,7 @@ def plan_rollout(context: ReadOnlyContext, observed: ServiceView, left: NodesLef
     surge = int(may_begin or _is_one_more(context, trusted))
     if context.spec.rollout.paused:
         return RolloutPlan(surge, ids, in_progress=True, unhealthy=unhealthy)
-    joined = frozenset(_ids([r for r in context.live_nodes() if not _catches_up(context, r)]))
+    joined = frozenset(_ids([r for r in context.status.live_nodes() if not _catches_up(context, r)]))
     return RolloutPlan(surge, ids, True, Replacement(ids, joined, _joins_through(context)), unhealthy)
 
 
@@ -161,7 +161,7 @@ def are_join_failures_obsolete(context: ReadOnlyContext, left: NodesLeft) -> boo
     if failures is None or left.goes_back:
         return False
     if not left.old:
-        lacks_no_node = len(context.joined_nodes()) >= context.spec.nodes
+        lacks_no_node = len(context.status.joined_nodes()) >= context.spec.nodes
         return lacks_no_node or failures.spec_digest not in (None, pod_spec_digest(context.spec))
     before = _about_these(context, left.old)
     return before is not None and _goes_on(context, before) and _is_resumed(context, before)
@@ -172,7 +172,7 @@ def updated_rollout(
 ) -> tuple[RolloutStatus | None, list[Event]]:
     """The rollout on record, as it stands with these nodes left to replace; a new one where that is about others."""
     before, old = context.status.rollout, left.old
-    done = sum(record not in old for record in context.joined_nodes())
+    done = sum(record not in old for record in context.status.joined_nodes())
     numbers = {"total": context.spec.nodes, "done": max(0, min(done, context.spec.nodes - len(old)))}
     if before is not None and left.goes_back:  # even if the last of the old nodes has ended meanwhile
         return before.model_copy(update={**numbers, "drained_machines": drained_machines(context)}), []
@@ -221,7 +221,7 @@ def _is_resumed(context: ReadOnlyContext, rollout: RolloutStatus) -> bool:
 
 def _other_storage_class(context: ReadOnlyContext, trusted: frozenset[str]) -> str | None:
     """That of a node of the service that is replaced for it."""
-    volumes = (r.volume for r in context.live_nodes() if r.node_id in trusted)
+    volumes = (r.volume for r in context.status.live_nodes() if r.node_id in trusted)
     claims = (context.claim(volume) for volume in volumes if is_of_another_class(context, volume))
     return next((claim.storage_class for claim in claims if claim is not None), None)
 
@@ -272,7 +272,9 @@ def _without_old_nodes(
     may_fail = last.failure is None and last.to.is_same(wanted_revision(context))
     if may_fail and (failure := _new_failure(context, last, trusted)) is not None:
         return last.model_copy(update={"failure": failure}), [_stopped(failure)]
-    if late := ", ".join(r.name for r in context.live_nodes() if r.node_id in trusted and _catches_up(context, r)):
+    if late := ", ".join(
+        r.name for r in context.status.live_nodes() if r.node_id in trusted and _catches_up(context, r)
+    ):
         last.phase, last.message = RolloutPhase.CATCHING_UP, f"{late} catches up with the primary"
         return last, []
     if len(observed.configs) > 1:
@@ -303,7 +305,7 @@ def _joins_through(context: ReadOnlyContext) -> dict[str, str | None]:
 
 def _is_one_more(context: ReadOnlyContext, trusted: frozenset[str]) -> bool:
     """Whether there is one node more than the spec says, or is to be: it stays until its turn has come."""
-    living = [node for node in trusted if (r := context.by_node_id(node)) is None or r.ended is None]
+    living = [node for node in trusted if (r := context.status.by_node_id(node)) is None or r.ended is None]
     return len(living) + len(coming_joiners(service_joiners(context), trusted)) > context.spec.nodes
 
 
@@ -314,13 +316,13 @@ def _what_comes_first(context: ReadOnlyContext, observed: ServiceView) -> tuple[
     trusted = observed.configs[-1].nodes
     if len(observed.configs) != 1:
         return _RECONFIGURING
-    members = [context.by_node_id(node) for node in trusted]
+    members = [context.status.by_node_id(node) for node in trusted]
     if any(record is None for record in members):
         return RolloutPhase.WAITING, "a node of the service has no known pod"
     behind = [record.name for record in members if record is not None and _catches_up(context, record)]
     if behind:
         return RolloutPhase.CATCHING_UP, f"{', '.join(behind)} catches up with the primary"
-    leaving = [r for r in context.live_nodes() if r.joined_at is not None and r.node_id not in trusted]
+    leaving = [r for r in context.status.live_nodes() if r.joined_at is not None and r.node_id not in trusted]
     # The service does without them: none is waited for whose end nobody will report.
     ending = [record.name for record in leaving if unreported_end(context, record) is None]
     if ending:
@@ -354,16 +356,19 @@ def _progress(
     if (first := _what_comes_first(context, observed)) is not None:
         return first
     if changes.replaced or changes.trust:
-        leaving = ", ".join(map(context.node_title, changes.replaced))
+        leaving = ", ".join(map(context.status.node_title, changes.replaced))
         coming = ", ".join(record.name for record in changes.trust)
         said = [f"{coming} is to be trusted"] if coming else []
         said += [f"{leaving} is to be removed"] if leaving else []
         return RolloutPhase.REPLACING_NODE, f"it waits for the members: {' and '.join(said)}"
     now = current_membership(context, observed)
     if changes.waiting and now is not None and now.behind:
-        return RolloutPhase.CATCHING_UP, f"{', '.join(map(context.node_title, sorted(now.behind)))} has fallen behind"
+        return (
+            RolloutPhase.CATCHING_UP,
+            f"{', '.join(map(context.status.node_title, sorted(now.behind)))} has fallen behind",
+        )
     if changes.waiting and now is not None and now.disrupted:
-        ending = ", ".join(map(context.node_title, sorted(now.disrupted)))
+        ending = ", ".join(map(context.status.node_title, sorted(now.disrupted)))
         return RolloutPhase.WAITING, f"Kubernetes is about to end {ending}"
     if (why := describe_obstructed_drain(context)) is not None:
         return RolloutPhase.WAITING, why

@@ -48,7 +48,7 @@ def updated_current_revision(context: ReadOnlyContext) -> CurrentRevision | None
     before = context.status.current_revision
     if before is not None and before.digest == context.revision:
         return before
-    if {record.revision for record in context.joined_nodes()} != {context.revision}:
+    if {record.revision for record in context.status.joined_nodes()} != {context.revision}:
         return before
     return CurrentRevision(**wanted_revision(context).model_dump(), settings=revision_settings(context.spec))
 
@@ -98,8 +98,12 @@ def nodes_to_replace(
     """
     trusted = observed.trusted
     proposed = proposed_by_operator_member(context)
-    disrupted = {r.name for r in context.live_nodes() if disruption_of(context, r) and r.name != observed.primary}
-    found = [r for r in context.live_nodes() if r.node_id in trusted and (r.name in disrupted or goes(context, r))]
+    disrupted = {
+        r.name for r in context.status.live_nodes() if disruption_of(context, r) and r.name != observed.primary
+    }
+    found = [
+        r for r in context.status.live_nodes() if r.node_id in trusted and (r.name in disrupted or goes(context, r))
+    ]
 
     def place(record: NodeRecord) -> tuple[bool, bool, bool, bool, str, str]:
         is_proposed = canonical(remove_node(record.node_id or "")) in proposed

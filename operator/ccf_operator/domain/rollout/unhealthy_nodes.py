@@ -23,12 +23,12 @@ def judge_health(context: ReadOnlyContext, observed: ServiceView) -> Iterator[tu
     membership, leader = current_membership(context, observed), observed.leader
     if membership is None or leader is None or leader.consensus is None or leader.commit is None:
         return
-    primary, damaged = context.by_node_id(membership.primary), damaged_volumes(context)
+    primary, damaged = context.status.by_node_id(membership.primary), damaged_volumes(context)
     # A new node gets its ledger from the primary: where that has rotted, too, it is for a person to look.
     has_whole_source = primary is not None and primary.volume not in damaged
     skewed = _with_wrong_clocks(context)
     for node in membership.following & membership.trusted:
-        if (record := context.by_node_id(node)) is None:
+        if (record := context.status.by_node_id(node)) is None:
             continue
         found = None
         if has_whole_source and record.volume in damaged:
@@ -65,7 +65,7 @@ def is_worth_replacing(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 def _with_wrong_clocks(context: ReadOnlyContext) -> list[NodeRecord]:
     """Nobody, unless most clocks are known to be right: the one that is wrong may be the operator's."""
-    checks = [(record, check) for record in context.live_nodes() if (check := present_check(context, record))]
+    checks = [(record, check) for record in context.status.live_nodes() if (check := present_check(context, record))]
     wrong = [record for record, check in checks if check.clock_skew_seconds is not None]
     return wrong if len(checks) - len(wrong) >= majority(context.spec.nodes) else []
 

@@ -53,7 +53,7 @@ def corrected_lineage(context: ReadOnlyContext, volume: VolumeRecord) -> list[in
 
 
 def _lacks_ancestors(context: ReadOnlyContext, volume: str, lineage: list[int]) -> bool:
-    writers = (record for record in context.nodes_on_volume(volume) if record.generation == lineage[-1])
+    writers = (record for record in context.status.nodes_on_volume(volume) if record.generation == lineage[-1])
     return len(lineage) == 1 and any(record.command is Command.RECOVER for record in writers)
 
 
@@ -151,7 +151,7 @@ def mistaken_stops(context: ReadOnlyContext, observed: ServiceView) -> Iterator[
     network never stops while it is part of it. A pod deletion that was already requested cannot be undone.
     """
     needed, attempt = _needed(context, observed), context.status.attempt
-    for record in context.live_nodes():
+    for record in context.status.live_nodes():
         pod = context.pod(record)
         mine = record.attempt == (attempt.number if attempt is not None else None)
         if record.stop is None or not mine or record.node_id is None or record.node_id not in needed:

@@ -323,7 +323,7 @@ def _of_members(context: ReadOnlyContext, observed: ServiceView) -> Iterator[Evi
     status, known = context.status, context.status.configuration
     if known is None or known.service != status.service.public_key or status.attempt is not None or observed.primary:
         return
-    unknown = sum(context.by_node_id(node) is None for node in known.nodes)
+    unknown = sum(context.status.by_node_id(node) is None for node in known.nodes)
     nameless = sum(record.node_id is None for record in status.nodes)
     if len(known.nodes) - unknown + nameless <= len(known.nodes) - majority(len(known.nodes)):
         yield Evidence("status.nodes", f"{unknown} of {counted(len(known.nodes), 'member')} are not on record")
@@ -367,7 +367,7 @@ def _of_an_attempt(context: ReadOnlyContext) -> Iterator[Evidence]:
     for node in sorted(name for name in nodes if name is not None and context.status.node(name) is None):
         yield Evidence("status.nodes", f"{node} is of attempt {attempt.number}, and not on record")
     if context.status.adopted is None and attempt.base_attempt is None:  # else their nodes need not be on record
-        for node in sorted(node for node in attempt.node_volumes if context.by_node_id(node) is None):
+        for node in sorted(node for node in attempt.node_volumes if context.status.by_node_id(node) is None):
             yield Evidence("status.nodes", f"node {node[:8]} is of attempt {attempt.number}, and not on record")
     for volume in sorted(c.volume for c in attempt.candidates if context.status.volume(c.volume) is None):
         yield Evidence("status.volumes", f"{volume} is of attempt {attempt.number}, and not on record")
@@ -380,7 +380,7 @@ def _is_lineage(generations: list[int]) -> bool:
 
 def _of_services(context: ReadOnlyContext) -> Iterator[Evidence]:
     """Nodes on record that are an open service which is not the one on record."""
-    own, known = context.service_nodes(), context.status.service.public_key
+    own, known = context.status.service_nodes(), context.status.service.public_key
     if known is None:
         return
     said = (context.answers(record) for record in own)
@@ -442,7 +442,7 @@ def _next_generation(context: ReadOnlyContext, volume: VolumeRecord) -> int:
 def foreign_claims(context: ReadOnlyContext, volume: VolumeRecord) -> list[ClaimedGeneration]:
     """Generations of a volume that `stage` has found to be claimed by nodes which the status does not know."""
     known = list(volume.claimed)
-    for record in context.nodes_on_volume(volume.name):
+    for record in context.status.nodes_on_volume(volume.name):
         pod = context.pod(record)
         for claimed in read_claims(pod.stage.terminated) if pod is not None else ():
             if _is_unknown(context, record, volume, claimed) and claimed not in known:
@@ -469,7 +469,7 @@ def _is_unknown(context: ReadOnlyContext, record: NodeRecord, volume: VolumeReco
     """Whether this status knows nothing of a claim: each generation is given to one node, once."""
     if any(
         other.generation == claimed.generation and other.name == claimed.node and other is not record
-        for other in context.nodes_on_volume(volume.name)
+        for other in context.status.nodes_on_volume(volume.name)
     ):
         return False
     return claimed.generation == record.generation or claimed.generation >= _next_generation(context, volume)

@@ -248,6 +248,6 @@ def reconcile_joiners(draft: Draft, observed: ServiceView, base: ServiceView, lo
 
 def _stop_old_nodes(draft: Draft) -> None:
     """Stop the remaining nodes of the lost service. An unreachable node stops when its Kubernetes node returns."""
-    for record in draft.live_nodes():
+    for record in draft.status.live_nodes():
         if record.attempt is None and record.stop is None:
             draft.stop_node(record, StopReason.FENCED, stop_serving=True)

@@ -61,7 +61,7 @@ def _stop_service(draft: Draft, start: Start, service: ServiceView) -> None:
 
     No node stops in the reconcile that first sees the decision, or if the recovery might no longer work.
     """
-    for record in draft.service_nodes():
+    for record in draft.status.service_nodes():
         record.serving = False
     if start.ending_since is None:
         if not start_recovery.may_end_nodes(draft):
@@ -75,6 +75,6 @@ def _stop_service(draft: Draft, start: Start, service: ServiceView) -> None:
         draft.status.high_water_mark = raised_high_water_mark(draft, service)
         message = f"attempt {start.attempt}: ending all nodes, as {start.decision} says"
         draft.add(Event(EventReason.ENDING_NODES, message, warning=True))
-    for record in draft.service_nodes():
+    for record in draft.status.service_nodes():
         if record.ended is None:
             draft.stop_node(record, StopReason.RECOVERY_STARTED)

@@ -88,7 +88,7 @@ def update_claims(draft: Draft) -> None:
 
 def update_image_records(draft: Draft) -> None:
     """Record the CCF version in each image, and the fallback for new nodes if they cannot use the spec."""
-    status, images_before, fallback_before = draft.status, draft.status.images, draft.fallback
+    status, images_before, fallback_before = draft.status, draft.status.images, draft.status.active_fallback
     if not draft.observation.deleting:
         status.images = updated_images(draft)
         status.images = probed_images(draft)

@@ -49,7 +49,7 @@ def _update_rollout(draft: Draft, service: ServiceView) -> RolloutPlan:
     if service.leader is None or status.service.opened_at is None:
         status.rollout = suspended_rollout(draft)
         return RolloutPlan()
-    for record in draft.live_nodes():
+    for record in draft.status.live_nodes():
         if (made_of := inferred_revision(draft, record)) is not None:
             record.image, record.entrypoint, record.revision = made_of.image, made_of.command, made_of.digest
     for record, unhealthy in judge_health(draft, service):
@@ -98,7 +98,7 @@ def ensure_nodes(draft: Draft, service: ServiceView, surge: int = 0) -> Membersh
 def _retire_removable(draft: Draft, leader: NodeAnswers, target: NodeRecord) -> None:
     """Stop the nodes that CCF lists as removable, then delete their rows. Some may have no record any more."""
     for node in sorted(leader.removable):
-        record = draft.by_node_id(node)
+        record = draft.status.by_node_id(node)
         if record is None or record.ended is not None:
             draft.add(DeleteRetiredNode(through=target.name, node_id=node))
         elif record.stop is None:

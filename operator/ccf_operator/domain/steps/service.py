@@ -71,7 +71,7 @@ def update_serving(draft: Draft, service: ServiceView) -> None:
     if service.leader is not None:
         for record in following_nodes(draft, service):
             update_joined(draft, record, service.leader)
-    for record in draft.live_nodes():
+    for record in draft.status.live_nodes():
         record.serving = may_serve(draft, service, record)
 
 

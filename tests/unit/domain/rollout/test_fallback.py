@@ -22,7 +22,7 @@ ASKED = Revision(image="ccf:8", command=spec().command)
 
 def found(known: NetworkStatus, image: str = "ccf:8", **observed: Any) -> Fallback | None:
     ctx = context(known, spec=spec(image=image, ccfVersion=None), **observed)
-    before = ctx.fallback
+    before = ctx.status.active_fallback
     ctx.status.fallback = find_fallback(ctx)
     ctx.add(*fallback_events(ctx, before))
     assert (ctx.node_spec.image != image) is (ctx.status.fallback is not None and ctx.status.fallback.is_used)
@@ -199,4 +199,4 @@ def test_a_recovery_of_6_0_goes_on_with_settings_that_fit_6_0(
     ctx = context(known, spec=spec(image=image, ccfVersion=None, **asked))
     ctx.status.fallback = find_fallback(ctx)
     assert ctx.node_spec == spec(image="ccf:6", ccfVersion=None, **used)
-    assert reason(ctx.fallback) is why
+    assert reason(ctx.status.active_fallback) is why

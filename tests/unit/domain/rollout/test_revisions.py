@@ -43,7 +43,7 @@ def test_nodes_of_an_earlier_operator_are_known_by_the_spec_they_were_planned_fr
     same = made_of("a", revision=None, spec_digest=pod_spec_digest(spec()))
     other = made_of("b", revision=None, spec_digest="of another")
     ctx = context(status(same, other))
-    known = [inferred_revision(ctx, one) for one in ctx.live_nodes()]
+    known = [inferred_revision(ctx, one) for one in ctx.status.live_nodes()]
     assert [it.digest if it is not None else None for it in known] == [revision_digest(spec()), None]
 
 

@@ -121,7 +121,7 @@ def _volumes_by_machine(context: ReadOnlyContext, nodes: Sequence[str]) -> list[
     found = Counter[str]()
     incomplete = incomplete_volumes(context)
     for node, volume in volumes_of(context, set(nodes)).items():
-        record = context.by_node_id(node)
+        record = context.status.by_node_id(node)
         # One whose node is not on record takes a person's word in a recovery: nobody knows how that ended.
         if record is None or context.claim(volume) is None or volume in incomplete:
             continue
@@ -148,7 +148,7 @@ def doubt_about_disk(context: ReadOnlyContext, node_id: str) -> DiskDoubt | None
         return None
     if context.status.adopted is not None and node_id in context.status.adopted.disks_kept:
         return None
-    record = context.by_node_id(node_id)
+    record = context.status.by_node_id(node_id)
     if record is None or record.ended is None:
         return DiskDoubt.END_NOT_SEEN
     match record.ended.evidence:

@@ -22,9 +22,9 @@ from ccf_operator.controller.networks.loop_state import Outcome
 from ccf_operator.controller.networks.reconcile import Reconciler, Withheld
 from ccf_operator.controller.observe.observer import Observer
 from ccf_operator.controller.operator_member import OperatorMember
+from ccf_operator.domain.decide import Plan
 from ccf_operator.domain.effects import ApplyIdentity, CreateClaim, CreateNode, Effect, RemoveFinalizer
 from ccf_operator.domain.observation import Observation
-from ccf_operator.domain.plan import Plan
 from ccf_operator.kube.errors import Forbidden
 from ccf_operator.kube.gateway import Gateway
 from ccf_operator.model import labels, names

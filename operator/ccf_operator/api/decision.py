@@ -49,6 +49,10 @@ VolumeName = Annotated[str, StringConstraints(pattern=OBJECT_NAME_PATTERN, max_l
 Reason = Annotated[str, StringConstraints(max_length=1000)]
 
 
+class RefusedDecision(Exception):
+    """The operator cannot apply a decision. The message tells its author why."""
+
+
 class CCFRecoveryDecisionSpec(ApiModel):
     """What a person decides."""
 

@@ -6,6 +6,7 @@ The operator keeps no other state: whatever it must not forget between two effec
 from __future__ import annotations
 
 from collections.abc import Iterator
+from datetime import datetime
 from enum import StrEnum
 
 from pydantic import Field
@@ -62,6 +63,11 @@ class Condition(StatusModel):
     observed_generation: int | None = Field(
         default=None, description="The generation of the spec that the condition was set for."
     )
+
+
+def transition_time(before: Condition | None, status: str, now: datetime) -> datetime:
+    """Return a condition's `lastTransitionTime`, which changes only when its status changes."""
+    return before.last_transition_time if before is not None and before.status == status else now
 
 
 class AttestedCode(StatusModel):

@@ -6,10 +6,13 @@ before it. The comments explain why the order matters.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.cluster.deletions import Deletion, find_deletion
 from ccf_operator.domain.draft import Draft
+from ccf_operator.domain.effects import Effect
 from ccf_operator.domain.observation import Observation
-from ccf_operator.domain.plan import Plan
 from ccf_operator.domain.quorum.service import view_recorded_service
 from ccf_operator.domain.quorum.verdict import judge_service_loss
 from ccf_operator.domain.requeue import BUSY, requeue_after
@@ -26,6 +29,19 @@ from ccf_operator.domain.steps import (
     status_repair,
     summary,
 )
+
+
+@dataclass(frozen=True)
+class Plan:
+    """The status to write, and the effects to apply afterwards.
+
+    No effect may be applied before `status` is written. Each effect may be applied any number of times.
+    """
+
+    status: NetworkStatus
+    effects: tuple[Effect, ...] = ()
+    wake_after: float = 5.0
+    """Seconds until the next reconcile, unless an event arrives first."""
 
 
 def decide(observation: Observation) -> Plan:

@@ -7,8 +7,8 @@ from ccf_operator.controller.networks.loop import NetworkLoop
 from ccf_operator.controller.networks.reconcile import Reconciler
 from ccf_operator.controller.observe.observer import Observer
 from ccf_operator.controller.operator_member import OperatorMember
+from ccf_operator.domain.decide import Plan
 from ccf_operator.domain.observation import Observation
-from ccf_operator.domain.plan import Plan
 from ccf_operator.kube.gateway import Gateway
 from ccf_operator.render.node_spec import Platform
 

@@ -11,7 +11,7 @@ from ccf_operator.api.node_status import Command, Ended, EndEvidence
 from ccf_operator.api.obstacle_status import ObstacleSource
 from ccf_operator.api.status import Phase
 from ccf_operator.domain.adoption.volume_scan import scan_failure
-from ccf_operator.domain.decide import decide
+from ccf_operator.domain.decide import Plan, decide
 from ccf_operator.domain.effects import (
     CreateClaim,
     CreateNode,
@@ -24,7 +24,6 @@ from ccf_operator.domain.effects import (
 from ccf_operator.domain.nodes.records import pod_changes, receives_traffic
 from ccf_operator.domain.observation import RefusedEffect
 from ccf_operator.domain.obstacles.sources import PASSES, find_obstacles, refusal_events
-from ccf_operator.domain.plan import Plan
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.steps.joiners import stop_failed_joiners
 from ccf_operator.model import labels

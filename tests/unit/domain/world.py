@@ -12,8 +12,8 @@ from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.domain import effects as fx
+from ccf_operator.domain.decide import Plan
 from ccf_operator.domain.observation import DecisionView, Observation
-from ccf_operator.domain.plan import Plan
 from ccf_operator.model import labels
 from ccf_operator.model.txid import TxID
 from unit.simulation.ccf_model import Ccf, Entry, Process, digest, end_of, service_of, status_of

@@ -20,7 +20,7 @@ from ccf_operator.ccf.node_responses import ConnectionFailure, NodeAnswers
 from ccf_operator.controller.execute.refused_effects import RefusedEffects, dependencies, refusal
 from ccf_operator.controller.observe.node_poller import CHANCE_SECONDS
 from ccf_operator.domain import effects as fx
-from ccf_operator.domain.decide import decide
+from ccf_operator.domain.decide import Plan, decide
 from ccf_operator.domain.nodes.termination import may_be_running, may_have_run_unseen
 from ccf_operator.domain.observation import (
     DecisionView,
@@ -30,7 +30,6 @@ from ccf_operator.domain.observation import (
     SpecReferences,
     VolumeSnapshotView,
 )
-from ccf_operator.domain.plan import Plan
 from ccf_operator.domain.service_identity import IdentityView
 from ccf_operator.domain.spec_digests import spec_of_node
 from ccf_operator.kube.errors import Forbidden

@@ -25,9 +25,9 @@ from ccf_operator.controller.networks.status_writer import StatusWriter, resourc
 from ccf_operator.controller.observe.observer import Observer
 from ccf_operator.controller.watches.watch_gaps import WatchGaps
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.decide import Plan
 from ccf_operator.domain.effects import Effect
 from ccf_operator.domain.observation import Observation
-from ccf_operator.domain.plan import Plan
 from ccf_operator.domain.presentation.measurements import measure
 from ccf_operator.domain.requeue import STEADY
 from ccf_operator.domain.steady_state import LastReconcile, SteadyNetwork, only_maintains, steady_network

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from ccf_operator.api.base import MalformedTxID
+from ccf_operator.api.decision import RefusedDecision
 from ccf_operator.api.restore_status import Adopted, OrphanedVolume, OrphanedVolumes
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.status import Counters
@@ -31,7 +32,6 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import Effect, ReleasePod
 from ccf_operator.domain.nodes.termination import prove_pod_termination
 from ccf_operator.domain.observation import ClaimView, DecisionView, annotation_on
-from ccf_operator.domain.refused_decision import RefusedDecision
 from ccf_operator.model import names
 from ccf_operator.model.digests import digest
 from ccf_operator.model.labels import NETWORK_UID, POD_FINALIZER, VOLUME_ANNOTATION

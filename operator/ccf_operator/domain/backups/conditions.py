@@ -5,10 +5,9 @@ from __future__ import annotations
 from datetime import datetime
 
 from ccf_operator.api.backup import BackupCondition, BackupReason, CCFBackupStatus
-from ccf_operator.api.status import Condition
+from ccf_operator.api.status import Condition, transition_time
 from ccf_operator.contract.backup_report import BackupReport, Failure
 from ccf_operator.domain.helper_pods.policy import BACKUP_BACKOFF
-from ccf_operator.domain.transition_times import transition_time
 
 FAILURES = 6
 """Tries that may fail before a backup has."""

@@ -14,10 +14,9 @@ from ccf_operator.api.backup_schedule import (
     ScheduleCondition,
     VerifiedBackup,
 )
-from ccf_operator.api.status import Condition
+from ccf_operator.api.status import Condition, transition_time
 from ccf_operator.contract.backup_order import Retention
 from ccf_operator.domain.backups.conditions import is_finished, reason_of
-from ccf_operator.domain.transition_times import transition_time
 
 FAILED_KEPT = 3
 """How many of the backups that have failed stay to be looked at."""

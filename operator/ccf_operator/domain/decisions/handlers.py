@@ -13,6 +13,7 @@ from ccf_operator.api.attempt_status import (
     Start,
     Winner,
 )
+from ccf_operator.api.decision import RefusedDecision
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions.rulings import (
     Abort,
@@ -30,7 +31,6 @@ from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.domain.recovery.recovered_network import may_have_been_accepted, were_members_asked
 from ccf_operator.domain.recovery.tokens import attempt_token, names_attempt, pause_token
 from ccf_operator.domain.recovery.two_services import may_choose
-from ccf_operator.domain.refused_decision import RefusedDecision
 
 
 def approve(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str]:

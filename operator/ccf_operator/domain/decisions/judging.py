@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
-from ccf_operator.api.decision import Action, DecisionState
+from ccf_operator.api.decision import Action, DecisionState, RefusedDecision
 from ccf_operator.api.status import DecisionRecord
 from ccf_operator.domain.adoption.orphaned_volumes import adopt_volumes, ignore_volumes
 from ccf_operator.domain.context import ReadOnlyContext
@@ -17,7 +17,6 @@ from ccf_operator.domain.decisions.rulings import (
 )
 from ccf_operator.domain.decisions.start_recovery import start
 from ccf_operator.domain.observation import DecisionView
-from ccf_operator.domain.refused_decision import RefusedDecision
 from ccf_operator.domain.status_repair.stale_status import describe_evidence
 
 KEPT = 20

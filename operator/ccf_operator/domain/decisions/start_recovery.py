@@ -7,6 +7,7 @@ else. What follows is the ordinary attempt: it begins when the ends of these nod
 from __future__ import annotations
 
 from ccf_operator.api.attempt_status import Start
+from ccf_operator.api.decision import RefusedDecision
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions.rulings import Ruling, StartRecovery
 from ccf_operator.domain.nodes.liveness import evidence_of_life, is_reported_running, is_selected_by_service
@@ -16,7 +17,6 @@ from ccf_operator.domain.quorum.service import view_recorded_service
 from ccf_operator.domain.quorum.verdict import judge_service_loss
 from ccf_operator.domain.recovery.next_attempt import volumes_of
 from ccf_operator.domain.recovery.tokens import numbered_token, recovery_token
-from ccf_operator.domain.refused_decision import RefusedDecision
 
 
 def start(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str]:

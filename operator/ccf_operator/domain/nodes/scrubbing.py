@@ -23,7 +23,6 @@ from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_chan
 from ccf_operator.domain.helper_pods.outcome import Outcome, classify, describe_exit
 from ccf_operator.domain.helper_pods.policy import Kind, kind_of
 from ccf_operator.domain.image_versions import least_snapshot_of_joiners
-from ccf_operator.domain.nodes.clock_skew import clock_skew
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.nodes.volume_use import (
     capacity_of,
@@ -39,6 +38,10 @@ from ccf_operator.model.quantities import to_bytes
 from ccf_operator.model.txid import TxID
 
 _KINDS = (Kind.SCRUBBER, Kind.SPARE_SCRUBBER)
+
+MAX_CLOCK_SKEW = timedelta(minutes=5)
+"""How far a Kubernetes node's clock may be off, as in Kerberos. CCF checks certificates, tokens and proposals against
+that clock (CCF facts §14.6)."""
 
 LEAST_INTERVAL = timedelta(minutes=10)
 """Least time between two scrubbings of a volume whose ledger grows."""
@@ -61,7 +64,7 @@ def new_ledger_checks(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, 
             continue
         ended = outcome.exit
         finished_at = ended.finished_at if ended is not None else None
-        skew = clock_skew(finished_at, pod.created_at, context.now) if finished_at is not None else None
+        skew = _clock_skew(finished_at, pod.created_at, context.now) if finished_at is not None else None
         at = pod.created_at if skew is not None else finished_at or outcome.deadline or context.now
         if volume.check is not None and volume.check.at >= at:
             continue
@@ -438,3 +441,12 @@ def _updated_check(
         size_bytes=report.size_bytes,
         capacity=capacity_of(context, volume),
     )
+
+
+def _clock_skew(reported: datetime, not_before: datetime, not_after: datetime) -> int | None:
+    """Return the least number of seconds by which a kubelet's clock is ahead (negative: behind), or None if tolerable.
+
+    The kubelet has `reported` the time of an event that, by the cluster's clocks, lies between the other two times.
+    """
+    skew = reported - min(max(reported, not_before), not_after)
+    return round(skew.total_seconds()) if abs(skew) > MAX_CLOCK_SKEW else None

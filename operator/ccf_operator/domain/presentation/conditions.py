@@ -16,7 +16,7 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.reasons import MemberReason, Reason
 from ccf_operator.api.required_action import Actor
 from ccf_operator.api.service_status import Verdict
-from ccf_operator.api.status import Condition, Phase
+from ccf_operator.api.status import Condition, Phase, transition_time
 from ccf_operator.ccf.versions.advisories import OLDEST_RECOMMENDED, Advisory
 from ccf_operator.domain.cluster.deletions import Deletion
 from ccf_operator.domain.context import ReadOnlyContext
@@ -51,7 +51,6 @@ from ccf_operator.domain.presentation.volume_summary import (
 )
 from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.domain.recovery.data_loss.assessment import incomplete_volumes
-from ccf_operator.domain.transition_times import transition_time
 from ccf_operator.model.command_lines import kubectl_command
 
 _ABOUT_SECRET = (MemberReason.SECRET_FORBIDDEN, MemberReason.SECRET_MISSING, MemberReason.SECRET_UNUSABLE)

@@ -12,10 +12,9 @@ from ccf_operator.api.restore_status import Adopted
 from ccf_operator.api.service_status import QuorumStatus, Verdict
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.domain.decide import decide
+from ccf_operator.domain.decide import Plan, decide
 from ccf_operator.domain.effects import AnswerDecision, DeletePod
 from ccf_operator.domain.observation import DecisionView
-from ccf_operator.domain.plan import Plan
 from ccf_operator.domain.recovery.tokens import numbered_token, recovery_token
 from ccf_operator.model import labels
 from ccf_operator.model.txid import TxID

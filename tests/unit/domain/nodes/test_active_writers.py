@@ -8,8 +8,7 @@ from ccf_operator.api.node_status import Command, Ended, EndEvidence, NeverRan, 
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.contract.stage_report import ExitCode
-from ccf_operator.domain.decide import decide
-from ccf_operator.domain.plan import Plan
+from ccf_operator.domain.decide import Plan, decide
 from unit.domain.given import (
     START,
     at,

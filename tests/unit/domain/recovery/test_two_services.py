@@ -8,10 +8,9 @@ import pytest
 from ccf_operator.api.attempt_status import AttemptResult, Opening
 from ccf_operator.api.decision import Action, CCFRecoveryDecisionSpec
 from ccf_operator.api.status import NetworkStatus, Phase
-from ccf_operator.domain.decide import decide
+from ccf_operator.domain.decide import Plan, decide
 from ccf_operator.domain.effects import AnswerDecision, DeletePod
 from ccf_operator.domain.observation import DecisionView
-from ccf_operator.domain.plan import Plan
 from ccf_operator.domain.recovery.tokens import attempt_token
 from unit.domain.given import (
     NEW,

@@ -11,10 +11,9 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from ccf_operator.api.reasons import Reason
 from ccf_operator.contract.scan_report import ScanReport, dump_report
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
-from ccf_operator.domain.decide import decide
+from ccf_operator.domain.decide import Plan, decide
 from ccf_operator.domain.effects import CreateNode, DeletePod, FillVolume, ShowVolume
 from ccf_operator.domain.observation import PodView
-from ccf_operator.domain.plan import Plan
 from ccf_operator.domain.restore.from_backup import LedgerOrigin, continues_ledger
 from ccf_operator.model import labels, names
 from unit.ccf.written_service import certificate

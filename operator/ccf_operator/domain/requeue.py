@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.node_status import NodeRecord
-from ccf_operator.api.status import Phase
+from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.backfill import receiving_pod
+from ccf_operator.domain.observation import Observation
 
 PATIENT, STEADY, WAITING, BUSY, EAGER = 30.0, 5.0, 2.0, 0.5, 0.1
 """Seconds between passes: where a network has long been unable to start, where nothing is going on, where people or
@@ -25,51 +26,51 @@ SIGNED = timedelta(seconds=10)
 def requeue_after(context: ReadOnlyContext) -> float:
     """Seconds until the next pass."""
     status = context.status
-    if any(_may_be_ready_soon(context, record) for record in context.status.live_nodes()):
+    if any(_may_be_ready_soon(context, record) for record in status.live_nodes()):
         return EAGER
     own = status.operator_member
     if own is not None and own.last_signed is not None and context.now - own.last_signed.at < SIGNED:
         return BUSY
     if _is_blocked_on_input(context):
-        return _blocked_interval(context)
+        return _blocked_interval(status, context.now)
     attempt = status.attempt
     if attempt is not None:
         waits = attempt.phase in (AttemptPhase.AWAITING_APPROVAL, AttemptPhase.AWAITING_MEMBERS)
         return WAITING if waits and attempt.timeline.accepted_at is None else BUSY
-    if status.phase is Phase.CREATING or status.start is not None or _is_rolling_out(context):
+    if status.phase is Phase.CREATING or status.start is not None or _is_rolling_out(status):
         return BUSY
-    if any(_awaits_sender(context, record) for record in context.status.live_nodes()):
+    if any(_awaits_sender(context.observation, record) for record in status.live_nodes()):
         return BUSY
     if status.phase is Phase.RUNNING and status.quorum.unseen_since is None and status.required_action is None:
         return STEADY
     return WAITING
 
 
-def _awaits_sender(context: ReadOnlyContext, record: NodeRecord) -> bool:
+def _awaits_sender(observation: Observation, record: NodeRecord) -> bool:
     """Whether the pod of a backfill runs and has received nothing: that it listens shows only by asking it."""
-    pod, read = receiving_pod(context, record), record.backfill.read if record.backfill is not None else None
+    pod, read = receiving_pod(observation, record), record.backfill.read if record.backfill is not None else None
     return pod is not None and pod.scanner.running and (read is None or read.done == 0)
 
 
-def _is_rolling_out(context: ReadOnlyContext) -> bool:
+def _is_rolling_out(status: NetworkStatus) -> bool:
     """Whether nodes are being replaced, and nobody is waited for."""
-    rollout = context.status.rollout
-    return rollout is not None and rollout.is_progressing and context.status.required_action is None
+    rollout = status.rollout
+    return rollout is not None and rollout.is_progressing and status.required_action is None
 
 
 def _is_blocked_on_input(context: ReadOnlyContext) -> bool:
     """Whether the network cannot start before a person has done something, which is noticed when it happens."""
     status, observation = context.status, context.observation
-    if status.service.public_key is not None or status.attempt is not None or any(context.status.live_nodes()):
+    if status.service.public_key is not None or status.attempt is not None or any(status.live_nodes()):
         return False
     decidable = status.orphaned_volumes is not None and status.orphaned_volumes.token is not None
     return bool(observation.inputs.problems or observation.name_taken or decidable)
 
 
-def _blocked_interval(context: ReadOnlyContext) -> float:
+def _blocked_interval(status: NetworkStatus, now: datetime) -> float:
     """The longer it has been so, the more."""
-    since = context.status.phase_since or context.now
-    return min(PATIENT, max(WAITING, (context.now - since).total_seconds() / 10))
+    since = status.phase_since or now
+    return min(PATIENT, max(WAITING, (now - since).total_seconds() / 10))
 
 
 def _may_be_ready_soon(context: ReadOnlyContext, record: NodeRecord) -> bool:

@@ -62,7 +62,7 @@ def steady_network(context: ReadOnlyContext) -> SteadyNetwork | None:
         return None
     if _may_have_to_propose(context) or _keeps_snapshot_interval(context):
         return None
-    records = list(context.status.live_nodes())
+    records = list(status.live_nodes())
     if len(records) != context.spec.nodes or _is_due_soon(context):
         return None
     nodes = [_steady_node(context, record) for record in records]

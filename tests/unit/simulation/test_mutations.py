@@ -361,7 +361,8 @@ def _starts_from_any(directories: Any, lineage: Any, *_others: Any) -> StartingP
     return next((StartingPoint(one, lineage.committed) for one in complete_snapshots(directories)), None)
 
 
-def _all_before(_context: Any, record: Any) -> tuple[int, ...]:
+def _all_before(*arguments: Any) -> tuple[int, ...]:
+    *_, record = arguments
     return tuple(range(record.generation))
 
 
@@ -416,14 +417,14 @@ MUTATIONS = (
         1,
         "what runs and is on no record is ended",
         "domain.status_repair.stale_status.may_run_ccf",
-        lambda _context, _pod: False,
+        lambda _machines, _pod, _now: False,
         UnitTest("domain.status_repair.test_stale_status", "test_nothing_that_runs_is_ended_for_want_of_a_record"),
     ),
     Mutation(
         1,
         "a node whose record was taken out is let go",
         "domain.status_repair.stale_status.describe_written_ledger",
-        lambda _context, _pod: None,
+        lambda _status, _pod: None,
         UnitTest(
             "domain.status_repair.test_stale_status",
             "test_nothing_is_decided_from_a_status_that_is_older",
@@ -434,14 +435,14 @@ MUTATIONS = (
         1,
         "an old status is decided from",
         "domain.decisions.judging.refuse_from_outdated_status",
-        lambda _context, _decision: None,
+        lambda _status, _decision: None,
         scenarios.an_old_status_is_put_back_when_all_have_ended,
     ),
     Mutation(
         1,
         "an older annotation takes the place of a newer one",
         "domain.adoption.volume_annotations.is_older",
-        lambda _context, _annotation, _known: False,
+        lambda _status, _annotation, _known: False,
         UnitTest(
             "domain.status_repair.test_stale_status", "test_a_network_that_is_deleted_writes_nothing_older_on_its_way"
         ),
@@ -1141,7 +1142,7 @@ MUTATIONS = (
         19,
         "the next candidate is given the snapshot again",
         "domain.recovery.fencing.history_for_candidate",
-        lambda context, _candidate: LedgerHistory(least_snapshot=context.spec.snapshots.tx_count),
+        lambda _status, _attempt, spec, _candidate: LedgerHistory(least_snapshot=spec.snapshots.tx_count),
         UnitTest(
             "domain.recovery.test_attempt_steps",
             "test_a_candidate_that_fails_with_a_snapshot_is_followed_by_one_without",
@@ -1302,7 +1303,7 @@ MUTATIONS = (
         25,
         "a volume that is being backfilled counts",
         "domain.recovery.data_loss.assessment.incomplete_volumes",
-        lambda _context: set(),
+        lambda _status: set(),
         UnitTest(
             "domain.membership.test_backfill",
             "test_its_volume_does_not_count_for_a_recovery_even_when_its_node_has_ended",
@@ -1405,7 +1406,7 @@ MUTATIONS = (
         24,
         "candidates start from snapshots that joiners cannot be sent",
         "domain.membership.ledger_history.least_snapshot_of_candidates",
-        lambda context, _checks: context.spec.snapshots.tx_count,
+        lambda _status, spec, _checks: spec.snapshots.tx_count,
         UnitTest(
             "domain.recovery.test_fencing", "test_candidates_read_all_where_a_volume_could_not_be_read_beside_its_node"
         ),
@@ -1414,7 +1415,7 @@ MUTATIONS = (
         24,
         "that joiners get no snapshot is neither told nor remembered",
         "domain.recovery.recovered_network.snapshot_that_joiners_lack",
-        lambda _context: None,
+        lambda _failures, _attempt: None,
         scenarios.joiners_get_no_snapshot_before_members_are_asked,
     ),
     Mutation(
@@ -1486,7 +1487,7 @@ MUTATIONS = (
         27,
         "snapshots are as far apart where entries are large",
         "domain.nodes.volume_use.snapshot_spacing",
-        lambda context, _check: context.spec.snapshots.tx_count,
+        lambda snapshots_spec, _check: snapshots_spec.tx_count,
         UnitTest("domain.governance.test_snapshots", "test_without_a_member_the_primary_is_asked_once_for_growth"),
     ),
     Mutation(

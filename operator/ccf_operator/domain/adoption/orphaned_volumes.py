@@ -8,12 +8,13 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
+from datetime import datetime
 
 from ccf_operator.api.base import MalformedTxID
 from ccf_operator.api.decision import RefusedDecision
 from ccf_operator.api.restore_status import Adopted, OrphanedVolume, OrphanedVolumes
 from ccf_operator.api.service_status import HighWaterMark
-from ccf_operator.api.status import Counters
+from ccf_operator.api.status import Counters, NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
 from ccf_operator.domain.adoption.volume_scan import (
@@ -49,20 +50,20 @@ def orphaned_claims(context: ReadOnlyContext) -> list[ClaimView]:
         claim
         for name, claim in sorted(context.observation.claims.items())
         if claim.uid not in context.status.ignored
-        and ((name in known or _is_ours(context, claim)) if outdated else name not in known)
+        and ((name in known or _is_ours(context.uid, claim)) if outdated else name not in known)
     ]
 
 
-def _is_ours(context: ReadOnlyContext, claim: ClaimView) -> bool:
+def _is_ours(network_uid: str, claim: ClaimView) -> bool:
     annotation = annotation_on(claim)
-    return claim.labels.get(NETWORK_UID) == context.uid or (
-        annotation is not None and annotation.network_uid == context.uid
+    return claim.labels.get(NETWORK_UID) == network_uid or (
+        annotation is not None and annotation.network_uid == network_uid
     )
 
 
-def has_begun(context: ReadOnlyContext) -> bool:
+def has_begun(status: NetworkStatus) -> bool:
     """Whether this network has a first node, or is the recovery of an earlier one."""
-    return bool(context.status.volumes) or context.status.service.public_key is not None
+    return bool(status.volumes) or status.service.public_key is not None
 
 
 def leftover_objects(context: ReadOnlyContext) -> list[str]:
@@ -90,13 +91,13 @@ def service_without_volumes(context: ReadOnlyContext) -> str | None:
 
 def scans_of_orphaned_volumes(context: ReadOnlyContext) -> Iterator[Effect]:
     """The orphaned volumes are read, as long as they are to be decided about."""
-    claims = orphaned_claims(context) if _is_to_be_decided(context) else []
-    return scan_changes(context, claims, claim_scanners(context))
+    claims = orphaned_claims(context) if _is_to_be_decided(context.status) else []
+    return scan_changes(context.observation, claims, claim_scanners(context))
 
 
-def _is_to_be_decided(context: ReadOnlyContext) -> bool:
+def _is_to_be_decided(status: NetworkStatus) -> bool:
     """Whether what is found matters: the network has not begun, or its status is out of date."""
-    return not has_begun(context) or context.status.outdated is not None
+    return not has_begun(status) or status.outdated is not None
 
 
 def updated_orphaned_volumes(context: ReadOnlyContext) -> OrphanedVolumes | None:
@@ -106,11 +107,11 @@ def updated_orphaned_volumes(context: ReadOnlyContext) -> OrphanedVolumes | None
     """
     claims = orphaned_claims(context)
     found = claims or leftover_objects(context) or service_without_volumes(context)
-    if not found or not _is_to_be_decided(context):
+    if not found or not _is_to_be_decided(context.status):
         return None
     known = _readings(context.status.orphaned_volumes)
     volumes = [_describe(context, claim, known.get(claim.uid)) for claim in claims]
-    waits = pods_possibly_running(context) or any(volume.being_read for volume in volumes)
+    waits = pods_possibly_running(context.observation) or any(volume.being_read for volume in volumes)
     in_question = _in_question(_annotations_of(claims))
     return OrphanedVolumes(
         token=None if waits else _token(context, claims),
@@ -173,7 +174,7 @@ def adopt_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ado
     adoption = AdoptVolumes(
         newest=newest.model_copy(deep=True),
         first_public_key=annotated_first_key(key, of_service.values()),
-        high_water_mark=annotated_high_water_mark(context, key, of_service.values()),
+        high_water_mark=annotated_high_water_mark(key, of_service.values(), context.now),
         volumes=[_record(claim, annotated.get(claim.name), given.get(claim.name, 0)) for claim in claims],
         adopted=adopted,
         counters=counters,
@@ -187,12 +188,12 @@ def annotated_first_key(service: str, annotated: Iterable[VolumeAnnotation]) -> 
 
 
 def annotated_high_water_mark(
-    context: ReadOnlyContext, service: str, annotated: Iterable[VolumeAnnotation]
+    service: str, annotated: Iterable[VolumeAnnotation], now: datetime
 ) -> HighWaterMark | None:
     """The high-water mark of the service with this key, where claims tell of one."""
     on_claims = [known.high_water_mark for known in annotated if known.service_key == service]
     marks = [mark for mark in on_claims if mark is not None and not isinstance(mark, MalformedTxID)]
-    return HighWaterMark(tx_id=max(marks), service=service, seen_at=context.now) if marks else None
+    return HighWaterMark(tx_id=max(marks), service=service, seen_at=now) if marks else None
 
 
 def ignore_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[IgnoreVolumes, str]:
@@ -270,7 +271,7 @@ def _check(context: ReadOnlyContext, decision: DecisionView) -> None:
     found = context.status.orphaned_volumes
     if found is None:
         raise RefusedDecision("no volumes of an earlier network were found, or it has been decided about them")
-    if running := pods_possibly_running(context):
+    if running := pods_possibly_running(context.observation):
         raise RefusedDecision(
             f"pods of that network may still run: {', '.join(running)}; end them first, or their machines"
         )
@@ -311,13 +312,13 @@ def _token(context: ReadOnlyContext, claims: list[ClaimView]) -> str:
 
 
 def _describe(context: ReadOnlyContext, claim: ClaimView, known: OrphanedVolume | None) -> OrphanedVolume:
-    since, read = (known.reading_since if known is not None else None), scan_progress(context, claim, known)
+    since, read = (known.reading_since if known is not None else None), scan_progress(context.observation, claim, known)
     annotation = annotation_on(claim)
     shows = [*_in_words(annotation)] if annotation is not None else []
     given_up = None
     if is_scanned(claim):
         since = None
-    elif pods_possibly_running(context):
+    elif pods_possibly_running(context.observation):
         since = None
         shows.append("not read while pods may still write to it")
     else:
@@ -338,7 +339,10 @@ def _describe(context: ReadOnlyContext, claim: ClaimView, known: OrphanedVolume 
 
 def _is_being_read(context: ReadOnlyContext, claim: ClaimView, known: OrphanedVolume | None) -> bool:
     since = known.reading_since if known is not None else None
-    return not is_scanned(claim) and scan_failure(context, claim, since, scan_progress(context, claim, known)) is None
+    return (
+        not is_scanned(claim)
+        and scan_failure(context, claim, since, scan_progress(context.observation, claim, known)) is None
+    )
 
 
 def _in_words(annotation: VolumeAnnotation) -> Iterator[str]:

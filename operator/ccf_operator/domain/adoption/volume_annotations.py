@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from ccf_operator.api.node_status import EndEvidence, NodeRecord
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.contract.volume_annotation import VolumeAnnotation, write_annotation
 from ccf_operator.domain.cluster.newer_formats import newer_annotation
@@ -37,7 +38,7 @@ def final_annotations(context: ReadOnlyContext) -> Iterator[AnnotateClaim]:
     """
     status = context.status
     settled = status.attempt is None and not status.prior_networks and status.outdated is None
-    for volume in context.status.volumes:
+    for volume in status.volumes:
         current, known = annotation_of(context, volume), _known(context, volume)
         if current is None:
             continue
@@ -57,7 +58,7 @@ def annotation_of(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeAnnot
     known = _known(context, volume)
     if known is not None and (known.lineage, known.service_key) != (volume.lineage, volume.service):
         known = None
-    writers = (it for it in context.status.nodes_on_volume(volume.name) if it.generation == volume.lineage[-1])
+    writers = (it for it in status.nodes_on_volume(volume.name) if it.generation == volume.lineage[-1])
     writer = next(writers, None)
     current = status.configuration
     return VolumeAnnotation(
@@ -96,16 +97,16 @@ def _write(context: ReadOnlyContext, volume: VolumeRecord, annotation: VolumeAnn
     claim, known = context.claim(volume.name), _known(context, volume)
     if claim is None or newer_annotation(claim):
         return
-    if known is None or not is_older(context, annotation, known):
+    if known is None or not is_older(context.status, annotation, known):
         yield AnnotateClaim(volume=volume.name, uid=claim.uid, annotation=write_annotation(annotation))
 
 
-def is_older(context: ReadOnlyContext, annotation: VolumeAnnotation, known: VolumeAnnotation) -> bool:
+def is_older(status: NetworkStatus, annotation: VolumeAnnotation, known: VolumeAnnotation) -> bool:
     """Whether the claim tells of something later: what is older never takes its place.
 
     Unless a person has decided what it is to be, in the knowledge of it.
     """
-    if context.status.adopted is not None or known.network_uid != annotation.network_uid:
+    if status.adopted is not None or known.network_uid != annotation.network_uid:
         return False
     if known.recovery_count != annotation.recovery_count:
         return known.recovery_count > annotation.recovery_count

@@ -25,6 +25,7 @@ from ccf_operator.domain.nodes.pod_progress import reads_no_further, update_read
 from ccf_operator.domain.nodes.termination import prove_pod_termination
 from ccf_operator.domain.observation import (
     ClaimView,
+    Observation,
     PodView,
     annotation_on,
     only_reads,
@@ -36,17 +37,17 @@ UNPLACED = timedelta(seconds=30)
 """How long the scheduler may find no machine for a scanner; the volume may be bound to one that is gone."""
 
 
-def pods_possibly_running(context: ReadOnlyContext) -> list[str]:
+def pods_possibly_running(observation: Observation) -> list[str]:
     """Names of pods of an earlier network whose end is not proven."""
     return sorted(
         pod.name
-        for pod in context.observation.pods.values()
-        if not only_reads(pod) and prove_pod_termination(None, pod, context.observation.machines, context.now) is None
+        for pod in observation.pods.values()
+        if not only_reads(pod) and prove_pod_termination(None, pod, observation.machines, observation.now) is None
     )
 
 
 def scan_changes(
-    context: ReadOnlyContext, claims: list[ClaimView], others: Mapping[str, ScanVolume | None] | None = None
+    observation: Observation, claims: list[ClaimView], others: Mapping[str, ScanVolume | None] | None = None
 ) -> Iterator[Effect]:
     """Scan each of these PVCs that has no final annotation, and annotate it with the result.
 
@@ -54,37 +55,37 @@ def scan_changes(
     """
     wanted = [WantedPod(name, create, keep=True) for name, create in (others or {}).items()]
     for claim in claims:
-        if is_scanned(claim) or claim.deleting or newer_annotation(claim) or pods_possibly_running(context):
+        if is_scanned(claim) or claim.deleting or newer_annotation(claim) or pods_possibly_running(observation):
             continue
-        pod = _scanner(context, claim)
-        wanted.append(_wanted_scanner(context, claim, pod))
+        pod = _scanner(observation, claim)
+        wanted.append(_wanted_scanner(observation, claim, pod))
         if pod is not None and (found := _last_word(annotation_on(claim), pod)) is not None:
             yield AnnotateClaim(volume=claim.name, uid=claim.uid, annotation=write_annotation(found))
-    yield from helper_pod_changes(context.observation, wanted, Kind.SCANNER)
+    yield from helper_pod_changes(observation, wanted, Kind.SCANNER)
 
 
-def _wanted_scanner(context: ReadOnlyContext, claim: ClaimView, pod: PodView | None) -> WantedPod[ScanVolume]:
-    name, create = scanner_name(context.observation, claim.uid), ScanVolume(volume=claim.name, claim_uid=claim.uid)
+def _wanted_scanner(observation: Observation, claim: ClaimView, pod: PodView | None) -> WantedPod[ScanVolume]:
+    name, create = scanner_name(observation, claim.uid), ScanVolume(volume=claim.name, claim_uid=claim.uid)
     if pod is None or pod.scanner.running:
         return WantedPod(name, create)
-    image, ended = context.observation.stage_image, pod.scanner.terminated
-    spec_changed = bool(image) and pod.spec_digest not in (None, scanner_digest(context.spec, image))
+    image, ended = observation.stage_image, pod.scanner.terminated
+    spec_changed = bool(image) and pod.spec_digest not in (None, scanner_digest(observation.spec, image))
     # Only a different release can read a newer format. Until that release is installed, this pod is the evidence.
     is_newer = ended is not None and ended.exit_code == ExitCode.NEWER_FORMAT
     has_result = is_newer or _report(pod) is not None
     return WantedPod(name, create, keep=has_result, outdated=spec_changed and (ended is None or is_newer))
 
 
-def scan_progress(context: ReadOnlyContext, claim: ClaimView, known: OrphanedVolume | None) -> StageProgress | None:
+def scan_progress(observation: Observation, claim: ClaimView, known: OrphanedVolume | None) -> StageProgress | None:
     """How far the reading of a volume has come; `known`: as it was last described."""
-    pod = _scanner(context, claim)
+    pod = _scanner(observation, claim)
     if pod is None or not pod.scanner.running:
         return None
     return update_read_progress(
         known.read if known is not None else None,
-        context.observation.read.get(pod.name),
-        context.spec.recovery,
-        context.now,
+        observation.read.get(pod.name),
+        observation.spec.recovery,
+        observation.now,
     )
 
 
@@ -134,7 +135,7 @@ def scan_failure(
         return "its claim is being deleted"
     if newer := newer_format(context, claim):
         return newer
-    pod, recovery, now = _scanner(context, claim), context.spec.recovery, context.now
+    pod, recovery, now = _scanner(context.observation, claim), context.spec.recovery, context.now
     if context.observation.refusal(ScanVolume, AnnotateClaim, of=claim.name) is not None:
         return None  # nothing is late that could not be done
     since = since or now
@@ -164,8 +165,8 @@ def _nothing_found(scanner: PodView, message: str) -> str:
     return f"it shows no ledger of a service that was open: {'; '.join(report.problems)}"
 
 
-def _scanner(context: ReadOnlyContext, claim: ClaimView) -> PodView | None:
-    return own_pod(context.observation, Kind.SCANNER, scanner_name(context.observation, claim.uid))
+def _scanner(observation: Observation, claim: ClaimView) -> PodView | None:
+    return own_pod(observation, Kind.SCANNER, scanner_name(observation, claim.uid))
 
 
 def _report(scanner: PodView) -> ScanReport | None:

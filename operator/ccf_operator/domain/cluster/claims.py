@@ -6,9 +6,10 @@ PersistentVolume and a reading of that finds the generations of this network's v
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from datetime import datetime
 
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.contract.scan_report import ManifestSummary, parse_report
 from ccf_operator.domain.cluster.deletions import volume_on_record
@@ -30,7 +31,7 @@ def bound_volume(context: ReadOnlyContext, volume: VolumeRecord) -> PersistentVo
 def retained_since(context: ReadOnlyContext, volume: VolumeRecord) -> datetime | None:
     """Return since when a volume's PVC is being deleted while its PersistentVolume is set to outlive it."""
     claim = context.claim(volume.name)
-    stays = claim is not None and claim.deleting and outlives_its_claim(volume_on_record(context, volume))
+    stays = claim is not None and claim.deleting and outlives_its_claim(volume_on_record(context.observation, volume))
     return (volume.retained_since or context.now) if stays else None
 
 
@@ -39,7 +40,7 @@ def claim_changes(context: ReadOnlyContext) -> Iterator[Effect]:
     if context.observation.namespace_terminating:
         return
     for volume in context.status.volumes:
-        found = volume_on_record(context, volume)
+        found = volume_on_record(context.observation, volume)
         if volume.uid is None or volume.name in context.observation.claims or found is None or found.deleting:
             continue
         if not volume.lineage and not volume.possibly_opened:
@@ -59,16 +60,16 @@ def claim_scanners(context: ReadOnlyContext) -> dict[str, ScanVolume | None]:
     """Return the scanners of recreated PVCs by name, each with its effect if the scanner may be created now."""
     may_create = context.status.outdated is None and not context.observation.namespace_terminating
     scanners = {}
-    for volume, claim in claims_put_back(context):
+    for volume, claim in claims_put_back(context.status, context.observation.claims):
         is_ready = may_create and _why_not_read(context, volume, claim) is None
         scanners[scanner_name(context.observation, claim.uid)] = ScanVolume(claim.name, claim.uid) if is_ready else None
     return scanners
 
 
-def claims_put_back(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, ClaimView]]:
+def claims_put_back(status: NetworkStatus, claims: Mapping[str, ClaimView]) -> Iterator[tuple[VolumeRecord, ClaimView]]:
     """Volumes on record with the claims that bear their names and are not the ones on record."""
-    for volume in context.status.volumes:
-        claim = context.observation.claims.get(volume.name)
+    for volume in status.volumes:
+        claim = claims.get(volume.name)
         if claim is not None and volume.uid is not None and claim.uid != volume.uid:
             yield volume, claim
 
@@ -83,7 +84,7 @@ def _why_not_read(context: ReadOnlyContext, volume: VolumeRecord, claim: ClaimVi
         return f"another claim of its name is there, on {claim.volume_name} instead of {known}: it is not used"
     if claim.phase != "Bound":
         return f"its new claim waits for {known}"
-    if volume_on_record(context, volume) is None:
+    if volume_on_record(context.observation, volume) is None:
         return f"another claim of its name is there, on a volume of the name {known} that is not the one it was"
     if alive := [record.name for record in context.status.nodes_on_volume(volume.name) if record.ended is None]:
         return f"another claim of its name is there; it is read when {', '.join(alive)} has provably ended"

@@ -15,10 +15,11 @@ from ccf_operator.api.attempt_status import CandidateResult
 from ccf_operator.api.deletion_status import DeletionReason, ReportedDeletion
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.service_status import Verdict
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.cluster.pod_release import RETAIN, hinders_recreation, outlives_its_claim, pods_holding_claims
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.observation import ClaimView, PersistentVolumeView, scanner_name
+from ccf_operator.domain.observation import ClaimView, Observation, PersistentVolumeView, scanner_name
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.model.command_lines import kubectl_command
 
@@ -50,7 +51,7 @@ def find_deletion(context: ReadOnlyContext) -> Deletion | None:
 
 
 def _gravest(context: ReadOnlyContext, kinds: Iterable[_Kind]) -> Deletion | None:
-    volumes = _that_matter(context)
+    volumes = _that_matter(context.status)
     if (going := _namespace(context, volumes)) is not None:
         return going
     found = [taken for kind in kinds if (taken := kind(context, volumes)) is not None]
@@ -82,7 +83,7 @@ def deletion_blocking_recovery(context: ReadOnlyContext, volumes: Iterable[str])
 def in_the_way(context: ReadOnlyContext) -> list[str]:
     """Names of the pods that run on claims which cannot be made anew before they have gone; none while others come."""
     used = {record.volume for record in context.status.live_nodes()}
-    if any(_comes_again(context, volume) for volume in context.status.volumes if volume.name not in used):
+    if any(_comes_again(context.observation, volume) for volume in context.status.volumes if volume.name not in used):
         return []
     return sorted(
         pod.name
@@ -91,14 +92,14 @@ def in_the_way(context: ReadOnlyContext) -> list[str]:
     )
 
 
-def _comes_again(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
+def _comes_again(observation: Observation, volume: VolumeRecord) -> bool:
     """Whether a ledger may soon be used again without anybody's end: its claim goes, or is made, bound or read."""
-    claim = context.observation.claims.get(volume.name)
-    if not volume.lineage or volume_on_record(context, volume) is None:
+    claim = observation.claims.get(volume.name)
+    if not volume.lineage or volume_on_record(observation, volume) is None:
         return False
     if claim is None or claim.uid == volume.uid:
         return True
-    reader = context.observation.pods.get(scanner_name(context.observation, claim.uid))
+    reader = observation.pods.get(scanner_name(observation, claim.uid))
     is_read = reader is not None and reader.scanner.terminated is not None
     return claim.volume_name == volume.persistent_volume and not is_read
 
@@ -122,9 +123,9 @@ def why_not_readable(context: ReadOnlyContext, volume: str) -> str | None:
     return None
 
 
-def _that_matter(context: ReadOnlyContext) -> list[VolumeRecord]:
+def _that_matter(status: NetworkStatus) -> list[VolumeRecord]:
     """Volumes that a recovery needs, or may need; those whose claims were never seen are only being made."""
-    status, attempt = context.status, context.status.attempt
+    attempt = status.attempt
     members = set(status.configuration.nodes) if status.configuration is not None else set()
     needed = {r.volume for r in status.nodes if r.node_id in members or (r.ended is None and r.stop is None)}
     for candidate in attempt.candidates if attempt is not None else ():
@@ -138,7 +139,7 @@ def _that_matter(context: ReadOnlyContext) -> list[VolumeRecord]:
 def _namespace(context: ReadOnlyContext, volumes: list[VolumeRecord]) -> Deletion | None:
     if not context.observation.namespace_terminating:
         return None
-    dying = _dying(context, [claim for v in volumes if (claim := context.claim(v.name)) is not None])
+    dying = _dying(context.observation, [claim for v in volumes if (claim := context.claim(v.name)) is not None])
     goes = f", and with them the ledgers on {', '.join(dying)}" if dying else "; the ledgers stay on their volumes"
     return Deletion(
         DeletionReason.NAMESPACE_TERMINATING,
@@ -154,7 +155,7 @@ def _claims_terminating(context: ReadOnlyContext, volumes: list[VolumeRecord]) -
     claims = [going[name] for name in sorted(going)]
     if not claims:
         return None
-    dying = _dying(context, claims)
+    dying = _dying(context.observation, claims)
     fate = (
         f"the ledgers on {', '.join(dying)} would go along" if dying else "their volumes stay (reclaim policy Retain)"
     )
@@ -169,7 +170,7 @@ def _claims_terminating(context: ReadOnlyContext, volumes: list[VolumeRecord]) -
 
 
 def _volumes_terminating(context: ReadOnlyContext, volumes: list[VolumeRecord]) -> Deletion | None:
-    going = sorted(name for v in volumes if (name := _bound_to(context, v)) and _is_deleting(context, name))
+    going = sorted(name for v in volumes if (name := _bound_to(context, v)) and _is_deleting(context.observation, name))
     if not going:
         return None
     return Deletion(
@@ -187,7 +188,7 @@ def _claims_replaced(context: ReadOnlyContext, volumes: list[VolumeRecord]) -> D
     if not found:
         return None
     said = (f"{v.name}: {v.note or 'another claim of its name is there'}" for v in found)
-    remedies = [remedy for v in found if (remedy := _rebind(context, v))]
+    remedies = [remedy for v in found if (remedy := _rebind(context.observation, v))]
     objects = frozenset(v.name for v in found)
     return Deletion(DeletionReason.CLAIMS_REPLACED, objects, "; ".join(said), "; ".join(remedies))
 
@@ -217,18 +218,18 @@ def _missing(context: ReadOnlyContext, volumes: list[VolumeRecord]) -> Deletion 
         return None
     said = [f"no claim for {', '.join(v.name for v in without)}"] if without else []
     said += [f"the volumes of {', '.join(v.name for v in lost)} are gone"] if lost else []
-    remedies = [remedy for v in without if (remedy := _rebind(context, v))]
-    if replaced := _replace_nodes(context, {v.name for v in lost}):
+    remedies = [remedy for v in without if (remedy := _rebind(context.observation, v))]
+    if replaced := _replace_nodes(context.status, {v.name for v in lost}):
         remedies.append(replaced)
     objects = frozenset(v.name for v in (*without, *lost))
     return Deletion(DeletionReason.VOLUMES_MISSING, objects, "; ".join(said), "; ".join(remedies))
 
 
-def _replace_nodes(context: ReadOnlyContext, lost: Set[str]) -> str:
+def _replace_nodes(status: NetworkStatus, lost: Set[str]) -> str:
     """What to do about nodes that run on volumes which are gone, while there are members who can replace them."""
-    if context.status.attempt is not None or context.status.quorum.verdict is Verdict.LOST:
+    if status.attempt is not None or status.quorum.verdict is Verdict.LOST:
         return ""
-    nodes = [record.name for record in context.status.live_nodes() if record.volume in lost and record.stop is None]
+    nodes = [record.name for record in status.live_nodes() if record.volume in lost and record.stop is None]
     if not nodes:
         return ""
     return (
@@ -260,12 +261,12 @@ def _machines_terminating(context: ReadOnlyContext, _: list[VolumeRecord]) -> De
 _OF_VOLUMES = (_claims_terminating, _volumes_terminating, _claims_replaced, _missing)
 
 
-def _rebind(context: ReadOnlyContext, volume: VolumeRecord) -> str:
+def _rebind(observation: Observation, volume: VolumeRecord) -> str:
     """The command that lets a claim of the same name have its volume again."""
-    found = volume_on_record(context, volume)
+    found = volume_on_record(observation, volume)
     if found is None or found.claim_uid is None or found.deleting:
         return ""
-    claim = context.observation.claims.get(volume.name)
+    claim = observation.claims.get(volume.name)
     if claim is not None and (claim.uid == found.claim_uid or claim.volume_name != found.name):
         return ""
     return _give_again(volume.name, found.name)
@@ -276,17 +277,17 @@ def _give_again(claim: str, volume: str) -> str:
     return f"to give {claim} its volume again: {kubectl_command('patch', 'pv', volume, '--type', 'json', '-p', patch)}"
 
 
-def volume_on_record(context: ReadOnlyContext, volume: VolumeRecord) -> PersistentVolumeView | None:
+def volume_on_record(observation: Observation, volume: VolumeRecord) -> PersistentVolumeView | None:
     """The PersistentVolume that a volume's claim was bound to, if it is there and the very one."""
-    found = context.observation.persistent_volumes.get(volume.persistent_volume or "")
+    found = observation.persistent_volumes.get(volume.persistent_volume or "")
     if found is None or volume.persistent_volume_uid not in (None, found.uid):
         return None
     return found
 
 
-def _dying(context: ReadOnlyContext, claims: Iterable[ClaimView]) -> list[str]:
+def _dying(observation: Observation, claims: Iterable[ClaimView]) -> list[str]:
     """Names of the PersistentVolumes that go with these claims, or may."""
-    known = context.observation.persistent_volumes
+    known = observation.persistent_volumes
     bound = (claim.volume_name for claim in claims if claim.volume_name is not None)
     return sorted(name for name in bound if not outlives_its_claim(known.get(name)))
 
@@ -303,6 +304,6 @@ def _bound_to(context: ReadOnlyContext, volume: VolumeRecord) -> str | None:
     return claim.volume_name if claim is not None else None
 
 
-def _is_deleting(context: ReadOnlyContext, name: str) -> bool:
-    found = context.observation.persistent_volumes.get(name)
+def _is_deleting(observation: Observation, name: str) -> bool:
+    found = observation.persistent_volumes.get(name)
     return found is not None and found.deleting

@@ -8,10 +8,11 @@ from __future__ import annotations
 
 from functools import lru_cache
 
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.contract.stage_report import ExitCode, parse_report
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.observation import ClaimView, scanner_name
+from ccf_operator.domain.observation import ClaimView, Observation, scanner_name
 from ccf_operator.model.labels import VOLUME_ANNOTATION
 from ccf_operator.model.stored_formats import PVC_ANNOTATION, VOLUME_LAYOUT, NewerFormat
 
@@ -27,7 +28,11 @@ def newer_formats(context: ReadOnlyContext) -> dict[str, str]:
 
 def newer_format(context: ReadOnlyContext, claim: ClaimView) -> str | None:
     """Return a message that names both versions if the PVC's annotation or its volume has a newer format."""
-    return newer_annotation(claim) or _recorded_layout(context, claim) or _scanned_layout(context, claim)
+    return (
+        newer_annotation(claim)
+        or _recorded_layout(context.status, claim)
+        or _scanned_layout(context.observation, claim)
+    )
 
 
 def newer_annotation(claim: ClaimView) -> str | None:
@@ -44,8 +49,8 @@ def _check_annotation(text: str) -> str | None:
     return None
 
 
-def _recorded_layout(context: ReadOnlyContext, claim: ClaimView) -> str | None:
-    volume = context.status.volume(claim.name)
+def _recorded_layout(status: NetworkStatus, claim: ClaimView) -> str | None:
+    volume = status.volume(claim.name)
     try:
         VOLUME_LAYOUT.check(volume.newer_layout if volume is not None else None, "the volume")
     except NewerFormat as newer:
@@ -53,9 +58,9 @@ def _recorded_layout(context: ReadOnlyContext, claim: ClaimView) -> str | None:
     return None
 
 
-def _scanned_layout(context: ReadOnlyContext, claim: ClaimView) -> str | None:
-    pod = context.observation.pods.get(scanner_name(context.observation, claim.uid))
-    ended = pod.scanner.terminated if pod is not None and pod.owner_uid == context.uid else None
+def _scanned_layout(observation: Observation, claim: ClaimView) -> str | None:
+    pod = observation.pods.get(scanner_name(observation, claim.uid))
+    ended = pod.scanner.terminated if pod is not None and pod.owner_uid == observation.uid else None
     if ended is None or ended.exit_code != ExitCode.NEWER_FORMAT:
         return None
     return ended.message or "the volume has a newer layout than this release supports"

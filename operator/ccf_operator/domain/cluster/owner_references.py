@@ -5,18 +5,17 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import SetOwnerReference
 from ccf_operator.domain.observation import Observation, annotation_on
 from ccf_operator.model import labels
 
 
-def missing_owner_references(context: ReadOnlyContext) -> Iterator[SetOwnerReference]:
+def missing_owner_references(observation: Observation) -> Iterator[SetOwnerReference]:
     """Those that are to be set: else nothing would collect these objects with the network."""
-    for pod in context.observation.pods.values():
-        if pod.owner_uid == context.uid and not pod.has_controller:
+    for pod in observation.pods.values():
+        if pod.owner_uid == observation.uid and not pod.has_controller:
             yield SetOwnerReference(kind="Pod", name=pod.name, uid=pod.uid)
-    for name, uid in sorted(context.observation.ownerless_config_maps.items()):
+    for name, uid in sorted(observation.ownerless_config_maps.items()):
         yield SetOwnerReference(kind="ConfigMap", name=name, uid=uid)
 
 

@@ -14,10 +14,10 @@ from ccf_operator.model.command_lines import kubectl_command
 def find_unused_claims(context: ReadOnlyContext) -> UnusedClaims | None:
     """Claims without a ledger and without a node, while the network has all the nodes that it wants."""
     status = context.status
-    joined = [record for record in context.status.live_nodes() if record.stop is None and record.serving]
+    joined = [record for record in status.live_nodes() if record.stop is None and record.serving]
     if status.phase is not Phase.RUNNING or status.attempt is not None or len(joined) < context.spec.nodes:
         return None
-    used = {record.volume for record in context.status.live_nodes()}
+    used = {record.volume for record in status.live_nodes()}
     names = []
     for volume in status.volumes:
         claim = context.claim(volume.name)

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from ccf_operator.api.status import Counters
+from ccf_operator.api.status import Counters, NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.observation import annotation_on
@@ -54,9 +54,9 @@ def counters_above_all_seen(context: ReadOnlyContext) -> Counters:
     )
 
 
-def generation_above_records(context: ReadOnlyContext, volume: VolumeRecord) -> int:
+def generation_above_records(status: NetworkStatus, volume: VolumeRecord) -> int:
     """The next generation of a volume, above what the records show to have been written on it."""
-    written = (record.generation for record in context.status.nodes_on_volume(volume.name))
+    written = (record.generation for record in status.nodes_on_volume(volume.name))
     return _above(volume.next_generation, [*written, *volume.lineage, *volume.possibly_opened])
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from datetime import datetime
+
 from ccf_operator.api.attempt_status import (
     Approval,
     Attempt,
@@ -38,7 +40,7 @@ def approve(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, s
     attempt = _attempt(context, decision)
     if attempt.winner is not None and may_choose(attempt, decision.spec.token):
         given_up = "; ".join(attempt.possible_loss)
-        ruling = GiveUpOldService(_approval(context, decision, attempt.winner))
+        ruling = GiveUpOldService(_approval(context.attempt, decision, attempt.winner, context.now))
         return ruling, f"the recovered service goes on; the other is ended, giving up: {given_up}"
     _before_the_choice(attempt)
     if attempt.phase is not AttemptPhase.AWAITING_APPROVAL:
@@ -47,18 +49,17 @@ def approve(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, s
         raise RefusedDecision(f"there is nothing to approve: {attempt.message}")
     if decision.spec.token != attempt.token:
         raise RefusedDecision(f"what may be missing is no longer what this token stands for; it is now {attempt.token}")
-    approval = _approval(context, decision, best_candidate(attempt))
+    approval = _approval(context.attempt, decision, best_candidate(attempt), context.now)
     accepted = f", accepting: {'; '.join(attempt.possible_loss)}" if attempt.possible_loss else ""
     return Approve(approval), f"attempt {attempt.number} goes on{accepted}"
 
 
-def _approval(context: ReadOnlyContext, decision: DecisionView, best: Candidate | Winner | None) -> Approval:
-    attempt = context.attempt
+def _approval(attempt: Attempt, decision: DecisionView, best: Candidate | Winner | None, now: datetime) -> Approval:
     return Approval(
         decision=decision.name,
         uid=decision.uid,
         token=attempt.token,
-        at=context.now,
+        at=now,
         reason=decision.spec.reason or "",
         volume=best.volume if best is not None else None,
         tx_id=best.tx_id if best is not None else None,
@@ -92,7 +93,7 @@ def pin(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str]:
 def abort(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str]:
     """End the attempt, have all that it made removed, and let no other begin before a person resumes."""
     if context.status.start is not None:
-        return _call_off(context, context.status.start, decision)
+        return _call_off(context.status.start, decision)
     attempt = _attempt(context, decision)
     if attempt.winner is None and may_choose(attempt, decision.spec.token):
         what = f"what the network of attempt {attempt.base_attempt} has committed is given up"
@@ -117,7 +118,7 @@ def abort(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str
     return Abort(why, paused, opening), f"attempt {attempt.number} has ended; no other begins before a Resume"
 
 
-def _call_off(context: ReadOnlyContext, start: Start, decision: DecisionView) -> tuple[Ruling, str]:
+def _call_off(start: Start, decision: DecisionView) -> tuple[Ruling, str]:
     if decision.spec.token != start.token:
         raise RefusedDecision(
             f"this token does not stand for the recovery that {start.decision} has started: {start.token}"

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 
 from ccf_operator.api.decision import Action, DecisionState, RefusedDecision
-from ccf_operator.api.status import DecisionRecord
+from ccf_operator.api.status import DecisionRecord, NetworkStatus
 from ccf_operator.domain.adoption.orphaned_volumes import adopt_volumes, ignore_volumes
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions.handlers import abort, approve, exclude, pin, resume
@@ -42,7 +42,7 @@ def is_answered(decision: DecisionView, record: DecisionRecord) -> bool:
 def judge_decision(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling | None, DecisionRecord]:
     """Return the ruling on a decision, if there is anything to do, and the record of it."""
     try:
-        refuse_from_outdated_status(context, decision)
+        refuse_from_outdated_status(context.status, decision)
         state, (ruling, message) = DecisionState.APPLIED, _JUDGES[decision.spec.action](context, decision)
     except RefusedDecision as refused:
         state, ruling, message = DecisionState.REFUSED, None, str(refused)
@@ -59,9 +59,9 @@ def judge_decision(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ru
     )
 
 
-def refuse_from_outdated_status(context: ReadOnlyContext, decision: DecisionView) -> None:
+def refuse_from_outdated_status(status: NetworkStatus, decision: DecisionView) -> None:
     """Raise RefusedDecision for a decision that is based on an outdated status."""
-    outdated = context.status.outdated
+    outdated = status.outdated
     if outdated is not None and decision.spec.action not in (Action.ADOPT, Action.IGNORE):
         raise RefusedDecision(
             f"the status is out of date ({describe_evidence(outdated.evidence)}); no node was touched"

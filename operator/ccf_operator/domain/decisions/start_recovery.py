@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from ccf_operator.api.attempt_status import Start
 from ccf_operator.api.decision import RefusedDecision
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions.rulings import Ruling, StartRecovery
 from ccf_operator.domain.nodes.liveness import evidence_of_life, is_reported_running, is_selected_by_service
@@ -26,7 +27,7 @@ def start(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str
         raise RefusedDecision(f"attempt {status.attempt.number} is in progress")
     if status.start is not None:
         raise RefusedDecision(f"{status.start.decision} has started attempt {status.start.attempt} already")
-    token = _token(context)
+    token = _token(status, context.uid)
     if token is None or status.service.public_key is None:
         raise RefusedDecision("the service has never been open: there is nothing to recover")
     if decision.spec.token != token:
@@ -95,17 +96,17 @@ def _disks_will_be_proof(context: ReadOnlyContext) -> bool:
     return len(sure) >= deciding_minority(len(nodes))
 
 
-def next_recovery_token(context: ReadOnlyContext) -> str | None:
+def next_recovery_token(status: NetworkStatus, network_uid: str) -> str | None:
     """What a decision must name that starts a recovery now; None where none can be started."""
-    idle = context.status.attempt is None and context.status.start is None
-    return _token(context) if idle else None
+    idle = status.attempt is None and status.start is None
+    return _token(status, network_uid) if idle else None
 
 
-def _token(context: ReadOnlyContext) -> str | None:
-    service = context.status.service
+def _token(status: NetworkStatus, network_uid: str) -> str | None:
+    service = status.service
     if service.opened_at is None or service.public_key is None or service.certificate is None:
         return None
-    return recovery_token(context.uid, context.status.counters.next_attempt, service.public_key)
+    return recovery_token(network_uid, status.counters.next_attempt, service.public_key)
 
 
 def may_end_nodes(context: ReadOnlyContext) -> bool:

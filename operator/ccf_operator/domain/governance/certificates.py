@@ -18,6 +18,7 @@ from ccf_operator.ccf.governance.actions import ActionName, certificate_time, si
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.records import current_configuration
+from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.quorum.service import view_service
 from ccf_operator.model.identity import BadCertificate, expires_at
 
@@ -46,14 +47,16 @@ def _ending_within(context: ReadOnlyContext, notice: timedelta) -> tuple[Expirin
     certificates = context.spec.certificates
     found: list[Expiring] = []
     ends = _service_ends(context)
-    if ends is not None and _is_due(context, ends, certificates.service_validity_days, notice):
+    if ends is not None and _is_due(ends, certificates.service_validity_days, notice, context.now):
         found.append(
             Expiring(
                 "the service", ends, ActionName.SET_SERVICE_CERTIFICATE_VALIDITY, certificates.service_validity_days
             )
         )
     due = sorted(
-        (at, name) for name, at in _node_ends(context) if _is_due(context, at, certificates.node_validity_days, notice)
+        (at, name)
+        for name, at in _node_ends(context.status)
+        if _is_due(at, certificates.node_validity_days, notice, context.now)
     )
     if due:
         names = ", ".join(sorted(name for _, name in due))
@@ -65,7 +68,7 @@ def _ending_within(context: ReadOnlyContext, notice: timedelta) -> tuple[Expirin
 
 def certificate_ends(context: ReadOnlyContext) -> dict[str, datetime]:
     """When the certificate of the `service` runs out, and the first of those of its `nodes`, as far as it is known."""
-    service, nodes = _service_ends(context), [at for _, at in _node_ends(context)]
+    service, nodes = _service_ends(context), [at for _, at in _node_ends(context.status)]
     ends = {"service": service, "nodes": min(nodes, default=None)}
     return {of: at for of, at in ends.items() if at is not None}
 
@@ -108,16 +111,16 @@ def renewals(context: ReadOnlyContext) -> tuple[Action, ...]:
 
     They are the same all day long, but for certificates of a day or two.
     """
-    return _actions(context, expiring_certificates(context))
+    return _actions(context.observation, expiring_certificates(context))
 
 
 def early_renewals(context: ReadOnlyContext) -> tuple[Action, ...]:
     """The same for all that have two thirds of their life behind them: what the operator's own member proposes."""
-    return _actions(context, _ending_within(context, timedelta.max))
+    return _actions(context.observation, _ending_within(context, timedelta.max))
 
 
-def _actions(context: ReadOnlyContext, found: tuple[Expiring, ...]) -> tuple[Action, ...]:
-    now = context.now.timestamp()
+def _actions(observation: Observation, found: tuple[Expiring, ...]) -> tuple[Action, ...]:
+    now = observation.now.timestamp()
     last_hour = certificate_time(now // 3600 * 3600 - 3600)
     return tuple(
         {
@@ -131,8 +134,8 @@ def _actions(context: ReadOnlyContext, found: tuple[Expiring, ...]) -> tuple[Act
     )
 
 
-def _is_due(context: ReadOnlyContext, at: datetime, days: int, notice: timedelta) -> bool:
-    return at - context.now <= min(notice, timedelta(days=days) / 3)
+def _is_due(at: datetime, days: int, notice: timedelta, now: datetime) -> bool:
+    return at - now <= min(notice, timedelta(days=days) / 3)
 
 
 def _service_ends(context: ReadOnlyContext) -> datetime | None:
@@ -153,10 +156,10 @@ def _service_certificate(context: ReadOnlyContext) -> str | None:
     return winner.service_certificate if winner is not None else service.certificate
 
 
-def _node_ends(context: ReadOnlyContext) -> Iterator[tuple[str, datetime]]:
+def _node_ends(status: NetworkStatus) -> Iterator[tuple[str, datetime]]:
     """Living nodes of the current configuration: only of trusted nodes are certificates renewed."""
-    configuration = current_configuration(context)
+    configuration = current_configuration(status)
     trusted = set(configuration.nodes) if configuration is not None else set()
-    for record in context.status.live_nodes():
+    for record in status.live_nodes():
         if record.node_id in trusted and record.certificate_expires_at is not None:
             yield record.name, record.certificate_expires_at

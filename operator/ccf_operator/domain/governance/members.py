@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from ccf_operator.api.attempt_status import AttemptPhase
+from ccf_operator.api.attempt_status import Attempt, AttemptPhase
 from ccf_operator.api.governance_status import GovernanceStatus, MembersStatus, ProposalStatus
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.spec import RecoveryRole
-from ccf_operator.api.status import Phase
+from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.ccf.governance.action_descriptions import describe_actions, key_in
 from ccf_operator.ccf.governance.actions import ActionName
 from ccf_operator.ccf.governance.messages import Action, member_id
@@ -33,9 +33,9 @@ LONGEST = 300
 """Characters of what an action would do."""
 
 
-def are_members_awaited(context: ReadOnlyContext, awaits: AwaitedStep | None) -> bool:
+def are_members_awaited(status: NetworkStatus, awaits: AwaitedStep | None) -> bool:
     """Whether the service waits for its members. `awaits`: what a recovered one awaits, None where nobody says so."""
-    status, attempt = context.status, context.status.attempt
+    attempt = status.attempt
     if attempt is not None:
         waits = attempt.phase is AttemptPhase.AWAITING_MEMBERS and attempt.reason not in _NOT_NOW
         return waits and awaits in (None, AwaitedStep.ACCEPT_SERVICE, AwaitedStep.RECOVERY_SHARES)
@@ -62,8 +62,10 @@ def _service_with_members(context: ReadOnlyContext) -> ServiceView | None:
             return None
         observed = recovering_view(context)
         awaits = awaited_step(observed)
-        return observed if are_members_awaited(context, awaits) or _may_have_to_withdraw(context, awaits) else None
-    if not are_members_awaited(context, None) and context.spec.governance.operator_member is None:
+        return (
+            observed if are_members_awaited(context.status, awaits) or _may_have_to_withdraw(context, awaits) else None
+        )
+    if not are_members_awaited(context.status, None) and context.spec.governance.operator_member is None:
         return None
     return view_recorded_service(context)
 
@@ -80,7 +82,7 @@ def updated_governance(
     """What the members have done of what is awaited of them; what was known stays where nobody could be asked."""
     service = recovering or observed
     awaits = awaited_step(recovering) if recovering is not None else None
-    if not are_members_awaited(context, awaits):
+    if not are_members_awaited(context.status, awaits):
         return None
     known = context.status.governance
     if known is not None and known.service != service.key:
@@ -108,7 +110,7 @@ def _as_status(context: ReadOnlyContext, said: GovernanceState, service: str) ->
     names = {**names_of(context.observation.inputs.members), **({own: THE_OPERATOR} if own is not None else {})}
     people = [member for member in said.members if member.member_id != own]
     active = [member for member in people if member.status == MemberStatus.ACTIVE]
-    proposals = [_proposal(context, one, active, names, service) for one in said.proposals]
+    proposals = [_proposal(context.status, one, active, names, service) for one in said.proposals]
     return GovernanceStatus(
         service=service,
         recovery_threshold=said.recovery_threshold,
@@ -128,9 +130,9 @@ def _has_share(member: MemberState) -> bool:
 
 
 def _proposal(
-    context: ReadOnlyContext, one: ProposalState, active: list[MemberState], names: Mapping[str, str], service: str
+    status: NetworkStatus, one: ProposalState, active: list[MemberState], names: Mapping[str, str], service: str
 ) -> ProposalStatus:
-    known = {**context.status.node_names(), **names}
+    known = {**status.node_names(), **names}
     sentences = [_legible(sentence[:LONGEST]) for sentence in describe_actions(one.actions[:SHOWN], known)]
     if len(one.actions) > SHOWN:
         sentences.append(f"and {len(one.actions) - SHOWN} more")
@@ -138,7 +140,7 @@ def _proposal(
         id=one.proposal_id,
         state=one.state,
         actions=sentences,
-        opens=any(_opens(context, action, service) for action in one.actions),
+        opens=any(_opens(status.attempt, action, service) for action in one.actions),
         proposer=named([one.proposer_id], names)[0],
         ballots=named(one.ballots, names),
         missing=named((m.member_id for m in active if m.member_id not in one.ballots), names),
@@ -151,7 +153,7 @@ def _legible(text: str) -> str:
     return "".join(character if character.isprintable() else "\ufffd" for character in text)
 
 
-def _opens(context: ReadOnlyContext, action: Action, service: str) -> bool:
+def _opens(attempt: Attempt | None, action: Action, service: str) -> bool:
     """Whether it opens the service with this key, and as the one that goes on from the service that was lost."""
     args = action.get("args")
     if (
@@ -160,7 +162,6 @@ def _opens(context: ReadOnlyContext, action: Action, service: str) -> bool:
         or key_in(args.get("next_service_identity")) != service
     ):
         return False
-    attempt = context.status.attempt
     return attempt is None or key_in(args.get("previous_service_identity")) == attempt.base_service
 
 

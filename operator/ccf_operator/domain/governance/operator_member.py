@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from ccf_operator.api.reasons import MemberReason
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.governance.state import GovernanceState, MemberState
 from ccf_operator.ccf.states import MemberStatus
 from ccf_operator.domain.context import ReadOnlyContext
@@ -34,10 +35,10 @@ def member_standing(context: ReadOnlyContext) -> MemberStanding | None:
         return MemberStanding(
             MemberReason.NOT_ASKED, f"whether the service knows member {_short(view.member_id)} is not seen{why}"
         )
-    return _in_the_consortium(context, view, said)
+    return _in_the_consortium(context.status, view, said)
 
 
-def _in_the_consortium(context: ReadOnlyContext, view: OperatorMemberView, said: GovernanceState) -> MemberStanding:
+def _in_the_consortium(status: NetworkStatus, view: OperatorMemberView, said: GovernanceState) -> MemberStanding:
     title = f"member {_short(view.member_id or '')} of Secret {view.secret}"
     member = next((one for one in said.members if one.member_id == view.member_id), None)
     if member is None:
@@ -51,15 +52,15 @@ def _in_the_consortium(context: ReadOnlyContext, view: OperatorMemberView, said:
             MemberReason.RECOVERY_MEMBER,
             f"{title} has an encryption key; give the operator a member that has none, and so no recovery share",
         )
-    if (refusal := _refusal(context)) is not None:
+    if (refusal := _refusal(status)) is not None:
         return MemberStanding(MemberReason.REFUSED, refusal, member)
     if member.status == MemberStatus.ACCEPTED:
         return MemberStanding(MemberReason.NOT_ACTIVE, f"{title} has not acknowledged the service's state yet", member)
     return MemberStanding(MemberReason.USABLE, f"the operator proposes as {title}", member)
 
 
-def _refusal(context: ReadOnlyContext) -> str | None:
-    own = context.status.operator_member
+def _refusal(status: NetworkStatus) -> str | None:
+    own = status.operator_member
     last = own.last_signed if own is not None else None
     if last is None or last.refusal is None:
         return None

@@ -16,6 +16,8 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.operator_member_status import AwaitedProposal, LastSigned, OperatorMemberStatus
 from ccf_operator.api.reasons import MemberReason
 from ccf_operator.api.service_status import Verdict
+from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.governance.action_descriptions import describe_actions
 from ccf_operator.ccf.governance.actions import (
     ActionName,
@@ -101,11 +103,11 @@ def sign_what_is_due(
         _opening(context, recovering) if context.status.attempt is not None else _node_change(context, observed, asked)
     )
     member = own.model_copy()
-    member.proposal = _awaited(context, said, due, how.member) if due is not None else None
+    member.proposal = _awaited(context.status, said, due, how.member, context.now) if due is not None else None
     if due is None:
         return member, []
     if (message := _next_message(due, said, how.member, context.now)) is not None:
-        return _sign(context, member, message)
+        return _sign(context.status, member, message, context.now)
     if member.last_signed is not None:
         member.last_signed = member.last_signed.model_copy(update={"refusal": None})
     return member, []
@@ -149,18 +151,20 @@ def updated_operator_member(context: ReadOnlyContext) -> OperatorMemberStatus | 
     )
 
 
-def _awaited(context: ReadOnlyContext, said: GovernanceState, due: _Due, member: MemberState) -> AwaitedProposal | None:
+def _awaited(
+    status: NetworkStatus, said: GovernanceState, due: _Due, member: MemberState, now: datetime
+) -> AwaitedProposal | None:
     """The open proposal of what is due about nodes, whoever made it; else the member's own of a part of it."""
-    if context.status.attempt is not None:
+    if status.attempt is not None:
         return None
-    whole = (one for one in said.proposals if _does_just(one, due, context.now))
-    part = (one for one in _own(said, member) if not _is_outdated(one, due, context.now))
+    whole = (one for one in said.proposals if _does_just(one, due, now))
+    part = (one for one in _own(said, member) if not _is_outdated(one, due, now))
     found = next(whole, None) or next(part, None)
-    if found is None or any(trust_objections(context.status, found.actions)):
+    if found is None or any(trust_objections(status, found.actions)):
         return None
     return AwaitedProposal(
         id=found.proposal_id,
-        what=describe_actions(found.actions, context.status.node_names()),
+        what=describe_actions(found.actions, status.node_names()),
         ballots=len(found.ballots),
     )
 
@@ -281,8 +285,8 @@ def _node_change(context: ReadOnlyContext, observed: ServiceView, asked: Members
         return None
     able = (record for record in asked.waiting if trust_objection(context.status, record) is None)
     waiting = [record.node_id for record in able if record.node_id is not None and _is_alive(context, record)]
-    due = _actions(context, leader, _next_step(context, now, waiting, asked))
-    fair = _actions(context, leader, _fair(context, now, asked))
+    due = _actions(leader, _next_step(context.spec, now, waiting, asked), context.now)
+    fair = _actions(leader, _fair(context.spec, now, asked), context.now)
     if not due and not fair:
         due = early_renewals(context)
         if not due and is_snapshot_wanted(context):
@@ -290,29 +294,27 @@ def _node_change(context: ReadOnlyContext, observed: ServiceView, asked: Members
             due = fair if is_snapshot_due(context, observed.primary) else ()
     if not due and not fair:
         due = tuple(remove_node(node) for node in asked.abandoned)
-    return _Due(observed.primary, observed.key, due, fair, last_snapshot(context) if due == fair else ())
+    return _Due(observed.primary, observed.key, due, fair, last_snapshot(context.status) if due == fair else ())
 
 
-def _fair(context: ReadOnlyContext, now: Membership, asked: MembershipChanges) -> NodeChange:
+def _fair(spec: CCFNetworkSpec, now: Membership, asked: MembershipChanges) -> NodeChange:
     """The change, if all that have not provably ended were heard in this pass, and had all that is committed."""
     all_heard = replace(now, following=now.trusted - now.ended, behind=frozenset())
     waiting = [record.node_id for record in asked.waiting if record.node_id is not None]
-    return _next_step(context, all_heard, waiting, asked)
+    return _next_step(spec, all_heard, waiting, asked)
 
 
-def _next_step(
-    context: ReadOnlyContext, now: Membership, waiting: Sequence[str], asked: MembershipChanges
-) -> NodeChange:
+def _next_step(spec: CCFNetworkSpec, now: Membership, waiting: Sequence[str], asked: MembershipChanges) -> NodeChange:
     """Nodes that are missing or too many come before those that are replaced."""
-    change = next_change(now, waiting, asked.spare, context.spec.nodes)
+    change = next_change(now, waiting, asked.spare, spec.nodes)
     if change != NodeChange():
         return change
-    return next_replacement(now, waiting, asked.replacement, context.spec.nodes)
+    return next_replacement(now, waiting, asked.replacement, spec.nodes)
 
 
-def _actions(context: ReadOnlyContext, leader: NodeAnswers, change: NodeChange) -> tuple[Action, ...]:
+def _actions(leader: NodeAnswers, change: NodeChange, now: datetime) -> tuple[Action, ...]:
     rows = {row.node_id: row.status for row in leader.nodes}
-    since = since_yesterday(context.now.timestamp())
+    since = since_yesterday(now.timestamp())
     return (
         *(remove_node(node) for node in change.remove if rows.get(node) == NodeStatus.TRUSTED),
         *(transition_node_to_trusted(node, since) for node in change.trust),
@@ -333,23 +335,23 @@ def next_signature_at(last: LastSigned) -> datetime:
 
 
 def _sign(
-    context: ReadOnlyContext, member: OperatorMemberStatus, message: SignAsMember
+    status: NetworkStatus, member: OperatorMemberStatus, message: SignAsMember, now: datetime
 ) -> tuple[OperatorMemberStatus, list[Effect | Event]]:
     before = member.last_signed
     again = before if before is not None and before.token == message.token else None
-    if before is not None and context.now < (next_signature_at(again) if again is not None else before.at + BREATH):
+    if before is not None and now < (next_signature_at(again) if again is not None else before.at + BREATH):
         return member, []
-    what = _in_words(context, message)
+    what = _in_words(status, message)
     own = member.model_copy()
     own.last_signed = LastSigned(
         token=message.token,
         what=what,
-        at=context.now,
+        at=now,
         tries=again.tries + 1 if again else 1,
         refusal=again.refusal if again else None,
     )
     if isinstance(message, Propose) and trigger_snapshot() in message.actions:
-        own.snapshot = proposed_snapshot(context)
+        own.snapshot = proposed_snapshot(status.high_water_mark, now)
     if again is not None:
         return own, [message]
     return own, [
@@ -358,11 +360,11 @@ def _sign(
     ]
 
 
-def _in_words(context: ReadOnlyContext, message: SignAsMember) -> list[str]:
+def _in_words(status: NetworkStatus, message: SignAsMember) -> list[str]:
     match message:
         case AcknowledgeState():
             return ["acknowledge the service's state"]
         case Withdraw(proposal_id=proposal_id):
             return [f"withdraw proposal {proposal_id[:8]}…, which is not right any more"]
         case Propose(actions=actions):
-            return describe_actions(actions, context.status.node_names())
+            return describe_actions(actions, status.node_names())

@@ -8,11 +8,13 @@ The operator's member proposes it; without one the primary is asked, where its v
 
 from __future__ import annotations
 
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.operator_member_status import ProposedSnapshot
 from ccf_operator.api.rollout_status import RolloutPhase
+from ccf_operator.api.service_status import HighWaterMark
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.upgrades import Refusal
 from ccf_operator.ccf.versions.version import version_or_none
@@ -24,6 +26,7 @@ from ccf_operator.domain.membership.ledger_history import least_snapshot
 from ccf_operator.domain.nodes.image_refusals import joiner_refusal
 from ccf_operator.domain.nodes.scrubbing import present_check
 from ccf_operator.domain.nodes.volume_use import snapshot_spacing, transactions_left
+from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.model.durations import milliseconds
 from ccf_operator.model.labels import AWAITED_SEQNO
@@ -40,7 +43,7 @@ OPEN_FOR_GROWTH = timedelta(minutes=1)
 
 def is_snapshot_wanted(context: ReadOnlyContext) -> bool:
     """Whether a proposal of one may stay open: members are not asked to vote for a backup that is over."""
-    if context.spec.snapshots.time_interval or _awaited_seqnos(context) or _is_of_use_to_rollout(context):
+    if context.spec.snapshots.time_interval or _awaited_seqnos(context.observation) or _is_of_use_to_rollout(context):
         return True
     own = context.status.operator_member
     last = own.snapshot if own is not None else None
@@ -48,9 +51,9 @@ def is_snapshot_wanted(context: ReadOnlyContext) -> bool:
     return _is_due_by_growth(context, None if is_recent else last)
 
 
-def _awaited_seqnos(context: ReadOnlyContext) -> list[int]:
+def _awaited_seqnos(observation: Observation) -> list[int]:
     """Of the transactions that copiers want in a closed chunk."""
-    copiers = own_pods(context.observation, Kind.COPIER)
+    copiers = own_pods(observation, Kind.COPIER)
     awaited = (pod.labels.get(AWAITED_SEQNO, "") for pod in copiers if not pod.deleting)
     return [int(seqno) for seqno in awaited if seqno.isdecimal()]
 
@@ -66,7 +69,7 @@ def is_snapshot_due(context: ReadOnlyContext, primary: str) -> bool:
     last = own.snapshot if own.snapshot is not None and own.snapshot.at >= opened_at else None
     closed = last.committed.seqno if last is not None else 0
     # Not before the mark has reached it: by the mark it is known afterwards that this one was proposed.
-    if any(closed < seqno <= mark.tx_id.seqno for seqno in _awaited_seqnos(context)):
+    if any(closed < seqno <= mark.tx_id.seqno for seqno in _awaited_seqnos(context.observation)):
         return True
     return _is_due(context, primary, last)
 
@@ -113,10 +116,10 @@ def _is_due_by_growth(context: ReadOnlyContext, last: ProposedSnapshot | None) -
     by as much as the ledger. So few are made between two scrubbings, and none that might fill a volume.
     """
     mark, opened_at = context.status.high_water_mark, context.status.service.opened_at
-    checks = [it for record in context.status.live_nodes() if (it := present_check(context, record)) is not None]
+    checks = [it for record in context.status.live_nodes() if (it := present_check(context.status, record)) is not None]
     if mark is None or opened_at is None or not checks:
         return False
-    spacing = max(LEAST, *(snapshot_spacing(context, it) for it in checks))
+    spacing = max(LEAST, *(snapshot_spacing(context.spec.snapshots, it) for it in checks))
     made = last.committed.seqno if last is not None and last.at >= opened_at else 0
     scrubbed = max(it.up_to.seqno if it.up_to is not None else 0 for it in checks)
     if spacing >= context.spec.snapshots.tx_count or made > scrubbed + spacing:
@@ -139,7 +142,7 @@ def _is_due_again_for_upgrade(context: ReadOnlyContext, primary: str, last: Prop
     That proposal was dropped, or the digest is in the open chunk, which in a quiet network only another one closes.
     """
     leader = context.status.node(primary)
-    check = present_check(context, leader) if leader is not None else None
+    check = present_check(context.status, leader) if leader is not None else None
     if last is None or check is None or check.problem is not None or check.at <= last.at:
         return False
     return len(check.unproven_snapshots) < MOST_UNPROVEN and _is_awaited_by_upgrade(context)
@@ -158,7 +161,8 @@ def _is_awaited_by_upgrade(context: ReadOnlyContext) -> bool:
 
 def _would_spare_joiner(context: ReadOnlyContext) -> bool:
     """Whether a rollout starts a node, and the ledger is long enough for nodes to start from snapshots."""
-    rollout, mark, least = context.status.rollout, context.status.high_water_mark, least_snapshot(context)
+    rollout, mark = context.status.rollout, context.status.high_water_mark
+    least = least_snapshot(context.status, context.spec)
     starts_node = rollout is not None and rollout.phase is RolloutPhase.STARTING_NODE
     return starts_node and least is not None and mark is not None and mark.tx_id.seqno >= least
 
@@ -177,13 +181,12 @@ def _is_due_by_time(context: ReadOnlyContext, primary: str, last: ProposedSnapsh
     return grown >= LEAST and context.now - last.at >= interval
 
 
-def proposed_snapshot(context: ReadOnlyContext) -> ProposedSnapshot | None:
+def proposed_snapshot(mark: HighWaterMark | None, now: datetime) -> ProposedSnapshot | None:
     """That one is proposed or requested in this pass, for the status."""
-    mark = context.status.high_water_mark
-    return ProposedSnapshot(at=context.now, committed=mark.tx_id) if mark is not None else None
+    return ProposedSnapshot(at=now, committed=mark.tx_id) if mark is not None else None
 
 
-def last_snapshot(context: ReadOnlyContext) -> tuple[str, ...]:
+def last_snapshot(status: NetworkStatus) -> tuple[str, ...]:
     """What was committed when the last one was proposed; nothing where none was."""
-    own = context.status.operator_member
+    own = status.operator_member
     return (str(own.snapshot.committed),) if own is not None and own.snapshot is not None else ()

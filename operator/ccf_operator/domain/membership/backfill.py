@@ -18,7 +18,7 @@ from ccf_operator.domain.helper_pods.outcome import Cause, State, classify, desc
 from ccf_operator.domain.helper_pods.policy import BACKFILL_BACKOFF, Kind
 from ccf_operator.domain.nodes.pod_progress import has_stalled, update_reader_progress
 from ccf_operator.domain.nodes.scrubbing import damaged_volumes
-from ccf_operator.domain.observation import PodView
+from ccf_operator.domain.observation import Observation, PodView
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.model import names
 
@@ -38,12 +38,12 @@ def may_backfill(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
     return not one_is_filled and len(_sources(context)) >= WHOLE_BESIDE
 
 
-def updated_backfill(context: ReadOnlyContext, record: NodeRecord) -> Backfill | None:
+def updated_backfill(observation: Observation, record: NodeRecord) -> Backfill | None:
     """A node's backfill with what its pod shows; None once the volume is whole."""
-    known, pod = record.backfill, receiving_pod(context, record)
+    known, pod = record.backfill, receiving_pod(observation, record)
     if known is None or pod is None:
         return known
-    outcome = classify(Kind.BACKFILL, pod, context.now, context.spec.recovery)
+    outcome = classify(Kind.BACKFILL, pod, observation.now, observation.spec.recovery)
     ended = outcome.exit
     if outcome.state is State.SUCCEEDED:
         return None
@@ -51,7 +51,7 @@ def updated_backfill(context: ReadOnlyContext, record: NodeRecord) -> Backfill |
         report = parse_report(ended.message)
         return Backfill(
             failures=known.failures + 1,
-            failed_at=context.now,
+            failed_at=observation.now,
             message=(report.error if report is not None else None) or "the volume is full",
             no_room=True,
             missing_bytes=report.missing_bytes if report is not None else None,
@@ -63,14 +63,14 @@ def updated_backfill(context: ReadOnlyContext, record: NodeRecord) -> Backfill |
     elif outcome.missed_deadline:
         why = "its pod did not start"
     else:
-        said = context.observation.read.get(pod.name)
-        read = update_reader_progress(known.read, pod, said, context.spec.recovery, context.now)
-        if has_stalled(read, pod, said, context.spec.recovery, context.now):
-            return Backfill(failures=known.failures + 1, failed_at=context.now, message="its pod came no further")
+        said = observation.read.get(pod.name)
+        read = update_reader_progress(known.read, pod, said, observation.spec.recovery, observation.now)
+        if has_stalled(read, pod, said, observation.spec.recovery, observation.now):
+            return Backfill(failures=known.failures + 1, failed_at=observation.now, message="its pod came no further")
         if read is not None and read.done:  # a pod checks the room before it receives anything
             known = known.model_copy(update={"no_room": None, "missing_bytes": None})
         return known.model_copy(update={"read": read})
-    return Backfill(failures=known.failures + 1, failed_at=context.now, message=why)
+    return Backfill(failures=known.failures + 1, failed_at=observation.now, message=why)
 
 
 def backfill_events(record: NodeRecord, now: Backfill | None) -> Iterator[Event]:
@@ -92,11 +92,11 @@ def backfill_changes(context: ReadOnlyContext) -> Iterator[Effect]:
     return helper_pod_changes(context.observation, wanted, Kind.BACKFILL)
 
 
-def receiving_pod(context: ReadOnlyContext, record: NodeRecord) -> PodView | None:
+def receiving_pod(observation: Observation, record: NodeRecord) -> PodView | None:
     """The pod of a node's backfill, unless it is being deleted: how such a one ends says nothing."""
     if record.backfill is None:
         return None
-    pod = own_pod(context.observation, Kind.BACKFILL, names.backfill(record.name, record.backfill.failures))
+    pod = own_pod(observation, Kind.BACKFILL, names.backfill(record.name, record.backfill.failures))
     return pod if pod is not None and not pod.deleting else None
 
 
@@ -122,7 +122,7 @@ def source_in_turn(
 
 def _sources(context: ReadOnlyContext) -> list[NodeRecord]:
     """The nodes of the service that have the whole ledger, as far as is known."""
-    damaged = damaged_volumes(context)
+    damaged = damaged_volumes(context.status)
     serving = (it for it in context.status.live_nodes() if it.serves_whole_ledger and it.stop is None and it.machine)
     mountable = (it for it in serving if (claim := context.claim(it.volume)) is not None and not claim.deleting)
     return [it for it in mountable if it.volume not in damaged]

@@ -18,14 +18,14 @@ STAGE_BROKE = frozenset({ExitCode.FAILED, ExitCode.NO_ROOM, 137, 143})
 """Exit codes of `stage` that tell of a disk that failed it, or of an end from outside, and not of what it found."""
 
 
-def first_node(context: ReadOnlyContext) -> NodeRecord | None:
+def first_node(nodes: list[NodeRecord]) -> NodeRecord | None:
     """The last node that was started to make the service."""
-    return next((record for record in reversed(context.status.nodes) if record.command is Command.START), None)
+    return next((record for record in reversed(nodes) if record.command is Command.START), None)
 
 
 def identified_service(context: ReadOnlyContext) -> ServiceStatus:
     """What is known of the service: its identity is taken from its first node, once that leads it."""
-    service, first = context.status.service, first_node(context)
+    service, first = context.status.service, first_node(context.status.nodes)
     answers = context.answers(first) if first is not None and first.stop is None else None
     if service.public_key is not None or answers is None or answers.network is None or answers.consensus is None:
         return service
@@ -57,7 +57,7 @@ def replaceable_first_node(context: ReadOnlyContext) -> NodeRecord | None:
     A node that may have served is never replaced. The members may have opened its service, and clients may have used
     it, while the operator was down.
     """
-    last = first_node(context)
+    last = first_node(context.status.nodes)
     if not may_start_first_node(context):
         return None
     if last is None or context.status.service.public_key is not None or context.observation.inputs.problems:
@@ -109,7 +109,9 @@ def _has_lost_its_volume(context: ReadOnlyContext, first: NodeRecord) -> bool:
     if context.claim(first.volume) is None:
         return True
     waits = first.state is PodState.UNSCHEDULED and context.now - first.planned_at > PLACELESS
-    return waits and volume.machine is not None and not is_machine_available(context, volume.machine)
+    return (
+        waits and volume.machine is not None and not is_machine_available(context.observation.machines, volume.machine)
+    )
 
 
 def reusable_volume(context: ReadOnlyContext, last: NodeRecord) -> VolumeRecord | None:
@@ -126,5 +128,5 @@ def reusable_volume(context: ReadOnlyContext, last: NodeRecord) -> VolumeRecord 
     there = is_claim_unbound(context, volume.name) or (
         claim is not None and not claim.deleting and claim.phase == "Bound"
     )
-    works = volume.machine is None or is_machine_available(context, volume.machine)
+    works = volume.machine is None or is_machine_available(context.observation.machines, volume.machine)
     return volume if there and works else None

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
@@ -10,6 +10,7 @@ from ccf_operator.api.attempt_status import CandidateResult
 from ccf_operator.api.node_status import Backfill, Command, NodeRecord
 from ccf_operator.api.pod_settings import Spread
 from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.cluster.expansion import is_of_another_class
 from ccf_operator.domain.cluster.newer_formats import newer_format
@@ -23,6 +24,7 @@ from ccf_operator.domain.nodes.new_records import new_node, new_volume
 from ccf_operator.domain.nodes.outdated_pods import is_claim_unbound
 from ccf_operator.domain.nodes.scrubbing import lacks_snapshot_for_upgrade
 from ccf_operator.domain.nodes.volume_use import known_ledger_bytes
+from ccf_operator.domain.observation import MachineView
 from ccf_operator.domain.spec_digests import pod_spec_digest, storage_digest
 from ccf_operator.model import names
 from ccf_operator.model.backoff import Backoff
@@ -37,9 +39,9 @@ PLACELESS = timedelta(seconds=30)
 """How long the scheduler may find no machine for one on a used volume, where there is another place for it."""
 
 
-def service_joiners(context: ReadOnlyContext) -> list[NodeRecord]:
+def service_joiners(status: NetworkStatus) -> list[NodeRecord]:
     """The joiners of the service on record, which no attempt in progress has made."""
-    return [record for record in context.status.service_nodes() if record.command is Command.JOIN]
+    return [record for record in status.service_nodes() if record.command is Command.JOIN]
 
 
 def free_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
@@ -56,7 +58,7 @@ def free_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
         volume
         for volume in unused_volumes(context)
         if volume.set_aside is None
-        and not (volume.machine is not None and is_cordoned(context, volume.machine))
+        and not (volume.machine is not None and is_cordoned(context.observation.machines, volume.machine))
         and not lacks_room(context, volume)
         and not (lacks_no_node and is_of_another_class(context, volume.name))
         and not (volume.name == full and volume.storage != wanted)
@@ -64,7 +66,7 @@ def free_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
     held = {record.machine.name for record in context.status.live_nodes() if record.machine is not None}
 
     def order(volume: VolumeRecord) -> tuple[bool, datetime, bool]:
-        refused_at = refused_for_room_at(context, volume)
+        refused_at = refused_for_room_at(context.status, volume)
         return refused_at is not None, refused_at or context.now, volume.machine in held
 
     return iter(sorted(found, key=order))
@@ -95,7 +97,7 @@ def unused_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
         if volume.name in unreachable or volume.name in held or newer_format(context, claim):
             continue
         if volume.machine is not None and (
-            volume.machine in taken or not is_machine_available(context, volume.machine)
+            volume.machine in taken or not is_machine_available(context.observation.machines, volume.machine)
         ):
             continue
         if any(record.node_id in needed for record in context.status.nodes_on_volume(volume.name)):
@@ -108,20 +110,20 @@ def _makes_way(context: ReadOnlyContext, record: NodeRecord) -> bool:
     attempt = context.status.attempt
     if attempt is None or attempt.winner is None or record.stop is None:
         return False
-    return record.machine is None or is_machine_available(context, record.machine.name)
+    return record.machine is None or is_machine_available(context.observation.machines, record.machine.name)
 
 
-def is_machine_available(context: ReadOnlyContext, machine: str) -> bool:
+def is_machine_available(machines: Mapping[str, MachineView] | None, machine: str) -> bool:
     """Whether a machine can run pods, as far as Kubernetes Nodes can be read."""
-    if context.observation.machines is None:
+    if machines is None:
         return True
-    found = context.observation.machines.get(machine)
+    found = machines.get(machine)
     return found is not None and found.ready and not found.out_of_service
 
 
-def is_cordoned(context: ReadOnlyContext, machine: str) -> bool:
+def is_cordoned(machines: Mapping[str, MachineView] | None, machine: str) -> bool:
     """Whether a machine takes no new pods, for it is being drained, or soon will be."""
-    found = (context.observation.machines or {}).get(machine)
+    found = (machines or {}).get(machine)
     return found is not None and found.cordoned
 
 
@@ -156,18 +158,18 @@ def next_joiner(context: ReadOnlyContext, wanted: WantedJoiners) -> NewJoiner | 
     # A primary that is being backfilled has nothing to send, and admits nobody who starts before its snapshot.
     if not may_plan_joiner(context, spec) or target.backfill is not None:
         return None
-    if is_copying_long_ledger(context, target) or lacks_snapshot_for_upgrade(context, target, spec):
+    if is_copying_long_ledger(context, target) or lacks_snapshot_for_upgrade(context.status, target, spec):
         return None
     volume, again = next(free_volumes(context), None), None
     if volume is None:
-        if any(_is_being_placed(context, record) for record in context.status.live_nodes()):
+        if any(_is_being_placed(record, context.now) for record in context.status.live_nodes()):
             return None
         volume = _blank(context) or (again := _once_more(context)) or new_volume(context)
-    port, domain = port_to_join_through(context, target), context.observation.cluster_domain
+    port, domain = port_to_join_through(context.status, target), context.observation.cluster_domain
     joiner = new_node(context, volume, Command.JOIN, spec)
     joiner.attempt, joiner.service_certificate, joiner.join_target = wanted.attempt, wanted.certificate, target.name
     joiner.join_address = names.address(target.name, context.name, context.namespace, domain, port)
-    joiner.least_ledger_bytes = known_ledger_bytes(context)
+    joiner.least_ledger_bytes = known_ledger_bytes(context.status)
     joiner.history = history = history_for_joiner(context, volume, target, spec)
     if history is not None and may_backfill(context, joiner):
         joiner.history, joiner.backfill = history.model_copy(update={"backfill": True}), Backfill()
@@ -200,9 +202,9 @@ def _once_more(context: ReadOnlyContext) -> VolumeRecord | None:
     return min(given_up, key=lambda volume: (volume.unstarted, volume.next_generation))
 
 
-def _is_being_placed(context: ReadOnlyContext, record: NodeRecord) -> bool:
+def _is_being_placed(record: NodeRecord, now: datetime) -> bool:
     follows = record.command is Command.JOIN and record.generation > 0 and record.stop is None
-    return follows and record.machine is None and context.now - record.planned_at < PLACING
+    return follows and record.machine is None and now - record.planned_at < PLACING
 
 
 def may_plan_joiner(context: ReadOnlyContext, spec: CCFNetworkSpec) -> bool:

@@ -7,11 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Set
 from dataclasses import dataclass
-from datetime import timedelta
+from datetime import datetime, timedelta
 from enum import Enum, auto
 
 from ccf_operator.api.node_status import NodeRecord, PodState, StopReason
-from ccf_operator.api.status import JoinFailures
+from ccf_operator.api.status import JoinFailures, NetworkStatus
 from ccf_operator.ccf.failure_log import refused_attestation
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import (
@@ -157,7 +157,7 @@ def judge_joiner(
             return hopeless
     elif not _is_seen_waiting(context, record):
         return JoinerState.RUNNING, ""
-    elif _has_target_ended(context, record):
+    elif _has_target_ended(context.status, record):
         return JoinerState.TARGET_GONE, _TARGET_ENDED
     if has_outdated_spec(context, record):
         return JoinerState.OUTDATED, "the spec was corrected"
@@ -166,18 +166,18 @@ def judge_joiner(
     if _finds_no_place(context, record):
         return JoinerState.NO_PLACE, ""
     if has_waited_too_long(record, context.spec.recovery, context.now):
-        return _judge_overdue(context, record), describe_state(record.state)
+        return _judge_overdue(context.status, record), describe_state(record.state)
     if pod is not None and pod.deleting:
         return JoinerState.POD_DELETED, "somebody deletes its pod"
     return JoinerState.STARTING, ""
 
 
-def _judge_overdue(context: ReadOnlyContext, record: NodeRecord) -> JoinerState:
+def _judge_overdue(status: NetworkStatus, record: NodeRecord) -> JoinerState:
     """The state of a joiner that has not started by its deadline."""
     if record.state is not PodState.UNSCHEDULED:
         return JoinerState.NOT_STARTED
-    rollout = context.status.rollout
-    if context.status.attempt is None and rollout is not None and rollout.is_progressing:
+    rollout = status.rollout
+    if status.attempt is None and rollout is not None and rollout.is_progressing:
         return JoinerState.UNSCHEDULED_IN_ROLLOUT
     return JoinerState.UNSCHEDULED
 
@@ -187,7 +187,7 @@ def _judge_hopeless(context: ReadOnlyContext, record: NodeRecord) -> tuple[Joine
     pod, claim, volume = context.pod(record), context.claim(record.volume), context.status.volume(record.volume)
     if context.status.node(record.join_target or "") is None or is_target_gone(context.status, record):
         return JoinerState.TARGET_GONE, _TARGET_ENDED
-    if is_rolled_back(context, record):
+    if is_rolled_back(record, context.now):
         return JoinerState.ROLLED_BACK, ""
     if record.pod_uid is None:
         return None  # it is being made, and so may be its claim
@@ -198,21 +198,21 @@ def _judge_hopeless(context: ReadOnlyContext, record: NodeRecord) -> tuple[Joine
             return JoinerState.VOLUME_GONE, "being deleted"
     if pod is None:
         return JoinerState.POD_GONE, ""
-    over = unreported_end(context, record)
+    over = unreported_end(record, context.answers(record), pod)
     return (JoinerState.POD_OVER, over) if over is not None else None
 
 
 _TARGET_ENDED = "the node it joins through has ended or was removed"
 
 
-def _has_target_ended(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    target = context.status.node(record.join_target or "")
+def _has_target_ended(status: NetworkStatus, record: NodeRecord) -> bool:
+    target = status.node(record.join_target or "")
     return target is not None and target.ended is not None
 
 
 def waits_for_ended_target(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Whether a joiner says in this pass that it still waits, and the only node it asks has ended (CCF facts §7.1)."""
-    return is_pending(context, record) and _has_target_ended(context, record)
+    return is_pending(context, record) and _has_target_ended(context.status, record)
 
 
 def _is_orphaned(context: ReadOnlyContext, record: NodeRecord, observed: ServiceView) -> bool:
@@ -241,7 +241,7 @@ def _is_seen_waiting(context: ReadOnlyContext, record: NodeRecord) -> bool:
         record.state in UNTIL_IT_RUNS
         and pod is not None
         and pod.machine is not None
-        and is_machine_available(context, pod.machine)
+        and is_machine_available(context.observation.machines, pod.machine)
         and not may_have_started(record, pod)
     )
 
@@ -271,14 +271,13 @@ def _is_elsewhere_room(context: ReadOnlyContext, record: NodeRecord) -> bool:
     unplaced = sum(other.machine is None for other in others)
     bound = context.status.volume(record.volume)
     machines = context.observation.machines or {}
-    working = {name for name in machines if is_machine_available(context, name) and not is_cordoned(context, name)}
+    working = {name for name in machines if is_machine_available(machines, name) and not is_cordoned(machines, name)}
     return len(working - held - {bound.machine if bound is not None else None}) > unplaced
 
 
-def count_failure(context: ReadOnlyContext, record: NodeRecord, why: str) -> JoinFailures:
+def count_failure(failures: JoinFailures | None, record: NodeRecord, why: str, now: datetime) -> JoinFailures:
     """The failures in a row of joiners that were made alike, with this one."""
-    failures = context.status.join_failures
-    at = record.ended.at if record.ended is not None else context.now
+    at = record.ended.at if record.ended is not None else now
     alike = failures is not None and failures.spec_digest in (None, record.spec_digest)
     said = describe_ccf_failure(record.ended) if record.ended is not None else None
     return JoinFailures(

@@ -20,7 +20,7 @@ from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.states import IN_A_SERVICE, MembershipState, ServiceState, StartupState
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.unreported import unreported_state
-from ccf_operator.domain.observation import Resolution
+from ccf_operator.domain.observation import Observation, PodView, Resolution
 from ccf_operator.domain.quorum.service import ServiceView
 
 ROLLED_BACK_AFTER = timedelta(seconds=30)
@@ -52,7 +52,9 @@ def may_serve(context: ReadOnlyContext, observed: ServiceView, record: NodeRecor
         return record.serving and not stops
     if _is_still_heard(context.observation.answers.get(record.name)):
         return record.serving
-    return _takes_part(observed, record) and _is_application_open(context, observed.answers[record.name], record)
+    return _takes_part(observed, record) and _is_application_open(
+        observed.answers[record.name], record, context.pod(record)
+    )
 
 
 def _is_still_heard(answers: NodeAnswers | None) -> bool:
@@ -71,9 +73,9 @@ def _takes_part(observed: ServiceView, record: NodeRecord) -> bool:
     return follows and record.node_id in observed.configs[-1].nodes
 
 
-def _is_application_open(context: ReadOnlyContext, answers: NodeAnswers, record: NodeRecord) -> bool:
+def _is_application_open(answers: NodeAnswers, record: NodeRecord, pod: PodView | None) -> bool:
     service_open = answers.network is not None and answers.network.service_status == ServiceState.OPEN
-    reported = unreported_state(record, context.pod(record)) is None  # Services leave out pods in a final phase
+    reported = unreported_state(record, pod) is None  # Services leave out pods in a final phase
     return bool(answers.ready_app) and service_open and reported
 
 
@@ -124,28 +126,28 @@ def _has_no_row(leader: NodeAnswers, record: NodeRecord) -> bool:
     return leader.node_id in rows and record.node_id not in rows
 
 
-def is_rolled_back(context: ReadOnlyContext, record: NodeRecord) -> bool:
+def is_rolled_back(record: NodeRecord, now: datetime) -> bool:
     """Whether it has been seen so for so long that it can be stopped; its volume stays as it is."""
-    return record.rolled_back_since is not None and context.now - record.rolled_back_since > ROLLED_BACK_AFTER
+    return record.rolled_back_since is not None and now - record.rolled_back_since > ROLLED_BACK_AFTER
 
 
-def is_unregistered(context: ReadOnlyContext, record: NodeRecord) -> bool:
+def is_unregistered(record: NodeRecord, now: datetime) -> bool:
     """Whether it has asked for nothing for so long that people are told."""
-    return record.unregistered_since is not None and context.now - record.unregistered_since >= REPORTED_AFTER
+    return record.unregistered_since is not None and now - record.unregistered_since >= REPORTED_AFTER
 
 
-def unregistered_joiners(context: ReadOnlyContext, records: Iterable[NodeRecord]) -> list[NodeRecord]:
+def unregistered_joiners(records: Iterable[NodeRecord], now: datetime) -> list[NodeRecord]:
     """Those of the joiners of which people are told."""
-    return [record for record in records if record.ended is None and is_unregistered(context, record)]
+    return [record for record in records if record.ended is None and is_unregistered(record, now)]
 
 
-def describe_unregistered(context: ReadOnlyContext, record: NodeRecord) -> str:
+def describe_unregistered(observation: Observation, record: NodeRecord) -> str:
     """`runs, and has not asked to join at bank-0.…:8080: that name does not resolve`."""
     said = {
         Resolution.UNKNOWN: "that name does not resolve",
         Resolution.NO_ANSWER: "nobody says whether that name resolves: DNS does not answer",
         Resolution.NO_IPV4: "that name has no IPv4 address, and CCF connects over IPv4 only",
-    }.get(context.observation.names.of.get(join_host(record), Resolution.ADDRESS), "it may not reach that address")
+    }.get(observation.names.of.get(join_host(record), Resolution.ADDRESS), "it may not reach that address")
     return f"runs, and {record.join_target} has heard nothing of it: it is to ask at {record.join_address}; {said}"
 
 

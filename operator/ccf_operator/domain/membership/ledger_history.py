@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Set
 from datetime import timedelta
 
+from ccf_operator.api.attempt_status import Attempt
 from ccf_operator.api.node_status import Command, LedgerHistory, NodeRecord, StopReason
 from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.api.spec import AccessMode, CCFNetworkSpec
@@ -39,24 +40,26 @@ LARGE_LEDGER = 64 << 20
 each of two joiners within the default request of memory."""
 
 
-def least_snapshot(context: ReadOnlyContext) -> int | None:
+def least_snapshot(status: NetworkStatus, spec: CCFNetworkSpec) -> int | None:
     """The least seqno of a snapshot that is worth starting from; None: no second pod can mount a volume, and so nobody
     can be sent one.
 
     Of a ledger of few large entries it must spare half: joiners that have a snapshot start side by side, and two that
     copy nearly all cost the primary more memory than one after the other without.
     """
-    spec, mark = context.spec, context.status.high_water_mark
+    mark = status.high_water_mark
     if spec.storage.access_mode is AccessMode.READ_WRITE_ONCE_POD:
         return None
     # In a recovery the nodes are gone by which the size is known.
-    measured = (it.ledger_bytes or 0 for it in map(last_measurement, context.status.volumes) if it is not None)
-    if mark is None or max([known_ledger_bytes(context), *measured]) < LARGE_LEDGER:
+    measured = (it.ledger_bytes or 0 for it in map(last_measurement, status.volumes) if it is not None)
+    if mark is None or max([known_ledger_bytes(status), *measured]) < LARGE_LEDGER:
         return spec.snapshots.tx_count
     return min(spec.snapshots.tx_count, (mark.tx_id.seqno + 1) // 2)
 
 
-def least_snapshot_of_candidates(context: ReadOnlyContext, checks: Iterable[LedgerCheck | None]) -> int | None:
+def least_snapshot_of_candidates(
+    status: NetworkStatus, spec: CCFNetworkSpec, checks: Iterable[LedgerCheck | None]
+) -> int | None:
     """The least seqno of a snapshot that candidates may start from; None: they read the ledger from its first entry.
 
     Once a node that has started from a snapshot leads, it refuses whoever starts before that. So each joiner must be
@@ -65,7 +68,7 @@ def least_snapshot_of_candidates(context: ReadOnlyContext, checks: Iterable[Ledg
     have made a newer one since, and a new volume has none.
     """
     could_not_read = any(check is not None and check.problem is not None and not check.without_node for check in checks)
-    return None if could_not_read else least_snapshot(context)
+    return None if could_not_read else least_snapshot(status, spec)
 
 
 def history_for_joiner(
@@ -73,7 +76,7 @@ def history_for_joiner(
 ) -> LedgerHistory | None:
     """What is planned for a joiner of a spec on a volume that joins through the primary `target`; None: it copies the
     ledger."""
-    said, least = context.answers(target), least_snapshot(context)
+    said, least = context.answers(target), least_snapshot(context.status, context.spec)
     if said is None or said.state is None:
         return None
     required = max(said.state.startup_seqno, least_snapshot_of_joiners(spec, context.status))
@@ -89,15 +92,15 @@ def history_for_joiner(
         recent_snapshot=max(0, said.state.last_signed_seqno - 2 * context.spec.snapshots.tx_count),
         required=required > 0,
         lineage=[] if is_damaged else list(volume.lineage),
-        service=service if own and not is_damaged and not _awaits_comparison(context, volume) else None,
+        service=service if own and not is_damaged and not _awaits_comparison(context.status.attempt, volume) else None,
         until=recovered.tx_id if recovered is not None else None if own else _recovered_from(context.status.service),
         joins=recovered.public_key if recovered is not None else context.status.service.public_key,
     )
 
 
-def _awaits_comparison(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
+def _awaits_comparison(attempt: Attempt | None, volume: VolumeRecord) -> bool:
     """Whether the choice was made before the candidate on a volume had compared its files, as a person may."""
-    candidates = context.status.attempt.candidates if context.status.attempt is not None else ()
+    candidates = attempt.candidates if attempt is not None else ()
     return any(one.volume == volume.name and one.awaits_comparison for one in candidates)
 
 
@@ -182,7 +185,7 @@ def _is_ledger_long(context: ReadOnlyContext, leader: NodeAnswers | None) -> boo
     if leader is None or leader.state is None:
         return False
     has_many = leader.state.last_signed_seqno >= context.spec.snapshots.tx_count
-    return has_many or known_ledger_bytes(context) >= LARGE_LEDGER
+    return has_many or known_ledger_bytes(context.status) >= LARGE_LEDGER
 
 
 def _copies(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
@@ -191,15 +194,15 @@ def _copies(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
         return False
     answers = context.answers(joiner)
     if answers is None or answers.state is None:
-        finds_one = joiner.history is not None and _is_snapshot_known(context, joiner.history)
+        finds_one = joiner.history is not None and _is_snapshot_known(context.status, joiner.history)
         return not finds_one and context.now - joiner.planned_at < UNHEARD
     return answers.state.state in IN_A_SERVICE and answers.state.startup_seqno == 0
 
 
-def _is_snapshot_known(context: ReadOnlyContext, planned: LedgerHistory) -> bool:
+def _is_snapshot_known(status: NetworkStatus, planned: LedgerHistory) -> bool:
     """Whether some volume is known to have a snapshot that a joiner can start from."""
-    least, attempt = planned.least_snapshot or 0, context.status.attempt
-    scrubbed = (volume.check.newest_snapshot for volume in context.status.volumes if volume.check is not None)
+    least, attempt = planned.least_snapshot or 0, status.attempt
+    scrubbed = (volume.check.newest_snapshot for volume in status.volumes if volume.check is not None)
     started_from = (candidate.snapshot for candidate in (attempt.candidates if attempt is not None else ()))
     return planned.required or any(seqno is not None and seqno >= least for seqno in (*scrubbed, *started_from))
 
@@ -219,7 +222,7 @@ def _outlives_its_node(context: ReadOnlyContext, sender: PodView) -> bool:
     """Whether it backfills from the volume of a node that leaves, and nobody else needs that: the files stay what
     they were, and another pod would take seconds to start. One on a machine that is lost is not ready."""
     staying = [record for record in context.status.live_nodes() if record.stop is None]
-    receivers = (receiving_pod(context, record) for record in staying)
+    receivers = (receiving_pod(context.observation, record) for record in staying)
     is_awaited = any(pod is not None and names.history_sender(pod.name) == sender.name for pod in receivers)
     claim = context.claim(sender.volume or "")
     has_successor = any(it.volume == sender.volume and it.planned_at >= sender.created_at for it in staying)
@@ -254,7 +257,7 @@ def _transfers(context: ReadOnlyContext) -> Iterator[SendHistory]:
             continue
         if (pod := context.pod(joiner)) is not None and pod.stage.running:
             source = history_source(context, joiner, context.observation.pods.get(names.history_sender(pod.name)))
-        elif (pod := receiving_pod(context, joiner)) is not None and pod.scanner.running:
+        elif (pod := receiving_pod(context.observation, joiner)) is not None and pod.scanner.running:
             source = backfill_source(context, joiner, context.observation.pods.get(names.history_sender(pod.name)))
         else:
             continue

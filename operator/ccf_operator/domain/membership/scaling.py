@@ -11,6 +11,7 @@ from collections.abc import Iterable, Set
 from dataclasses import dataclass, field
 
 from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.governance.actions import remove_node
 from ccf_operator.ccf.governance.equivalence import canonical
 from ccf_operator.ccf.node_responses import NodeAnswers
@@ -23,6 +24,7 @@ from ccf_operator.domain.membership.reconfiguration import Membership, Replaceme
 from ccf_operator.domain.membership.trust_objections import trust_objection
 from ccf_operator.domain.nodes.disruptions import disruption_of
 from ccf_operator.domain.nodes.scrubbing import damaged_volumes
+from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.quorum.service import ServiceView, terminated_nodes
 
 
@@ -51,11 +53,11 @@ class MembershipChanges:
         return (*self.ended, *self.spare[: self.too_many], *self.replaced)
 
 
-def staying_joiners(context: ReadOnlyContext, leader: NodeAnswers) -> list[NodeRecord]:
+def staying_joiners(status: NetworkStatus, leader: NodeAnswers) -> list[NodeRecord]:
     """The service's joiners but for those on their way out: these join no more, and count in a quorum until they are
     removable (CCF facts §7.2)."""
     retired = {row.node_id for row in leader.nodes if row.status == NodeStatus.RETIRED}
-    return [record for record in service_joiners(context) if record.node_id not in retired]
+    return [record for record in service_joiners(status) if record.node_id not in retired]
 
 
 def scale(
@@ -128,7 +130,7 @@ def membership_changes(
         node for node in sorted(trusted) if (r := context.status.by_node_id(node)) is not None and r.ended is not None
     ]
     # Nodes that lack some of the ledger need another beside them.
-    staying = max(context.spec.nodes, len(_incomplete(context, trusted)) + 1)
+    staying = max(context.spec.nodes, len(_incomplete(context.status, trusted)) + 1)
     too_many = max(0, len(trusted) - len(dead) - staying)
     spare = tuple(_spare(context, observed, trusted))
     abandoned = abandoned_rows(context.status, context.name, context.uid, leader.nodes)
@@ -143,8 +145,8 @@ def _spare(context: ReadOnlyContext, observed: ServiceView, trusted: frozenset[s
     silent, for either may have died unseen: to remove another beside it could leave no quorum. Then one that lacks some
     of the ledger, then the newest.
     """
-    proposed = proposed_by_operator_member(context)
-    incomplete = _incomplete(context, trusted)
+    proposed = proposed_by_operator_member(context.observation)
+    incomplete = _incomplete(context.status, trusted)
     could_go = {node: (True, False, context.now, node) for node in trusted if context.status.by_node_id(node) is None}
     could_go |= {
         record.node_id: (
@@ -159,9 +161,9 @@ def _spare(context: ReadOnlyContext, observed: ServiceView, trusted: frozenset[s
     return sorted(could_go, key=lambda node: (canonical(remove_node(node)) in proposed, could_go[node]), reverse=True)
 
 
-def proposed_by_operator_member(context: ReadOnlyContext) -> set[str]:
+def proposed_by_operator_member(observation: Observation) -> set[str]:
     """The actions of the open proposals of the operator's member, as `canonical` has them."""
-    own, said = context.observation.operator_member, context.observation.governance
+    own, said = observation.operator_member, observation.governance
     proposals = said.proposals if said is not None else ()
     return {
         canonical(action)
@@ -179,24 +181,24 @@ def current_membership(context: ReadOnlyContext, observed: ServiceView) -> Membe
     trusted = observed.configs[0].nodes
     return Membership(
         trusted=trusted,
-        ended=terminated_nodes(context),
+        ended=terminated_nodes(context.status.nodes),
         following=_following(observed, leader),
         primary=leader.node_id,
         behind=frozenset(node for node in trusted if _is_behind(context, leader, node)),
-        incomplete=_incomplete(context, trusted),
+        incomplete=_incomplete(context.status, trusted),
         disrupted=frozenset(
-            node for node in trusted if (r := context.status.by_node_id(node)) and disruption_of(context, r)
+            node for node in trusted if (r := context.status.by_node_id(node)) and disruption_of(r, context.pod(r))
         ),
         copying=copying_joiners(context, leader, trusted),
     )
 
 
-def _incomplete(context: ReadOnlyContext, trusted: Set[str]) -> frozenset[str]:
+def _incomplete(status: NetworkStatus, trusted: Set[str]) -> frozenset[str]:
     """The trusted nodes that are being backfilled and, if there are any, those that they could not be filled from."""
-    nodes = [it for it in context.status.live_nodes() if it.node_id in trusted]
+    nodes = [it for it in status.live_nodes() if it.node_id in trusted]
     if all(it.backfill is None for it in nodes):
         return frozenset()
-    damaged = damaged_volumes(context)
+    damaged = damaged_volumes(status)
     return frozenset(it.node_id or "" for it in nodes if it.backfill is not None or it.volume in damaged)
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from datetime import datetime, timedelta
 
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.ledger_history import least_snapshot
@@ -20,16 +21,20 @@ SPARED = 10
 def missing_room(context: ReadOnlyContext, volume: VolumeRecord) -> int:
     """How many bytes more a node on this volume would write than are free; 0: there is room, or nobody knows."""
     measured = last_measurement(volume)
-    if measured is None or measured.free_bytes is None or not _is_known(context, volume, measured.at):
+    if (
+        measured is None
+        or measured.free_bytes is None
+        or not _is_known(context.status, volume, measured.at, context.now)
+    ):
         return 0
     if has_grown_since(context, volume, measured):
         return 0
-    ledger = known_ledger_bytes(context)
+    ledger = known_ledger_bytes(context.status)
     damaged = volume.check is not None and volume.check.damage is not None
     mark = context.status.high_water_mark
     # Before so many transactions there may be no snapshot.
     is_long = mark is not None and mark.tx_id.seqno >= context.spec.snapshots.tx_count
-    if not volume.lineage or damaged or least_snapshot(context) is None or not is_long:
+    if not volume.lineage or damaged or least_snapshot(context.status, context.spec) is None or not is_long:
         written = ledger
     elif volume.service == context.status.service.public_key:
         written = ledger // SPARED
@@ -38,10 +43,10 @@ def missing_room(context: ReadOnlyContext, volume: VolumeRecord) -> int:
     return max(0, written - measured.free_bytes)
 
 
-def _is_known(context: ReadOnlyContext, volume: VolumeRecord, measured_at: datetime) -> bool:
+def _is_known(status: NetworkStatus, volume: VolumeRecord, measured_at: datetime, now: datetime) -> bool:
     """Whether it is as it was: nobody looks at a volume any more whose node has ended, and somebody may make room."""
-    ends = (record.ended.at for record in context.status.nodes_on_volume(volume.name) if record.ended is not None)
-    return context.now - max([measured_at, *ends]) < REMEMBERED
+    ends = (record.ended.at for record in status.nodes_on_volume(volume.name) if record.ended is not None)
+    return now - max([measured_at, *ends]) < REMEMBERED
 
 
 def lacks_room(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
@@ -49,10 +54,10 @@ def lacks_room(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
     return missing_room(context, volume) > 0
 
 
-def refused_for_room_at(context: ReadOnlyContext, volume: VolumeRecord) -> datetime | None:
+def refused_for_room_at(status: NetworkStatus, volume: VolumeRecord) -> datetime | None:
     """When `stage` found no room for the last node on a volume; None: it did not, as far as is on record."""
-    failures = context.status.join_failures
+    failures = status.join_failures
     if failures is not None and failures.full_volume == volume.name:
         return failures.last_at
-    last = max(context.status.nodes_on_volume(volume.name), key=lambda record: record.generation, default=None)
+    last = max(status.nodes_on_volume(volume.name), key=lambda record: record.generation, default=None)
     return last.ended.at if last is not None and last.ended is not None and found_no_room(last.ended) else None

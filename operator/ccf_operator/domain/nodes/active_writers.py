@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from ccf_operator.api.node_status import Ended, EndEvidence, NeverRan, NodeRecord
 from ccf_operator.contract.stage_report import ExitCode, Report, parse_report
-from ccf_operator.domain.context import ReadOnlyContext
 
 
 def found_active_writer(record: NodeRecord) -> bool:
@@ -16,7 +15,7 @@ def found_active_writer(record: NodeRecord) -> bool:
     return ended is not None and ended.never_ran is NeverRan.STAGE_FAILED and ended.exit_code == ExitCode.WRITTEN
 
 
-def active_writers(context: ReadOnlyContext, candidate: NodeRecord) -> list[NodeRecord]:
+def active_writers(nodes: list[NodeRecord], candidate: NodeRecord) -> list[NodeRecord]:
     """The writers that a candidate's `stage` has found, of which it is on record that they have ended.
 
     An end that a kubelet has reported stands. Where the report does not say who writes, every node that used the volume
@@ -26,7 +25,7 @@ def active_writers(context: ReadOnlyContext, candidate: NodeRecord) -> list[Node
     names = set(report.alive) if report is not None else set[str]()
     return [
         record
-        for record in context.status.nodes
+        for record in nodes
         if record is not candidate
         and (record.name in names or (not names and record.volume == candidate.volume))
         and record.ended is not None

@@ -13,6 +13,7 @@ from datetime import datetime, timedelta
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.image_status import ImageProblem, ImageRecord
 from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.ccf.versions.releases import Support, counterpart, support
 from ccf_operator.ccf.versions.version import CCFVersion, version_in, version_or_none
 from ccf_operator.domain.context import ReadOnlyContext
@@ -21,7 +22,7 @@ from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_chan
 from ccf_operator.domain.helper_pods.outcome import Cause, classify
 from ccf_operator.domain.helper_pods.policy import Kind
 from ccf_operator.domain.image_versions import record_of, version_of_image
-from ccf_operator.domain.observation import PodView, Terminated
+from ccf_operator.domain.observation import Observation, PodView, Terminated
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.spec_digests import probe_digest
 from ccf_operator.model import names
@@ -65,7 +66,7 @@ def probed_images(context: ReadOnlyContext) -> list[ImageRecord]:
     if not (is_asked(context) and _is_time(context)):
         return images
     known = record_of(images, image) or ImageRecord(image=image, at=context.now)
-    return _with_record(images, _judge(context, known, _probe(context)))
+    return _with_record(images, _judge(context.observation, known, _probe(context.observation)))
 
 
 def image_events(before: list[ImageRecord], after: list[ImageRecord]) -> Iterator[Event]:
@@ -88,7 +89,9 @@ def image_events(before: list[ImageRecord], after: list[ImageRecord]) -> Iterato
 
 def probe_changes(context: ReadOnlyContext, another: ProbeImage | None = None) -> Iterator[Effect]:
     """Run the version probe if the image's version is needed, and also the probe `another`."""
-    for_version = ProbeImage(_probe_name(context)) if is_asked(context) and _is_time(context) else None
+    for_version = (
+        ProbeImage(_probe_name(context.name, context.spec)) if is_asked(context) and _is_time(context) else None
+    )
     wanted = []
     for probe in filter(None, (for_version, another)):
         # A deleted network of the same name may have left this pod behind. Wait until it is gone.
@@ -145,7 +148,9 @@ def _doubted(context: ReadOnlyContext, known: ImageRecord) -> ImageRecord:
 def _judge_again(context: ReadOnlyContext, known: ImageRecord) -> ImageRecord:
     """What is known of a tag that is asked again; without an answer, what was known before."""
     assert known.asked_again_at is not None
-    found = _judge(context, ImageRecord(image=known.image, at=known.asked_again_at), _probe(context))
+    found = _judge(
+        context.observation, ImageRecord(image=known.image, at=known.asked_again_at), _probe(context.observation)
+    )
     if found.version is None and found.problem is None and context.now - found.at <= ASKED_AGAIN_WITHIN:
         return known
     if found.version in (None, known.version):
@@ -199,28 +204,28 @@ def _with_record(images: list[ImageRecord], found: ImageRecord) -> list[ImageRec
     return images if found == known else [*(one for one in images if one is not known), found]
 
 
-def _probe_name(context: ReadOnlyContext) -> str:
-    return names.image_probe(context.name, probe_digest(context.spec))
+def _probe_name(network_name: str, spec: CCFNetworkSpec) -> str:
+    return names.image_probe(network_name, probe_digest(spec))
 
 
-def _probe(context: ReadOnlyContext) -> PodView | None:
-    return own_pod(context.observation, Kind.IMAGE_PROBE, _probe_name(context))
+def _probe(observation: Observation) -> PodView | None:
+    return own_pod(observation, Kind.IMAGE_PROBE, _probe_name(observation.name, observation.spec))
 
 
-def _judge(context: ReadOnlyContext, known: ImageRecord, pod: PodView | None) -> ImageRecord:
+def _judge(observation: Observation, known: ImageRecord, pod: PodView | None) -> ImageRecord:
     """What is known of an image that is asked, by the pod that asks it."""
-    said = context.observation.probes.get(pod.uid) if pod is not None else None
-    if pod is None or (ended := _own_exit(pod, context.now)) is None:
-        late = context.now - known.at > context.spec.recovery.start_deadline
+    said = observation.probes.get(pod.uid) if pod is not None else None
+    if pod is None or (ended := _own_exit(pod, observation.now)) is None:
+        late = observation.now - known.at > observation.spec.recovery.start_deadline
         return _with_problem(known, ImageProblem.NOT_STARTED, _why_not_started(pod)) if late else known
     if said is None or said.text is None:
-        late = said is not None and context.now - (ended.finished_at or known.at) > LOG_DEADLINE
+        late = said is not None and observation.now - (ended.finished_at or known.at) > LOG_DEADLINE
         return _with_problem(known, ImageProblem.NOT_READ, said.problem) if said is not None and late else known
     version = version_in(said.text)
     if version is None:
         words = said.text.strip() or ended.message or f"it prints nothing, and ends with exit code {ended.exit_code}"
         return _with_problem(known, ImageProblem.SAYS_NOTHING, words)
-    return ImageRecord(image=known.image, digest=pod.image_digest, version=str(version), at=context.now)
+    return ImageRecord(image=known.image, digest=pod.image_digest, version=str(version), at=observation.now)
 
 
 def _with_problem(known: ImageRecord, problem: ImageProblem, detail: str) -> ImageRecord:
@@ -240,11 +245,11 @@ def _why_not_started(pod: PodView | None) -> str:
     return pod.unschedulable or waits or pod.message or f"the pod that asks it is {pod.phase}"
 
 
-def describe_probe(context: ReadOnlyContext) -> str:
+def describe_probe(observation: Observation) -> str:
     """How far the asking has come, in words."""
-    pod = _probe(context)
+    pod = _probe(observation)
     if pod is None:
-        return f"pod {_probe_name(context)} is being made, which asks it"
+        return f"pod {_probe_name(observation.name, observation.spec)} is being made, which asks it"
     if pod.ccf.terminated is not None:
         return f"pod {pod.name} has asked it, and its answer is being read"
     return f"pod {pod.name} asks it: {_why_not_started(pod)}" if not pod.ccf.running else f"pod {pod.name} asks it"

@@ -5,6 +5,7 @@ What is not known of a network that an earlier operator has made speaks against 
 
 from __future__ import annotations
 
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.versions.upgrades import (
     Refused,
     refused_candidate,
@@ -65,7 +66,7 @@ def joiner_refusal(context: ReadOnlyContext) -> Refused | None:
         return None if has_run(context) else refused_first_node(version)
     if running == {version}:
         return None
-    return refused_joiner(version, running, _snapshot_version(context)) or _downgrade_refusal(context)
+    return refused_joiner(version, running, _snapshot_version(context.status)) or _downgrade_refusal(context)
 
 
 def _downgrade_refusal(context: ReadOnlyContext) -> Refused | None:
@@ -93,10 +94,10 @@ def _is_not_judged(context: ReadOnlyContext) -> bool:
     return context.version_of(context.spec) is None and (has_run(context) or is_awaited(context))
 
 
-def _snapshot_version(context: ReadOnlyContext) -> CCFVersion | None:
+def _snapshot_version(status: NetworkStatus) -> CCFVersion | None:
     """The oldest version that ran when the newest snapshot was made that is known of; None if there is none."""
-    written = context.status.service.versions
-    checks = (present_check(context, record) for record in context.status.live_nodes())
+    written = status.service.versions
+    checks = (present_check(status, record) for record in status.live_nodes())
     newest = max((check.newest_snapshot or 0 for check in checks if check is not None), default=0)
     if written is None or newest == 0:
         return None

@@ -33,7 +33,7 @@ def new_node(context: ReadOnlyContext, volume: VolumeRecord, command: Command, s
         generation=volume.next_generation,
         command=command,
         join_port=names.JOIN_PORT,
-        closed_endpoints=endpoints_to_close(context),
+        closed_endpoints=endpoints_to_close(context.status),
         planned_at=context.now,
         image=spec.image,
         entrypoint=spec.command,

@@ -12,7 +12,7 @@ from ccf_operator.contract.layout import CCF
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import CreateNode
 from ccf_operator.domain.nodes.pod_progress import may_have_started
-from ccf_operator.domain.observation import PodView
+from ccf_operator.domain.observation import Observation, PodView
 from ccf_operator.domain.spec_digests import node_digest, pod_spec_digest, storage_digest
 
 
@@ -35,7 +35,7 @@ def _is_of_another_spec(context: ReadOnlyContext, record: NodeRecord) -> bool:
     return (
         not _is_made_as_wanted(context, record)
         or _wants_another_claim(context, record)
-        or _is_anothers(context, record, pod)
+        or _is_anothers(context.observation, record, pod)
     )
 
 
@@ -47,11 +47,11 @@ def _is_made_as_wanted(context: ReadOnlyContext, record: NodeRecord) -> bool:
     return any(record.spec_digest == pod_spec_digest(spec) for spec in wanted)
 
 
-def _is_anothers(context: ReadOnlyContext, record: NodeRecord, pod: PodView | None) -> bool:
+def _is_anothers(observation: Observation, record: NodeRecord, pod: PodView | None) -> bool:
     """Whether what bears its name was made for another node: one that a status knew which was lost since."""
     if pod is not None:
         return pod.spec_digest not in (None, record.spec_digest)
-    return context.observation.config_map_digests.get(record.name) not in (None, node_digest(record))
+    return observation.config_map_digests.get(record.name) not in (None, node_digest(record))
 
 
 def _wants_another_claim(context: ReadOnlyContext, record: NodeRecord) -> bool:

@@ -6,9 +6,10 @@ names it. Pods are created once, stopped by UID, and released from our finalizer
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from datetime import timedelta
+from collections.abc import Iterator, Mapping
+from datetime import datetime, timedelta
 
+from ccf_operator.api.attempt_status import Attempt
 from ccf_operator.api.node_status import (
     Command,
     Ended,
@@ -19,6 +20,7 @@ from ccf_operator.api.node_status import (
     StopReason,
 )
 from ccf_operator.api.service_status import Configuration
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.states import NodeStatus
 from ccf_operator.domain.cluster.pod_release import claim_held_by, hinders_recreation
@@ -40,7 +42,7 @@ from ccf_operator.domain.nodes.termination import (
     may_have_run_unseen,
     prove_pod_termination,
 )
-from ccf_operator.domain.observation import PodView, is_refused_for_its_code
+from ccf_operator.domain.observation import MachineView, Observation, PodView, is_refused_for_its_code
 from ccf_operator.domain.spec_digests import spec_of_node
 from ccf_operator.model import labels, names
 
@@ -55,10 +57,10 @@ LOG_AWAITED = timedelta(seconds=10)
 """For how long the pod of a refused joiner is kept at most, so that its log can be read."""
 
 
-def describe_removed_pod(context: ReadOnlyContext, record: NodeRecord) -> str:
+def describe_removed_pod(machines: Mapping[str, MachineView] | None, record: NodeRecord) -> str:
     """Return the note for a node whose pod disappeared before the operator saw it terminate."""
     problem = "its pod was removed before its end was seen"
-    found = (context.observation.machines or {}).get(record.machine.name) if record.machine is not None else None
+    found = (machines or {}).get(record.machine.name) if record.machine is not None else None
     if found is not None and found.ready:
         return f"{problem}; look on its machine {found.name}, which is Ready, whether the process still runs"
     return (
@@ -67,7 +69,7 @@ def describe_removed_pod(context: ReadOnlyContext, record: NodeRecord) -> str:
     )
 
 
-def end_of_never_created(context: ReadOnlyContext, record: NodeRecord) -> Ended | None:
+def end_of_never_created(record: NodeRecord, pod: PodView | None, now: datetime) -> Ended | None:
     """Treat a node that was stopped before its pod was created as terminated, unless the pod appears after all.
 
     Any other recorded termination is returned unchanged.
@@ -75,9 +77,9 @@ def end_of_never_created(context: ReadOnlyContext, record: NodeRecord) -> Ended 
     ended = record.ended
     if ended is None:
         if record.stop is not None and record.pod_uid is None:
-            return Ended(evidence=EndEvidence.NEVER_STARTED, at=context.now, never_ran=NeverRan.NEVER_CREATED)
+            return Ended(evidence=EndEvidence.NEVER_STARTED, at=now, never_ran=NeverRan.NEVER_CREATED)
         return None
-    return None if ended.never_ran is NeverRan.NEVER_CREATED and context.pod(record) is not None else ended
+    return None if ended.never_ran is NeverRan.NEVER_CREATED and pod is not None else ended
 
 
 def unreached_ids(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, str]]:
@@ -116,10 +118,10 @@ def pod_changes(context: ReadOnlyContext) -> Iterator[Effect]:
     """The pods that should be, the end of those that should not, and the release of those that have ended."""
     for record in context.status.nodes:
         pod = context.pod(record)
-        if record.ended is None and pod is not None and _has_lost_its_finalizer(context, pod):
+        if record.ended is None and pod is not None and _has_lost_its_finalizer(context.observation, pod):
             yield HoldPod(pod=pod.name, uid=pod.uid)
         if record.ended is not None:
-            if pod is not None and _may_be_released(context, record, pod):
+            if pod is not None and _may_be_released(context.observation, record, pod):
                 yield ReleasePod(pod=pod.name, uid=pod.uid)
         elif record.stop is not None:
             if pod is not None and not pod.deleting:
@@ -131,7 +133,7 @@ def pod_changes(context: ReadOnlyContext) -> Iterator[Effect]:
             volume = context.status.volume(record.volume)
             if volume is not None and volume.uid is None:
                 yield CreateClaim(volume=record.volume)
-            unmade = record.pod_uid is None or _lacks_its_configuration(context, record, pod)
+            unmade = record.pod_uid is None or _lacks_its_configuration(context.observation, record, pod)
             if unmade and not _cannot_be_made(context, record):
                 yield CreateNode(node=record.name)
     for pod in _foreign_pods(context):
@@ -146,19 +148,19 @@ def pod_changes(context: ReadOnlyContext) -> Iterator[Effect]:
             yield DeleteConfigMap(name=name)
 
 
-def _lacks_its_configuration(context: ReadOnlyContext, record: NodeRecord, pod: PodView | None) -> bool:
+def _lacks_its_configuration(observation: Observation, record: NodeRecord, pod: PodView | None) -> bool:
     """Whether somebody has deleted the ConfigMap that a pod is still to mount: made again, it lets the pod go on.
 
     The pods of a backfill mount it, too.
     """
-    absent = record.name not in context.observation.config_maps
+    absent = record.name not in observation.config_maps
     is_mounted_later = pod_state(pod) in _MOUNTS_LATER or record.backfill is not None
     return absent and pod is not None and not pod.deleting and is_mounted_later
 
 
-def _has_lost_its_finalizer(context: ReadOnlyContext, pod: PodView) -> bool:
+def _has_lost_its_finalizer(observation: Observation, pod: PodView) -> bool:
     """Whether somebody has taken our finalizer off; a pod that is being deleted takes none."""
-    return not (pod.deleting or context.observation.namespace_terminating or labels.POD_FINALIZER in pod.finalizers)
+    return not (pod.deleting or observation.namespace_terminating or labels.POD_FINALIZER in pod.finalizers)
 
 
 def joiners_without_spec(context: ReadOnlyContext) -> list[NodeRecord]:
@@ -174,24 +176,23 @@ def _cannot_be_made(context: ReadOnlyContext, record: NodeRecord) -> bool:
     return spec_of_node(context.spec, context.observation.inputs, record, context.status.current_revision) is None
 
 
-def _may_be_released(context: ReadOnlyContext, record: NodeRecord, pod: PodView) -> bool:
+def _may_be_released(observation: Observation, record: NodeRecord, pod: PodView) -> bool:
     """Of a node that has ended: whether nothing rests on its pod any more, and nothing would go with it."""
-    wanted = record.stop is not None or pod.deleting or hinders_recreation(context.observation, pod)
-    unread = is_refused_for_its_code(pod) and pod.uid not in context.observation.probes
-    if unread and record.ended is not None and context.now - record.ended.at < LOG_AWAITED:
+    wanted = record.stop is not None or pod.deleting or hinders_recreation(observation, pod)
+    unread = is_refused_for_its_code(pod) and pod.uid not in observation.probes
+    if unread and record.ended is not None and observation.now - record.ended.at < LOG_AWAITED:
         return False
-    return wanted and claim_held_by(context.observation, pod) is None
+    return wanted and claim_held_by(observation, pod) is None
 
 
 def would_read_beside_writer(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Whether a node runs, or may again, on the volume of a candidate that was planned when it was said to be gone."""
     others = (other for other in context.status.nodes_on_volume(record.volume) if other is not record)
-    return record.command is Command.RECOVER and any(o.ended is None or may_return(context, o) for o in others)
+    return record.command is Command.RECOVER and any(o.ended is None or may_return(o, context.pod(o)) for o in others)
 
 
-def may_return(context: ReadOnlyContext, record: NodeRecord) -> bool:
+def may_return(record: NodeRecord, pod: PodView | None) -> bool:
     """Whether a kubelet that comes back goes on with a node that is said to be gone: its pod has not been let go."""
-    pod = context.pod(record)
     if record.ended is None or record.ended.evidence not in MACHINE_EVIDENCE or pod is None:
         return False
     return not pod.deleting or labels.POD_FINALIZER in pod.finalizers
@@ -216,14 +217,14 @@ def _is_forgotten(context: ReadOnlyContext, name: str) -> bool:
 
 def label_changes(context: ReadOnlyContext) -> Iterator[LabelPod]:
     """The labels that Services and disruption budgets select by, and those of its creation that others have changed."""
-    trusted = trusted_node_ids(context)
+    trusted = trusted_node_ids(context.status)
     winner = context.status.attempt.winner if context.status.attempt else None
     for record in context.status.live_nodes():
         pod = context.pod(record)
         if pod is None or (record.stop is not None and pod.deleting):
             continue
         wanted: dict[str, str | None] = {
-            **_lasting_labels(context, record, pod),
+            **_lasting_labels(context.observation, record, pod),
             labels.TRAFFIC: "true" if record.serves_whole_ledger and record.stop is None else None,
             labels.BACKFILL: "true" if record.backfill is not None else None,
         }
@@ -242,12 +243,12 @@ def label_changes(context: ReadOnlyContext) -> Iterator[LabelPod]:
             yield LabelPod(pod=pod.name, uid=pod.uid, labels=changes)
 
 
-def _lasting_labels(context: ReadOnlyContext, record: NodeRecord, pod: PodView) -> dict[str, str]:
+def _lasting_labels(observation: Observation, record: NodeRecord, pod: PodView) -> dict[str, str]:
     """What a node's pod is found by: by Services, by whoever resolves the name of its node, and by the operator.
 
     What it says beyond that is evidence, should the status be lost: it is put back, and never overwritten.
     """
-    network = names.NetworkRef(context.name, context.namespace, context.uid)
+    network = names.NetworkRef(observation.name, observation.namespace, observation.uid)
     created = labels.node_labels(network, record.name, record.volume, record.generation, record.command.value)
     found_by = labels.network_labels(network)
     return {key: value for key, value in created.items() if key in found_by or key not in pod.labels}
@@ -259,15 +260,15 @@ def receives_traffic(context: ReadOnlyContext, record: NodeRecord) -> bool:
     return record.serving and pod is not None and is_selected_by_service(pod) and pod.ready
 
 
-def current_configuration(context: ReadOnlyContext) -> Configuration | None:
+def current_configuration(status: NetworkStatus) -> Configuration | None:
     """The consensus configuration of the service, or of the one that is being recovered once there is one."""
-    attempt = context.status.attempt
-    return attempt.network if attempt is not None and attempt.network is not None else context.status.configuration
+    attempt = status.attempt
+    return attempt.network if attempt is not None and attempt.network is not None else status.configuration
 
 
-def trusted_node_ids(context: ReadOnlyContext) -> frozenset[str]:
+def trusted_node_ids(status: NetworkStatus) -> frozenset[str]:
     """CCF ids of the nodes of the current configuration; none while that is not known."""
-    configuration = current_configuration(context)
+    configuration = current_configuration(status)
     return frozenset(configuration.nodes if configuration is not None else ())
 
 
@@ -276,7 +277,7 @@ def needed_records(context: ReadOnlyContext, *, led: bool) -> list[NodeRecord]:
 
     `led`: whether the service, or the one that is being recovered once a winner is chosen, has a primary.
     """
-    matters, needed = relevant_node_ids(context), _names_needed(context)
+    matters, needed = relevant_node_ids(context.status), _names_needed(context.status)
     return [
         record
         for record in context.status.nodes
@@ -284,13 +285,12 @@ def needed_records(context: ReadOnlyContext, *, led: bool) -> list[NodeRecord]:
         or record.name in context.observation.config_maps
         or record.node_id in matters
         or record.name in needed
-        or _may_be_trusted(context, record, led=led)
+        or _may_be_trusted(context.status.attempt, record, led=led)
     ]
 
 
-def relevant_node_ids(context: ReadOnlyContext) -> set[str | None]:
+def relevant_node_ids(status: NetworkStatus) -> set[str | None]:
     """Ids of the nodes of every configuration that a quorum may still be counted in."""
-    status = context.status
     attempt = status.attempt
     configurations = [
         status.configuration,
@@ -306,22 +306,21 @@ def relevant_node_ids(context: ReadOnlyContext) -> set[str | None]:
     return matters
 
 
-def _names_needed(context: ReadOnlyContext) -> set[str | None]:
+def _names_needed(status: NetworkStatus) -> set[str | None]:
     """Candidates, and the last first node of a service that was never met: how that ended tells what is to be done."""
-    attempt, status = context.status.attempt, context.status
+    attempt = status.attempt
     needed: set[str | None] = {candidate.node for candidate in attempt.candidates} if attempt is not None else set()
     if status.service.public_key is None:
         needed |= {record.name for record in [r for r in status.nodes if r.command is Command.START][-1:]}
     return needed
 
 
-def _may_be_trusted(context: ReadOnlyContext, record: NodeRecord, *, led: bool) -> bool:
+def _may_be_trusted(attempt: Attempt | None, record: NodeRecord, *, led: bool) -> bool:
     """A joiner that ran may be in a configuration that no primary has told of yet; its end then counts."""
     ended = record.ended
     ran = ended is not None and (ended.evidence is not EndEvidence.NEVER_STARTED or may_have_run_unseen(ended))
     if record.command is not Command.JOIN or not ran:
         return False
-    attempt = context.status.attempt
     if record.attempt is None:
         return attempt is not None or not led
     return attempt is not None and record.attempt == attempt.number and not led

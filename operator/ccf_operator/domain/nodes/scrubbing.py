@@ -12,7 +12,7 @@ from datetime import datetime, timedelta
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.spec import AccessMode, CCFNetworkSpec, Retention, Storage
-from ccf_operator.api.status import Phase
+from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.api.volume_status import LedgerCheck, ScrubFailure, VolumeRecord
 from ccf_operator.contract import backup_report
 from ccf_operator.contract.scrub_report import MOST_REMOVED, ScrubReport, parse_report
@@ -77,7 +77,7 @@ def new_ledger_checks(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, 
         yield volume, check
     for record, at, damage in _damage_found_by_copiers(context):
         if (volume := context.status.volume(record.volume)) is not None:
-            check = present_check(context, record) or LedgerCheck(at=at, generation=record.generation)
+            check = present_check(context.status, record) or LedgerCheck(at=at, generation=record.generation)
             yield volume, check.model_copy(update={"damage": check.damage or damage})
 
 
@@ -116,13 +116,13 @@ def _damage_found_by_copiers(context: ReadOnlyContext) -> Iterator[tuple[NodeRec
 
 def scrub_changes(context: ReadOnlyContext) -> Iterator[Effect]:
     """Scrub one volume at a time. A scrubber is deleted when it finishes, or when the network needs the disks."""
-    observation, spare = context.observation, spare_volumes(context) if _has_settled(context) else []
+    observation, spare = context.observation, spare_volumes(context) if _has_settled(context.status) else []
     to_measure = {_spare_name(volume): volume for volume in _volumes_to_measure(context)}
     eligible = {names.scrubber(record.name) for record in context.status.live_nodes() if record.stop is None}
     eligible.update(map(_spare_name, spare), to_measure)
     pods = (pod for pod in own_pods(observation, *_KINDS) if pod.name in eligible and not pod.deleting)
     working = [pod.name for pod in pods if not _outcome(context, pod).is_over]
-    may_read = is_at_rest(context) or _stays_degraded(context)
+    may_read = is_at_rest(context.status) or _stays_degraded(context)
     wanted: list[WantedPod[Effect]] = [WantedPod(name) for name in working if may_read or name in to_measure]
     if to_measure:
         wanted += (_spare_scrubber(to_measure[name]) for name in sorted(to_measure.keys() - observation.pods.keys()))
@@ -134,7 +134,8 @@ def scrub_changes(context: ReadOnlyContext) -> Iterator[Effect]:
 def _next_scrubber(context: ReadOnlyContext, spare: list[VolumeRecord]) -> WantedPod[Effect] | None:
     """Return the scrubber for the volume with the oldest check, among the volumes that are due."""
     due: list[tuple[tuple[float, str], WantedPod[Effect]]] = [
-        (_last_check(context, scrub.node), WantedPod(names.scrubber(scrub.node), scrub)) for scrub in _due(context)
+        (_last_check(context.status, scrub.node), WantedPod(names.scrubber(scrub.node), scrub))
+        for scrub in _due(context)
     ]
     for volume in spare:
         if _is_spare_due(context, volume):
@@ -154,7 +155,7 @@ def _volumes_to_measure(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
     or for a healthy network. In a recovery, the candidates' init containers measure the volumes instead.
     """
     configuration = context.status.configuration
-    if configuration is None or _is_recovery_near(context) or not is_scrubbed(context.spec.storage):
+    if configuration is None or _is_recovery_near(context.status) or not is_scrubbed(context.spec.storage):
         return
     aborted = {
         (record.volume, record.generation)
@@ -191,12 +192,12 @@ def damaged_spare_volumes(context: ReadOnlyContext) -> dict[str, str]:
     return {name: check.damage for name, check in spare_checks(context).items() if check.damage is not None}
 
 
-def _has_settled(context: ReadOnlyContext) -> bool:
+def _has_settled(status: NetworkStatus) -> bool:
     """Whether no node comes or goes, so that none is about to need a spare volume."""
-    rollout = context.status.rollout
-    if not is_at_rest(context) or (rollout is not None and rollout.is_progressing):
+    rollout = status.rollout
+    if not is_at_rest(status) or (rollout is not None and rollout.is_progressing):
         return False
-    return all(record.serves_whole_ledger and record.stop is None for record in context.status.live_nodes())
+    return all(record.serves_whole_ledger and record.stop is None for record in status.live_nodes())
 
 
 def _is_spare_due(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
@@ -224,9 +225,9 @@ def is_scrubbed(storage: Storage) -> bool:
     return bool(storage.scrub_interval) and storage.access_mode is not AccessMode.READ_WRITE_ONCE_POD
 
 
-def damaged_volumes(context: ReadOnlyContext) -> dict[str, str]:
+def damaged_volumes(status: NetworkStatus) -> dict[str, str]:
     """What is damaged, by volume, in the ledgers that nodes write at present."""
-    checks = {record.volume: present_check(context, record) for record in context.status.live_nodes()}
+    checks = {record.volume: present_check(status, record) for record in status.live_nodes()}
     return {volume: it.damage for volume, it in checks.items() if it is not None and it.damage is not None}
 
 
@@ -242,22 +243,25 @@ def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
             continue
         if claim is None or claim.deleting:
             continue  # no pod is placed on it any more
-        check, since = present_check(context, record), record.joined_at or record.planned_at
+        check, since = present_check(context.status, record), record.joined_at or record.planned_at
         pause = LEAST_INTERVAL if check is None or check.problem is None else AFTER_A_PROBLEM
         if check is not None and context.now - check.at < min(storage.scrub_interval, pause):
             continue
         before = check.committed.seqno if check is not None and check.committed is not None else 0
         # A short ledger is read in no time, at a recovery too; of a long one less than a tenth is left to read then.
-        grown = committed - before >= max(snapshot_spacing(context, check), before // 10)
+        grown = committed - before >= max(snapshot_spacing(context.spec.snapshots, check), before // 10)
         grown = grown or (check is not None and _needs_measuring(context, record, check, committed - before))
-        grown = grown and not _gives_way_to_joiners(context, since)
+        grown = grown and not _gives_way_to_joiners(context.status, since, context.now)
         last_whole = check.whole_at if check is not None else None
         due = context.now - (last_whole or since) >= storage.scrub_interval
-        if not is_at_rest(context):
+        if not is_at_rest(context.status):
             if due:
                 yield ScrubVolume(node=record.name, whole=True)
         elif (
-            due or grown or _lacks_snapshot(context, check) or lacks_snapshot_for_upgrade(context, record, context.spec)
+            due
+            or grown
+            or _lacks_snapshot(context, check)
+            or lacks_snapshot_for_upgrade(context.status, record, context.spec)
         ):
             # Who began this generation passed over what had been verified before: disks lose bits without a word.
             whole = due or (record.generation > 0 and last_whole is None)
@@ -273,21 +277,21 @@ def _with_removals(context: ReadOnlyContext, record: NodeRecord) -> ScrubVolume:
     Only snapshot directories that a scrubber has seen are named: a kubelet makes what it is to mount, and a generation
     that nobody has claimed would then look claimed.
     """
-    volume, check = context.status.volume(record.volume), present_check(context, record)
-    remove = superseded_generations(context, record)
+    volume, check = context.status.volume(record.volume), present_check(context.status, record)
+    remove = superseded_generations(context.status, context.spec.storage, record)
     seen = check.generations_with_snapshots if check is not None else ()
-    prune = tuple(it for it in unneeded_generations(context, record) if it in seen and it not in remove)
+    prune = tuple(it for it in unneeded_generations(context.status, record) if it in seen and it not in remove)
     at_least = _farthest_verified(volume.check) if volume is not None and (remove or prune) else None
     return ScrubVolume(node=record.name, whole=True, remove=remove, prune=prune, at_least=at_least)
 
 
-def _gives_way_to_joiners(context: ReadOnlyContext, joined_at: datetime) -> bool:
+def _gives_way_to_joiners(status: NetworkStatus, joined_at: datetime, now: datetime) -> bool:
     """Whether the volume of a node that has just joined is left unread: the next joiner of a rollout needs disks and
     processors, and so does a backfill."""
-    rollout = context.status.rollout
-    is_backfilled = any(record.backfill is not None for record in context.status.live_nodes())
+    rollout = status.rollout
+    is_backfilled = any(record.backfill is not None for record in status.live_nodes())
     is_busy = is_backfilled or (rollout is not None and rollout.is_progressing)
-    return is_busy and context.now - joined_at < LEAST_INTERVAL
+    return is_busy and now - joined_at < LEAST_INTERVAL
 
 
 def _needs_measuring(context: ReadOnlyContext, record: NodeRecord, check: LedgerCheck, since: int) -> bool:
@@ -307,47 +311,47 @@ def _lacks_snapshot(context: ReadOnlyContext, check: LedgerCheck | None) -> bool
         return False
     if context.now - check.at < min(context.spec.storage.scrub_interval, AFTER_A_PROBLEM):
         return False
-    others = (present_check(context, record) for record in context.status.live_nodes())
+    others = (present_check(context.status, record) for record in context.status.live_nodes())
     newest = max((it.newest_snapshot or 0 for it in others if it is not None), default=0)
     return newest - (check.newest_snapshot or 0) >= context.spec.snapshots.tx_count
 
 
-def lacks_snapshot_for_upgrade(context: ReadOnlyContext, record: NodeRecord, spec: CCFNetworkSpec) -> bool:
+def lacks_snapshot_for_upgrade(status: NetworkStatus, record: NodeRecord, spec: CCFNetworkSpec) -> bool:
     """Whether joiners of a spec with the next major version need a snapshot that is not known to be on a node's volume.
 
     Whoever leads sends it to them. Nodes of 6.0 have only those that they made as primaries; scrubbing brings the rest.
     """
-    check = present_check(context, record)
+    check = present_check(status, record)
     known = check.newest_snapshot if check is not None else None
-    return least_snapshot_of_joiners(spec, context.status) > (known or 0)
+    return least_snapshot_of_joiners(spec, status) > (known or 0)
 
 
-def _last_check(context: ReadOnlyContext, node: str) -> tuple[float, str]:
+def _last_check(status: NetworkStatus, node: str) -> tuple[float, str]:
     """When the volume of a node was scrubbed last, in seconds since 1970; then its name, so that there is an order."""
-    record = context.status.node(node)
-    check = present_check(context, record) if record is not None else None
+    record = status.node(node)
+    check = present_check(status, record) if record is not None else None
     return check.at.timestamp() if check is not None else 0.0, node
 
 
-def superseded_generations(context: ReadOnlyContext, record: NodeRecord) -> tuple[int, ...]:
+def superseded_generations(status: NetworkStatus, storage_spec: Storage, record: NodeRecord) -> tuple[int, ...]:
     """Generations on the volume of a node whose files are to go."""
-    return () if context.spec.storage.retention is Retention.KEEP_ALL else unneeded_generations(context, record)
+    return () if storage_spec.retention is Retention.KEEP_ALL else unneeded_generations(status, record)
 
 
-def unneeded_generations(context: ReadOnlyContext, record: NodeRecord) -> tuple[int, ...]:
+def unneeded_generations(status: NetworkStatus, record: NodeRecord) -> tuple[int, ...]:
     """Generations before that of a node which its ledger does not need, and no other decision either."""
-    volume = context.status.volume(record.volume)
+    volume = status.volume(record.volume)
     if volume is None or record.generation not in volume.lineage:
         return ()
     needed = {*volume.lineage, *volume.possibly_opened, *(one.generation for one in volume.claimed)}
-    for prior in context.status.prior_networks:
+    for prior in status.prior_networks:
         needed.update(prior.lineages.get(volume.name, ()))
     return tuple(number for number in range(record.generation) if number not in needed)
 
 
-def present_check(context: ReadOnlyContext, record: NodeRecord) -> LedgerCheck | None:
+def present_check(status: NetworkStatus, record: NodeRecord) -> LedgerCheck | None:
     """The last check of a node's volume, if it was of what this node writes."""
-    volume = context.status.volume(record.volume)
+    volume = status.volume(record.volume)
     return _check_of(volume, record.generation) if volume is not None else None
 
 
@@ -355,22 +359,21 @@ def _check_of(volume: VolumeRecord, generation: int) -> LedgerCheck | None:
     return volume.check if volume.check is not None and volume.check.generation == generation else None
 
 
-def is_at_rest(context: ReadOnlyContext) -> bool:
+def is_at_rest(status: NetworkStatus) -> bool:
     """Whether nobody waits for anything: a recovery needs processors and disks for itself."""
-    return context.status.phase is Phase.RUNNING and not _is_recovery_near(context)
+    return status.phase is Phase.RUNNING and not _is_recovery_near(status)
 
 
-def _is_recovery_near(context: ReadOnlyContext) -> bool:
-    status = context.status
+def _is_recovery_near(status: NetworkStatus) -> bool:
     return status.attempt is not None or status.start is not None or status.quorum.unseen_since is not None
 
 
 def _stays_degraded(context: ReadOnlyContext) -> bool:
     """Whether a network has long been degraded with its quorum, and no new node needs disks and processors."""
     status = context.status
-    if status.phase is not Phase.DEGRADED or status.phase_since is None or _is_recovery_near(context):
+    if status.phase is not Phase.DEGRADED or status.phase_since is None or _is_recovery_near(status):
         return False
-    for record in context.status.live_nodes():
+    for record in status.live_nodes():
         pod, is_new = context.pod(record), context.now - (record.joined_at or record.planned_at) < LEAST_INTERVAL
         if is_new or record.backfill is not None or (pod is not None and pod.stage.running):
             return False
@@ -378,7 +381,7 @@ def _stays_degraded(context: ReadOnlyContext) -> bool:
 
 
 def _outcome(context: ReadOnlyContext, pod: PodView) -> Outcome:
-    size = known_ledger_bytes(context) or to_bytes(context.spec.storage.size) or 0
+    size = known_ledger_bytes(context.status) or to_bytes(context.spec.storage.size) or 0
     return classify(kind_of(pod) or Kind.SCRUBBER, pod, context.now, context.spec.recovery, size)
 
 

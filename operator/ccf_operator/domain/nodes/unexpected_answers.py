@@ -6,11 +6,12 @@ status.
 
 from __future__ import annotations
 
-from datetime import timedelta
+from datetime import datetime, timedelta
 from http import HTTPStatus
 
 from ccf_operator.api.node_status import Command
 from ccf_operator.api.obstacle_status import UnexpectedAnswer
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.states import LeadershipState, MembershipState, NodeStatus, ServiceState, StartupState
 from ccf_operator.ccf.unusable_answer import UnusableAnswer
@@ -30,9 +31,9 @@ _REQUESTS = {
 _BEFORE_SERVICE = frozenset({StartupState.INITIALIZED, StartupState.PENDING, StartupState.READING_PUBLIC_LEDGER})
 
 
-def overdue_answers(context: ReadOnlyContext) -> list[UnexpectedAnswer]:
+def overdue_answers(status: NetworkStatus, now: datetime) -> list[UnexpectedAnswer]:
     """Return the recorded answers that have lasted long enough to be obstacles."""
-    return [one for one in context.status.unexpected_answers if context.now - one.since >= REPORTED_AFTER]
+    return [one for one in status.unexpected_answers if now - one.since >= REPORTED_AFTER]
 
 
 def request_of(endpoint: str) -> NodeRequest | None:
@@ -57,7 +58,7 @@ def is_expected(context: ReadOnlyContext, node: str, answer: UnusableAnswer) -> 
         case "GET /node/ready/gov", HTTPStatus.SERVICE_UNAVAILABLE:
             return not is_primary(answers)
         case "GET /node/ready/app", HTTPStatus.SERVICE_UNAVAILABLE:
-            return not _should_serve_clients(context, answers)
+            return not _should_serve_clients(context.status, answers)
     return False
 
 
@@ -85,14 +86,14 @@ def is_primary(answers: NodeAnswers) -> bool:
     return answers.consensus is not None and answers.consensus.leadership == LeadershipState.LEADER
 
 
-def _should_serve_clients(context: ReadOnlyContext, answers: NodeAnswers) -> bool:
+def _should_serve_clients(status: NetworkStatus, answers: NodeAnswers) -> bool:
     """Return whether the node is an active part of the current, open service and has caught up with it."""
     state, network, consensus = answers.state, answers.network, answers.consensus
     if state is None or network is None or consensus is None or answers.commit is None:
         return False
-    attempt, mark = context.status.attempt, context.status.high_water_mark
+    attempt, mark = status.attempt, status.high_water_mark
     winner = attempt.winner if attempt is not None else None
-    current = winner.public_key if winner is not None else context.status.service.public_key
+    current = winner.public_key if winner is not None else status.service.public_key
     is_behind = mark is not None and mark.service == current and answers.commit < mark.tx_id
     return (
         (network.service_key, network.service_status) == (current, ServiceState.OPEN)

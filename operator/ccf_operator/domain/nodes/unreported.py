@@ -7,12 +7,13 @@ majority of such nodes still commits. Only words are made here; what is proven i
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
 from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.termination import has_run, may_be_running
-from ccf_operator.domain.observation import FINAL_PHASES, PodView
+from ccf_operator.domain.observation import FINAL_PHASES, MachineView, PodView
 
 _MESSAGE_LIMIT = 200
 
@@ -35,13 +36,12 @@ def unreported_state(record: NodeRecord, pod: PodView | None) -> str | None:
     return "the kubelet reports nothing of its process any more"
 
 
-def unreported_end(context: ReadOnlyContext, record: NodeRecord) -> str | None:
+def unreported_end(record: NodeRecord, answers: NodeAnswers | None, pod: PodView | None) -> str | None:
     """What is seen of a silent node whose pod is over or gone, though its end is not known; None of others.
 
     Nothing more is to be expected of it. Of a pod that is over a kubelet that works reports the end once it is deleted.
     """
-    pod = context.pod(record)
-    if record.ended is not None or context.answers(record) is not None:
+    if record.ended is not None or answers is not None:
         return None
     if pod is None:
         return "its pod is gone, and its end was not seen" if record.pod_uid is not None else None
@@ -81,7 +81,7 @@ def describe_unreported(context: ReadOnlyContext, record: NodeRecord) -> str | N
     if context.answers(record) is not None:
         return f"{state}; but it answers, so it still runs"
     said = f": {pod.message[:_MESSAGE_LIMIT]}" if pod.message else ""
-    return f"{state}; it may still run{said}{_rebooted(context, record)}"
+    return f"{state}; it may still run{said}{_rebooted(context.observation.machines, record)}"
 
 
 def excluded_from_service(context: ReadOnlyContext, records: Iterable[NodeRecord]) -> list[NodeRecord]:
@@ -101,9 +101,9 @@ def describe_excluded(context: ReadOnlyContext, found: Sequence[NodeRecord]) -> 
     )
 
 
-def _rebooted(context: ReadOnlyContext, record: NodeRecord) -> str:
+def _rebooted(machines: Mapping[str, MachineView] | None, record: NodeRecord) -> str:
     known = record.machine
-    now = (context.observation.machines or {}).get(known.name) if known is not None else None
+    now = (machines or {}).get(known.name) if known is not None else None
     if known is None or now is None or known.boot_id is None or now.boot_id in (None, known.boot_id):
         return ""
     return f"; {known.name} has another boot id than when it was seen to run"

@@ -6,13 +6,13 @@ the operator and the nodes, where people find it quickly once they know where to
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from datetime import timedelta
+from collections.abc import Iterable, Mapping
+from datetime import datetime, timedelta
 
 from ccf_operator.api.node_status import NodeRecord, Silence
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.observation import PodView
+from ccf_operator.domain.observation import MachineView, PodView
 from ccf_operator.model import names
 
 REPORTED_AFTER = timedelta(seconds=30)
@@ -48,7 +48,7 @@ def updated_silence(context: ReadOnlyContext, record: NodeRecord) -> Silence | N
         cause=known.cause if known is not None else None,
         words=known.words if known is not None else "",
         address=address,
-        machine_ready=_is_machine_ready(context, pod),
+        machine_ready=_is_machine_ready(context.observation.machines, pod),
     )
 
 
@@ -57,22 +57,22 @@ def _says_nothing(answers: NodeAnswers) -> bool:
     return not answers.impostor and (not answers.reached or answers.silence is not None)
 
 
-def _is_machine_ready(context: ReadOnlyContext, pod: PodView) -> bool | None:
-    if context.observation.machines is None:
+def _is_machine_ready(machines: Mapping[str, MachineView] | None, pod: PodView) -> bool | None:
+    if machines is None:
         return None
-    machine = context.observation.machines.get(pod.machine or "")
+    machine = machines.get(pod.machine or "")
     return machine is not None and machine.ready
 
 
-def is_unresponsive(context: ReadOnlyContext, record: NodeRecord) -> bool:
+def is_unresponsive(record: NodeRecord, now: datetime) -> bool:
     """Whether a node has been silent for so long, for a cause that is known, that people are told."""
     silence = record.silence
-    return silence is not None and silence.cause is not None and context.now - silence.since >= REPORTED_AFTER
+    return silence is not None and silence.cause is not None and now - silence.since >= REPORTED_AFTER
 
 
-def unresponsive_nodes(context: ReadOnlyContext, records: Iterable[NodeRecord]) -> list[NodeRecord]:
+def unresponsive_nodes(records: Iterable[NodeRecord], now: datetime) -> list[NodeRecord]:
     """Those of the nodes that run and do not answer, as people are told."""
-    return [record for record in records if is_unresponsive(context, record)]
+    return [record for record in records if is_unresponsive(record, now)]
 
 
 def describe_silence(record: NodeRecord) -> str:

@@ -8,7 +8,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from ccf_operator.api.ccf_settings import Snapshots
 from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import LedgerCheck, StagedRoom, VolumeRecord
 from ccf_operator.contract.stage_report import parse_report
 from ccf_operator.domain.context import ReadOnlyContext
@@ -113,14 +115,14 @@ def last_measurement(volume: VolumeRecord) -> LedgerCheck | StagedRoom | None:
     return room if room is not None and room.generation > check.generation else check
 
 
-def known_ledger_bytes(context: ReadOnlyContext) -> int:
+def known_ledger_bytes(status: NetworkStatus) -> int:
     """How large the ledger is at least that joiners are given; 0: nobody knows.
 
     It is known by the nodes that stay, and outside a recovery by every volume of the service. Other volumes may hold a
     longer one that was not chosen.
     """
-    status, sizes = context.status, [0]
-    for record in context.status.live_nodes():
+    sizes = [0]
+    for record in status.live_nodes():
         if record.stop is not None or (volume := status.volume(record.volume)) is None:
             continue
         measured = last_measurement(volume)
@@ -152,13 +154,13 @@ def transactions_left(check: LedgerCheck) -> int | None:
     return check.free_bytes * check.committed.seqno // check.ledger_bytes
 
 
-def snapshot_spacing(context: ReadOnlyContext, check: LedgerCheck | None) -> int:
+def snapshot_spacing(snapshots_spec: Snapshots, check: LedgerCheck | None) -> int:
     """After how many transactions like those of a ledger a snapshot is due: `txCount`, or fewer where they are large.
 
     So many as make a twentieth of the ledger, `LEAST_GROWTH`, or four snapshots, whichever is the most: where the state
     is as large as the ledger, snapshots spare nobody anything, and fill the volumes.
     """
     if check is None or check.up_to is None or not check.ledger_bytes:
-        return context.spec.snapshots.tx_count
+        return snapshots_spec.tx_count
     growth = max(LEAST_GROWTH, check.ledger_bytes // 20, 4 * (check.snapshot_bytes or 0))
-    return min(context.spec.snapshots.tx_count, max(1, growth * check.up_to.seqno // check.ledger_bytes))
+    return min(snapshots_spec.tx_count, max(1, growth * check.up_to.seqno // check.ledger_bytes))

@@ -19,6 +19,7 @@ from ccf_operator.domain.governance.members import governance_target
 from ccf_operator.domain.governance.proposals import next_signature_at
 from ccf_operator.domain.governance.snapshots import is_snapshot_wanted
 from ccf_operator.domain.nodes.unexpected_answers import as_unusable, is_expected, is_primary, request_of
+from ccf_operator.domain.observation import Observation
 
 KEPT_PER_NODE = 3
 """A broken node fails on every endpoint, and the first few show the cause."""
@@ -71,7 +72,7 @@ def _polled(context: ReadOnlyContext, node: str, answers: NodeAnswers) -> Iterat
     yield from (one for one in answers.unusable if not is_expected(context, node, one))
     yield from unknown_values(answers)
     governance = context.observation.governance
-    if governance is not None and governance.unusable and _is_asked_about_governance(context, node):
+    if governance is not None and governance.unusable and _is_asked_about_governance(context.observation, node):
         yield from governance.unusable
 
 
@@ -89,15 +90,19 @@ def _is_unconfirmed(context: ReadOnlyContext, known: UnexpectedAnswer, answers: 
     if _is_incomplete(answers):
         return True
     is_governance = known.endpoint.startswith("GET /gov/")
-    return is_governance and context.observation.governance is None and _is_asked_about_governance(context, known.node)
+    return (
+        is_governance
+        and context.observation.governance is None
+        and _is_asked_about_governance(context.observation, known.node)
+    )
 
 
 def _is_incomplete(answers: NodeAnswers) -> bool:
     return answers.awaited or not answers.reached
 
 
-def _is_asked_about_governance(context: ReadOnlyContext, node: str) -> bool:
-    target = governance_target(context.observation)
+def _is_asked_about_governance(observation: Observation, node: str) -> bool:
+    target = governance_target(observation)
     return target is not None and target.name == node
 
 

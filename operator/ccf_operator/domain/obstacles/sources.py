@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from datetime import timedelta
+from datetime import datetime, timedelta
 
-from ccf_operator.api.attempt_status import CandidateResult
+from ccf_operator.api.attempt_status import Attempt, CandidateResult
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource, UnexpectedAnswer
@@ -64,17 +64,17 @@ def refusal_events(context: ReadOnlyContext) -> Iterator[Event]:
 
 
 def _obstacle(
-    context: ReadOnlyContext, source: ObstacleSource, about: str, reason: str, message: str, culprit: str | None = None
+    now: datetime, source: ObstacleSource, about: str, reason: str, message: str, culprit: str | None = None
 ) -> Obstacle:
     """Return a new obstacle. `about` is the object, as `Kind name`."""
-    return Obstacle(source=source, object=about, reason=reason, message=message, culprit=culprit, since=context.now)
+    return Obstacle(source=source, object=about, reason=reason, message=message, culprit=culprit, since=now)
 
 
 def _refusals(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Yield the requests of the operator that were refused."""
     for one in context.observation.refusals:
         if not one.passing or context.now - one.since >= PASSES:
-            yield _obstacle(context, one.source, one.about, one.reason, one.message)
+            yield _obstacle(context.now, one.source, one.about, one.reason, one.message)
 
 
 def _namespace(context: ReadOnlyContext) -> Iterator[Obstacle]:
@@ -85,7 +85,7 @@ def _namespace(context: ReadOnlyContext) -> Iterator[Obstacle]:
     if context.observation.namespace_terminating and not context.observation.deleting:
         words = "it is being deleted, and nothing can be made in it any more"
         yield _obstacle(
-            context,
+            context.now,
             ObstacleSource.API_SERVER,
             f"Namespace {context.namespace}",
             ObstacleReason.NAMESPACE_TERMINATING,
@@ -105,9 +105,11 @@ def _why_unplaced(context: ReadOnlyContext, pod: PodView, words: str) -> Obstacl
     volume = context.status.volume(pod.volume or "")
     machine = (context.observation.machines or {}).get((volume.machine if volume is not None else None) or "")
     if volume is None or machine is None or not machine.cordoned:
-        return _obstacle(context, ObstacleSource.SCHEDULER, f"Pod {pod.name}", ObstacleReason.UNSCHEDULABLE, words)
+        return _obstacle(context.now, ObstacleSource.SCHEDULER, f"Pod {pod.name}", ObstacleReason.UNSCHEDULABLE, words)
     words = f"{volume.name} was last used on machine {machine.name}, which is cordoned: {words}"
-    return _obstacle(context, ObstacleSource.SCHEDULER, f"Pod {pod.name}", ObstacleReason.CORDONED, words, machine.name)
+    return _obstacle(
+        context.now, ObstacleSource.SCHEDULER, f"Pod {pod.name}", ObstacleReason.CORDONED, words, machine.name
+    )
 
 
 def _waiting_containers(context: ReadOnlyContext) -> Iterator[Obstacle]:
@@ -119,7 +121,7 @@ def _waiting_containers(context: ReadOnlyContext) -> Iterator[Obstacle]:
                 continue
             words = container.waiting_message or "the kubelet says no more"
             yield _obstacle(
-                context,
+                context.now,
                 ObstacleSource.KUBELET,
                 f"Pod {pod.name}",
                 _SAME.get(reason, reason),
@@ -135,7 +137,7 @@ def _containers_of_others(context: ReadOnlyContext) -> Iterator[Obstacle]:
             if waits and context.now - (container.started_at or pod.created_at) >= REPORTED_AFTER:
                 words = f"container {name} was put before {STAGE}, and has neither ended nor become ready"
                 yield _obstacle(
-                    context,
+                    context.now,
                     ObstacleSource.KUBELET,
                     f"Pod {pod.name}",
                     ObstacleReason.CONTAINERS_NOT_INITIALIZED,
@@ -153,14 +155,14 @@ def _not_ready(context: ReadOnlyContext) -> Iterator[Obstacle]:
             continue
         if context.now - (said.since or context.now) >= REPORTED_AFTER:
             words = f"no client is led to it: {said.message or 'the kubelet says no more'}"
-            yield _obstacle(context, ObstacleSource.KUBELET, f"Pod {record.name}", said.reason or "NotReady", words)
+            yield _obstacle(context.now, ObstacleSource.KUBELET, f"Pod {record.name}", said.reason or "NotReady", words)
 
 
 def _events(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Yield the problems with volumes, sandboxes and unbound PVCs that only Kubernetes Events report."""
     for pod in _wanted_pods(context):
         for problem in kubernetes_events.pod_problems(pod, context.observation.events.get(pod.uid, ()), context.now):
-            yield _obstacle(context, problem.source, f"Pod {pod.name}", problem.reason, problem.message)
+            yield _obstacle(context.now, problem.source, f"Pod {pod.name}", problem.reason, problem.message)
     for volume in context.status.volumes:
         claim = context.claim(volume.name)
         if claim is None:
@@ -169,7 +171,7 @@ def _events(context: ReadOnlyContext) -> Iterator[Obstacle]:
             claim, context.observation.events.get(claim.uid, ()), context.now
         ):
             yield _obstacle(
-                context, problem.source, f"PersistentVolumeClaim {claim.name}", problem.reason, problem.message
+                context.now, problem.source, f"PersistentVolumeClaim {claim.name}", problem.reason, problem.message
             )
 
 
@@ -178,14 +180,14 @@ def _given_up_nodes(context: ReadOnlyContext) -> Iterator[Obstacle]:
     status, attempt = context.status, context.status.attempt
     failures = status.join_failures
     if failures is not None and failures.node is not None and failures.said is not None:
-        yield _obstacle(context, ObstacleSource.CCF, f"Pod {failures.node}", ObstacleReason.ABORTED, failures.said)
+        yield _obstacle(context.now, ObstacleSource.CCF, f"Pod {failures.node}", ObstacleReason.ABORTED, failures.said)
     choosing = attempt is not None and attempt.winner is None
     damaged = {c.node for c in attempt.candidates if c.result is CandidateResult.DAMAGED} if attempt is not None else ()
     for record in status.nodes:
         first = status.service.public_key is None and record.stop is None
         said = describe_ccf_failure(record.ended) if record.ended is not None else None
         if said is not None and (first or (choosing and record.name in damaged)):
-            yield _obstacle(context, ObstacleSource.CCF, f"Pod {record.name}", ObstacleReason.ABORTED, said)
+            yield _obstacle(context.now, ObstacleSource.CCF, f"Pod {record.name}", ObstacleReason.ABORTED, said)
 
 
 def _short_of_memory(context: ReadOnlyContext) -> Iterator[Obstacle]:
@@ -203,20 +205,20 @@ def _short_of_memory(context: ReadOnlyContext) -> Iterator[Obstacle]:
             killed.append(f"PersistentVolumeClaim {candidate.volume}")
     for about in killed:
         words = "more memory was needed than the container's limit"
-        yield _obstacle(context, ObstacleSource.KUBELET, about, ObstacleReason.OOM_KILLED, words)
+        yield _obstacle(context.now, ObstacleSource.KUBELET, about, ObstacleReason.OOM_KILLED, words)
 
 
 def _unanswering_nodes(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Yield the running nodes that do not answer, and the joiners that have not reached their service."""
-    for record in unresponsive.unresponsive_nodes(context, context.status.live_nodes()):
+    for record in unresponsive.unresponsive_nodes(context.status.live_nodes(), context.now):
         if record.stop is None and record.silence is not None and record.silence.cause is not None:
             reason = record.silence.cause.value
             yield _obstacle(
-                context, ObstacleSource.NETWORK, f"Pod {record.name}", reason, unresponsive.describe_silence(record)
+                context.now, ObstacleSource.NETWORK, f"Pod {record.name}", reason, unresponsive.describe_silence(record)
             )
-    for record in unregistered_joiners(context, context.status.live_nodes()):
-        words = describe_unregistered(context, record)
-        yield _obstacle(context, ObstacleSource.NETWORK, f"Pod {record.name}", ObstacleReason.NOT_HEARD_OF, words)
+    for record in unregistered_joiners(context.status.live_nodes(), context.now):
+        words = describe_unregistered(context.observation, record)
+        yield _obstacle(context.now, ObstacleSource.NETWORK, f"Pod {record.name}", ObstacleReason.NOT_HEARD_OF, words)
 
 
 def _unexpected_answers(context: ReadOnlyContext) -> Iterator[Obstacle]:
@@ -225,7 +227,7 @@ def _unexpected_answers(context: ReadOnlyContext) -> Iterator[Obstacle]:
     A failed request has the same reason as in `_refusals`, so the status shows the two as one obstacle.
     """
     grouped: dict[tuple[str, ObstacleReason], list[UnexpectedAnswer]] = {}
-    for one in overdue_answers(context):
+    for one in overdue_answers(context.status, context.now):
         reason = ObstacleReason.UNEXPECTED_ANSWER if request_of(one.endpoint) is None else ObstacleReason.REFUSED
         grouped.setdefault((one.node, reason), []).append(one)
     for (node, reason), answers in grouped.items():
@@ -241,7 +243,7 @@ def _full_candidates(context: ReadOnlyContext) -> Iterator[Obstacle]:
     for candidate in attempt.candidates if attempt is not None and attempt.winner is None else ():
         if candidate.missing_bytes is not None:
             words = f"{_TOO_FULL}: to recover its ledger, {candidate.missing_bytes:,} bytes more must be free"
-            yield _too_full(context, candidate.volume, words, candidate.missing_bytes)
+            yield _too_full(candidate.volume, words, candidate.missing_bytes, context.now)
 
 
 def _full_volumes(context: ReadOnlyContext) -> Iterator[Obstacle]:
@@ -251,11 +253,11 @@ def _full_volumes(context: ReadOnlyContext) -> Iterator[Obstacle]:
     failures = context.status.join_failures
     if failures is not None and failures.full_volume is not None:
         words = f"no space left on it (ENOSPC): {failures.message}"
-        yield _too_full(context, failures.full_volume, words, failures.missing_bytes)
+        yield _too_full(failures.full_volume, words, failures.missing_bytes, context.now)
     for volume in unused_volumes(context):
         if (missing := missing_room(context, volume)) > 0:
             words = f"{_TOO_FULL}: a node on it would need {missing:,} bytes more than are free"
-            yield _too_full(context, volume.name, words, missing)
+            yield _too_full(volume.name, words, missing, context.now)
 
 
 def _full_backfills(context: ReadOnlyContext) -> Iterator[Obstacle]:
@@ -263,12 +265,12 @@ def _full_backfills(context: ReadOnlyContext) -> Iterator[Obstacle]:
     for record in context.status.live_nodes():
         if (backfill := record.backfill) is not None and backfill.no_room and record.stop is None:
             words = f"{_TOO_FULL} to backfill the ledger: {backfill.message}"
-            yield _too_full(context, record.volume, words, backfill.missing_bytes)
+            yield _too_full(record.volume, words, backfill.missing_bytes, context.now)
 
 
-def _too_full(context: ReadOnlyContext, volume: str, words: str, missing_bytes: int | None) -> Obstacle:
+def _too_full(volume: str, words: str, missing_bytes: int | None, now: datetime) -> Obstacle:
     about = f"PersistentVolumeClaim {volume}"
-    found = _obstacle(context, ObstacleSource.STORAGE, about, ObstacleReason.VOLUME_TOO_FULL, words)
+    found = _obstacle(now, ObstacleSource.STORAGE, about, ObstacleReason.VOLUME_TOO_FULL, words)
     return found.model_copy(update={"missing_bytes": missing_bytes})
 
 
@@ -285,7 +287,7 @@ def _nodes_without_room(context: ReadOnlyContext) -> Iterator[Obstacle]:
         is_current = volume is not None and is_measured_without_node(volume)
         if record.ended is not None and record.name in unmeasured and found_no_room(record.ended):
             full[record.volume] = f"{record.name} found no space left on it (ENOSPC)"
-        elif record.node_id in parts and not is_current and _has_failed_to_write(context, record):
+        elif record.node_id in parts and not is_current and _has_failed_to_write(status.attempt, record):
             full[record.volume] = f"{record.name} could not write its ledger: most likely no space is left (ENOSPC)"
         elif use is None or not use.is_nearly_full or has_started_since_measured(record, volume):
             continue
@@ -298,16 +300,16 @@ def _nodes_without_room(context: ReadOnlyContext) -> Iterator[Obstacle]:
             full[record.volume] = f"{words} {describe_use(use)}"
     for name, words in sorted(full.items()):
         about = f"PersistentVolumeClaim {name}"
-        yield _obstacle(context, ObstacleSource.STORAGE, about, ObstacleReason.VOLUME_FULL, words)
+        yield _obstacle(context.now, ObstacleSource.STORAGE, about, ObstacleReason.VOLUME_FULL, words)
 
 
-def _has_failed_to_write(context: ReadOnlyContext, record: NodeRecord) -> bool:
+def _has_failed_to_write(attempt: Attempt | None, record: NodeRecord) -> bool:
     """Return whether a node's log suggests a full disk. This only adds a hint while the volume is not measured.
 
     In a recovery, `stage` measures it.
     """
     ended = record.ended
-    return context.status.attempt is None and ended is not None and suggests_full_disk(ended.message or "")
+    return attempt is None and ended is not None and suggests_full_disk(ended.message or "")
 
 
 def _other_user(context: ReadOnlyContext) -> Iterator[Obstacle]:
@@ -315,14 +317,16 @@ def _other_user(context: ReadOnlyContext) -> Iterator[Obstacle]:
     requested, user = context.observation.requested_user, context.spec.pods.run_as_user
     if requested not in (None, user):
         words = f"spec.pods.runAsUser is {requested}, and the files on the volumes belong to user {user}"
-        yield _obstacle(context, ObstacleSource.STORAGE, f"CCFNetwork {context.name}", ObstacleReason.OTHER_USER, words)
+        yield _obstacle(
+            context.now, ObstacleSource.STORAGE, f"CCFNetwork {context.name}", ObstacleReason.OTHER_USER, words
+        )
 
 
 def _newer_formats(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Yield an obstacle for each PVC whose annotation or volume a later release wrote."""
     for name, message in newer_formats(context).items():
         about = f"PersistentVolumeClaim {name}"
-        yield _obstacle(context, ObstacleSource.STORAGE, about, ObstacleReason.NEWER_FORMAT, message)
+        yield _obstacle(context.now, ObstacleSource.STORAGE, about, ObstacleReason.NEWER_FORMAT, message)
 
 
 def _wanted_pods(context: ReadOnlyContext) -> Iterator[PodView]:

@@ -77,7 +77,7 @@ class Facts:
 
     @cached_property
     def first_node(self) -> NodeRecord | None:
-        return first_node(self.context)
+        return first_node(self.context.status.nodes)
 
     @property
     def lacks_inputs(self) -> bool:
@@ -148,7 +148,11 @@ class Facts:
 
     @cached_property
     def remaining_losers(self) -> list[str]:
-        return [record.name for record in losers(self.context) if record.ended is None]
+        return [
+            record.name
+            for record in losers(self.context.status, self.context.attempt, self.context.winner)
+            if record.ended is None
+        ]
 
     @cached_property
     def awaited_step(self) -> AwaitedStep | None:
@@ -162,7 +166,9 @@ class Facts:
 
     @property
     def is_recovery_disabled(self) -> bool:
-        return self.context.spec.recovery.mode is RecoveryMode.DISABLED and unfinished_start(self.context) is None
+        return (
+            self.context.spec.recovery.mode is RecoveryMode.DISABLED and unfinished_start(self.context.status) is None
+        )
 
     @cached_property
     def blocking_deletion(self) -> Deletion | None:

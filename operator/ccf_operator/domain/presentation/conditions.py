@@ -15,8 +15,8 @@ from ccf_operator.api.deletion_status import DeletionReason
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.reasons import MemberReason, Reason
 from ccf_operator.api.required_action import Actor
-from ccf_operator.api.service_status import Verdict
-from ccf_operator.api.status import Condition, Phase, transition_time
+from ccf_operator.api.service_status import QuorumStatus, ServiceStatus, Verdict
+from ccf_operator.api.status import Condition, NetworkStatus, Phase, transition_time
 from ccf_operator.ccf.versions.advisories import OLDEST_RECOMMENDED, Advisory
 from ccf_operator.domain.cluster.deletions import Deletion
 from ccf_operator.domain.context import ReadOnlyContext
@@ -31,6 +31,7 @@ from ccf_operator.domain.nodes.scrubbing import (
     present_check,
     spare_checks,
 )
+from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.presentation.image_summary import oldest_version
 from ccf_operator.domain.presentation.message import (
     ConditionState,
@@ -192,24 +193,24 @@ def updated_conditions(context: ReadOnlyContext, deletion: Deletion | None) -> l
     before = {condition.type: condition for condition in context.status.conditions}
     states = {
         **_progress(context),
-        ConditionType.QUORUM_HEALTHY: _quorum(context),
+        ConditionType.QUORUM_HEALTHY: _quorum(context.status.quorum),
         ConditionType.RECOVERABLE: _recoverable(context, deletion),
         ConditionType.LEDGERS_INTACT: _ledgers(context),
-        ConditionType.RECOVERY_IN_PROGRESS: _recovery(context),
-        ConditionType.GOVERNANCE_REQUIRED: _governance(context),
-        ConditionType.SERVICE_IDENTITY_CHANGED: _identity(context),
+        ConditionType.RECOVERY_IN_PROGRESS: _recovery(context.status),
+        ConditionType.GOVERNANCE_REQUIRED: _governance(context.status),
+        ConditionType.SERVICE_IDENTITY_CHANGED: _identity(context.status.service),
         ConditionType.CERTIFICATES_EXPIRING: _certificates(context),
         ConditionType.VOLUME_FILLING: summarize_filling(context),
         ConditionType.VOLUMES_EXPANDING: summarize_expansion(context),
         ConditionType.VERSION_OUTDATED: summarize_version(oldest_version(context)),
     }
-    found = [_condition(context, kind, before.get(kind), state) for kind, state in states.items()]
+    found = [_condition(context.observation, kind, before.get(kind), state) for kind, state in states.items()]
     member = _operator_member(context, before.get(ConditionType.OPERATOR_MEMBER_USABLE))
     return [*found, member] if member is not None else found
 
 
 def _condition(
-    context: ReadOnlyContext, kind: ConditionType, before: Condition | None, state: ConditionState
+    observation: Observation, kind: ConditionType, before: Condition | None, state: ConditionState
 ) -> Condition:
     status = {True: "True", False: "False", None: "Unknown"}[state.status]
     return Condition(
@@ -217,8 +218,8 @@ def _condition(
         status=status,
         reason=state.reason,
         message=state.message,
-        last_transition_time=transition_time(before, status, context.now),
-        observed_generation=context.generation,
+        last_transition_time=transition_time(before, status, observation.now),
+        observed_generation=observation.generation,
     )
 
 
@@ -230,9 +231,9 @@ def _progress(context: ReadOnlyContext) -> dict[ConditionType, ConditionState]:
     missing = running and serving < wanted
     reason = Reason.NODES_MISSING.value if missing else status.reason or status.phase.value
     message = add_obstacles(f"{serving} of {wanted} nodes serve clients", status.obstacles)
-    message = "; ".join(filter(None, (message, describe_backfills(context))))
+    message = "; ".join(filter(None, (message, describe_backfills(status))))
     served = message if running else status.message
-    health = _health(context, missing=missing)
+    health = _health(status, missing=missing)
     waiting = ConditionState(True, reason, f"{served}; {status.next_step}" if status.next_step else served)
     return {
         ConditionType.READY: ConditionState(running and not missing, reason, served),
@@ -242,36 +243,34 @@ def _progress(context: ReadOnlyContext) -> dict[ConditionType, ConditionState]:
     }
 
 
-def _health(context: ReadOnlyContext, *, missing: bool) -> Health:
-    status = context.status
+def _health(status: NetworkStatus, *, missing: bool) -> Health:
     health = health_of(status.phase, status.reason)
     if health is Health.PERSON:
         return health
-    if _members_are_asked(context):
+    if _members_are_asked(status):
         return Health.MEMBERS
     return Health.WORKS if missing else health
 
 
-def _members_are_asked(context: ReadOnlyContext) -> bool:
-    required = context.status.required_action
+def _members_are_asked(status: NetworkStatus) -> bool:
+    required = status.required_action
     return required is not None and required.actor is Actor.MEMBERS
 
 
-def _governance(context: ReadOnlyContext) -> ConditionState:
-    status = context.status
-    if not _members_are_asked(context):
+def _governance(status: NetworkStatus) -> ConditionState:
+    if not _members_are_asked(status):
         return _INACTIVE
     return ConditionState(True, status.reason or status.phase.value, status.next_step)
 
 
-def _identity(context: ReadOnlyContext) -> ConditionState:
-    if context.status.service.previous_certificate is None:
+def _identity(service: ServiceStatus) -> ConditionState:
+    if service.previous_certificate is None:
         return ConditionState(False, "Original")
     return ConditionState(True, "Recovered", "clients need the certificate in the service identity ConfigMap")
 
 
-def _recovery(context: ReadOnlyContext) -> ConditionState:
-    attempt, start = context.status.attempt, context.status.start
+def _recovery(status: NetworkStatus) -> ConditionState:
+    attempt, start = status.attempt, status.start
     if attempt is not None:
         return ConditionState(True, attempt.phase.value, f"attempt {attempt.number}")
     if start is not None:
@@ -301,17 +300,16 @@ def _operator_member(context: ReadOnlyContext, before: Condition | None) -> Cond
         return before
     usable = {MemberReason.USABLE: True, MemberReason.NOT_ASKED: None}.get(how.reason, False)
     wanted = ConditionState(usable, how.reason.value, how.message)
-    return _condition(context, ConditionType.OPERATOR_MEMBER_USABLE, before, wanted)
+    return _condition(context.observation, ConditionType.OPERATOR_MEMBER_USABLE, before, wanted)
 
 
-def _quorum(context: ReadOnlyContext) -> ConditionState:
-    quorum = context.status.quorum
+def _quorum(quorum: QuorumStatus) -> ConditionState:
     status = {Verdict.HEALTHY: True, Verdict.DEGRADED: True, Verdict.LOST: False}.get(quorum.verdict)
     return ConditionState(status, quorum.verdict.value, quorum.message)
 
 
 def _ledgers(context: ReadOnlyContext) -> ConditionState:
-    damaged = damaged_volumes(context)
+    damaged = damaged_volumes(context.status)
     if damaged:
         volume, what = min(damaged.items())
         node = next(record for record in context.status.live_nodes() if record.volume == volume)
@@ -325,7 +323,9 @@ def _ledgers(context: ReadOnlyContext) -> ConditionState:
         return ConditionState(False, "SpareVolumeDamaged", str(message))
     if not is_scrubbed(context.spec.storage):
         return ConditionState(None, "NotScrubbed", describe_no_scrubbing(context.spec.storage))
-    checks = {record.volume: present_check(context, record) for record in context.status.live_nodes() if record.serving}
+    checks = {
+        record.volume: present_check(context.status, record) for record in context.status.live_nodes() if record.serving
+    }
     for volume, check in sorted(checks.items()):
         if check is not None and check.problem is not None:
             return ConditionState(None, "NotReadable", f"{volume}: {check.problem}")
@@ -338,11 +338,11 @@ def _ledgers(context: ReadOnlyContext) -> ConditionState:
 
 def _discard(context: ReadOnlyContext, volume: str) -> Step:
     """What to do about a spare volume with a damaged ledger: it goes only where the nodes' ledgers do without it."""
-    checks = [present_check(context, record) for record in context.status.live_nodes()]
+    checks = [present_check(context.status, record) for record in context.status.live_nodes()]
     known, claim = context.status.configuration, context.claim(volume)
     counts = known is None or any(record.node_id in known.nodes for record in context.status.nodes_on_volume(volume))
     are_whole = checks and all(it is not None and it.up_to is not None and it.problem is None for it in checks)
-    if claim is None or counts or not are_whole or not is_at_rest(context):
+    if claim is None or counts or not are_whole or not is_at_rest(context.status):
         return Step("Keep it until the network is well, and the ledgers of all nodes are verified")
     command = commands_for(context).kubectl("delete", "pvc", volume)
     if claim.reclaim_policy != "Delete":  # the claim of a volume that stays would be made again
@@ -353,7 +353,9 @@ def _discard(context: ReadOnlyContext, volume: str) -> Step:
 def _replace(context: ReadOnlyContext, node: NodeRecord) -> Step:
     """What to do about a node with a damaged ledger: it is ended only where the others can do without."""
     others = [record for record in context.status.live_nodes() if record.serving and record is not node]
-    whole = [r for r in others if (it := present_check(context, r)) is not None and it.damage is None and it.up_to]
+    whole = [
+        r for r in others if (it := present_check(context.status, r)) is not None and it.damage is None and it.up_to
+    ]
     known, ids = context.status.configuration, {record.node_id for record in others}
     configurations = [known.nodes, *known.pending] if known is not None else []
     enough = configurations and all(len(ids & set(nodes)) >= majority(len(nodes)) for nodes in configurations)
@@ -371,7 +373,7 @@ def _recoverable(context: ReadOnlyContext, deletion: Deletion | None) -> Conditi
     if status.service.opened_at is None:
         return ConditionState(False, "NotOpenYet", "the service has never been open")
     nodes = status.configuration.nodes if status.configuration is not None else []
-    volumes = [r.volume for node in nodes if (r := context.status.by_node_id(node)) is not None]
+    volumes = [r.volume for node in nodes if (r := status.by_node_id(node)) is not None]
     claims = {volume: context.claim(volume) for volume in volumes}
     lost = sorted(volume for volume, claim in claims.items() if claim is None)
     if lost or len(volumes) < len(nodes):
@@ -380,10 +382,10 @@ def _recoverable(context: ReadOnlyContext, deletion: Deletion | None) -> Conditi
             DeletionReason.VOLUMES_MISSING.value,
             f"no claim for {', '.join(lost) or 'unknown nodes'}",
         )
-    if damaged := sorted(set(volumes) & damaged_volumes(context).keys()):
+    if damaged := sorted(set(volumes) & damaged_volumes(status).keys()):
         return ConditionState(False, "LedgersDamaged", f"damaged, see LedgersIntact: {', '.join(damaged)}")
-    if incomplete := sorted(set(volumes) & incomplete_volumes(context)):
-        said = describe_backfills(context) or f"{', '.join(incomplete)} lacks the beginning of the ledger"
+    if incomplete := sorted(set(volumes) & incomplete_volumes(status)):
+        said = describe_backfills(status) or f"{', '.join(incomplete)} lacks the beginning of the ledger"
         return ConditionState(False, "LedgersIncomplete", said)
     dying = sorted(volume for volume, claim in claims.items() if claim and claim.reclaim_policy == "Delete")
     if dying:

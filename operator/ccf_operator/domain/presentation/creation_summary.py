@@ -10,6 +10,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.first_node import may_have_served
 from ccf_operator.domain.nodes.liveness import is_reported_running
 from ccf_operator.domain.nodes.unreported import unreported_end
+from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.presentation.machine_advice import release_machines
 from ccf_operator.domain.presentation.member_instructions import how_to_open, proposals_so_far
 from ccf_operator.domain.presentation.message import Message, Step, commands_for, for_members, for_person
@@ -28,13 +29,13 @@ from ccf_operator.model import labels, names
 from ccf_operator.model.command_lines import kubectl_command
 
 
-def name_taken(context: ReadOnlyContext) -> Message:
+def name_taken(observation: Observation) -> Message:
     """Offer to hand the objects over, because those of an earlier network without a UID look like anyone else's."""
-    objects = context.observation.name_taken
+    objects = observation.name_taken
     taken = ", ".join(objects)
     paths = (one.lower().replace(" ", "/") for one in objects)
-    owner = f"{labels.NETWORK_UID}={context.uid}"
-    hand_over = kubectl_command("annotate", *paths, owner, "--overwrite", "--namespace", context.namespace)
+    owner = f"{labels.NETWORK_UID}={observation.uid}"
+    hand_over = kubectl_command("annotate", *paths, owner, "--overwrite", "--namespace", observation.namespace)
     step = Step(
         f"delete or rename {taken}, or give the network another name; what the operator has made for an earlier "
         "network of this name can be handed over",
@@ -49,8 +50,8 @@ def inputs_missing(problems: Iterable[str]) -> Message:
     return Message("; ".join(problems)).with_advice(for_person(ActionKind.FIX_INPUTS, step))
 
 
-def restoring(context: ReadOnlyContext) -> Message:
-    progress, has_failed = describe_restore(context)
+def restoring(observation: Observation) -> Message:
+    progress, has_failed = describe_restore(observation)
     step = Step("correct what the message names; it is tried again by itself")
     return Message(progress).with_advice(for_person(ActionKind.FIX_INPUTS, step) if has_failed else None)
 
@@ -77,7 +78,11 @@ def first_node_ended(context: ReadOnlyContext, first: NodeRecord) -> Message:
 
 def starting(context: ReadOnlyContext, service: ServiceView, first: NodeRecord | None) -> Message:
     advice = advise_on_silent_nodes(context)
-    if advice is None and first is not None and unreported_end(context, first) is not None:
+    if (
+        advice is None
+        and first is not None
+        and unreported_end(first, context.answers(first), context.pod(first)) is not None
+    ):
         advice = release_machines(context, [first])
     return Message(_describe_wait(context, service, first)).with_advice(advice)
 
@@ -122,7 +127,11 @@ def members_must_open(context: ReadOnlyContext) -> Message:
 def _advise_on_unheard(context: ReadOnlyContext, service: ServiceView) -> Message | None:
     """Advise on nodes that answer the operator, but that the primary does not hear."""
     unheard = [record.name for record in nodes_unheard_by_primary(context, service, context.status.live_nodes())]
-    return for_person(ActionKind.FIX_NETWORK, Step(check_node_network(context)), targets=unheard) if unheard else None
+    return (
+        for_person(ActionKind.FIX_NETWORK, Step(check_node_network(context.observation)), targets=unheard)
+        if unheard
+        else None
+    )
 
 
 def _recreate_network(context: ReadOnlyContext, *, out_of_memory: bool = False) -> Message:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from ccf_operator.api.required_action import ActionKind
-from ccf_operator.api.status import CCFStatus
+from ccf_operator.api.status import CCFStatus, NetworkStatus
 from ccf_operator.ccf.versions.releases import NEWEST
 from ccf_operator.ccf.versions.upgrades import Action, Refusal, Refused
 from ccf_operator.ccf.versions.upgrades import Step as UpgradeStep
@@ -14,6 +14,7 @@ from ccf_operator.domain.nodes.image_probe import describe_probe
 from ccf_operator.domain.nodes.image_refusals import (
     joiner_refusal,
 )
+from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.presentation.message import (
     Message,
     Step,
@@ -46,8 +47,10 @@ def summarize_ccf(context: ReadOnlyContext) -> CCFStatus | None:
     return CCFStatus(version=str(version)) if version is not None else None
 
 
-def probing_image(context: ReadOnlyContext) -> Message:
-    return Message(f"which version of CCF {context.spec.image} holds is being found out: {describe_probe(context)}")
+def probing_image(observation: Observation) -> Message:
+    return Message(
+        f"which version of CCF {observation.spec.image} holds is being found out: {describe_probe(observation)}"
+    )
 
 
 def image_refused(context: ReadOnlyContext, refused: Refused) -> Message:
@@ -63,19 +66,17 @@ def add_image_refusal(context: ReadOnlyContext, message: Message) -> Message:
     if refused is None:
         return message
     who = (
-        f"only nodes of {context.status.active_fallback.image} join"
-        if context.status.active_fallback is not None
-        else "no node joins"
+        f"only nodes of {status.active_fallback.image} join" if status.active_fallback is not None else "no node joins"
     )
     advice = for_person(ActionKind.FIX_INPUTS, _step(context, refused.next))
     return message.with_details(f"{who}: {describe_refusal(context, refused)}").with_advice(advice)
 
 
-def add_fallback(context: ReadOnlyContext, message: Message) -> Message:
+def add_fallback(status: NetworkStatus, message: Message) -> Message:
     """Add which image a recovery uses, if it is not the one in the spec."""
-    if context.status.attempt is None or context.status.active_fallback is None:
+    if status.attempt is None or status.active_fallback is None:
         return message
-    return message.with_details(describe_fallback(context.status.active_fallback))
+    return message.with_details(describe_fallback(status.active_fallback))
 
 
 def describe_refusal(context: ReadOnlyContext, refused: Refused) -> str:

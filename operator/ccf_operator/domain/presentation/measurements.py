@@ -14,7 +14,7 @@ from functools import lru_cache
 from ccf_operator.api.attempt_status import AttemptPhase, CandidateResult
 from ccf_operator.api.required_action import Actor
 from ccf_operator.api.service_status import Verdict
-from ccf_operator.api.status import Phase
+from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.governance.certificates import certificate_ends
 from ccf_operator.domain.presentation.conditions import ConditionType
@@ -85,10 +85,10 @@ def measure(context: ReadOnlyContext) -> Iterator[Sample]:
         if condition.type == ConditionType.GOVERNANCE_REQUIRED and condition.status == "True":
             since = condition.last_transition_time.timestamp()
             yield Sample("ccf_network_members_awaited_since_timestamp_seconds", since)
-    yield from _volumes(context)
+    yield from _volumes(status)
     for of, ends in certificate_ends(context).items():
         yield Sample("ccf_network_certificate_expiry_timestamp_seconds", ends.timestamp(), {"of": of})
-    yield from _recovery(context)
+    yield from _recovery(status)
 
 
 def _states(metric: str, label: str, states: type[StrEnum], present: StrEnum | None) -> Iterator[Sample]:
@@ -108,10 +108,10 @@ def _commit_lag(context: ReadOnlyContext) -> int | None:
     return max(commits) - min(commits) if commits else None
 
 
-def _volumes(context: ReadOnlyContext) -> Iterator[Sample]:
+def _volumes(status: NetworkStatus) -> Iterator[Sample]:
     """Room on the volumes of the nodes there are; a network may keep any number of others."""
-    for name in sorted({record.volume for record in context.status.live_nodes()}):
-        volume = context.status.volume(name)
+    for name in sorted({record.volume for record in status.live_nodes()}):
+        volume = status.volume(name)
         if volume is None or volume.check is None:
             continue
         labels = {"persistentvolumeclaim": name}  # as the kubelet's own metrics call it
@@ -124,8 +124,8 @@ def _volumes(context: ReadOnlyContext) -> Iterator[Sample]:
                 yield Sample(metric, size, labels)
 
 
-def _recovery(context: ReadOnlyContext) -> Iterator[Sample]:
-    attempt = context.status.attempt
+def _recovery(status: NetworkStatus) -> Iterator[Sample]:
+    attempt = status.attempt
     if attempt is None:
         return
     yield from _states("ccf_recovery_phase", "phase", AttemptPhase, attempt.phase)

@@ -11,7 +11,7 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.known_to_primary import join_host, join_port
 from ccf_operator.domain.nodes.operator_isolation import reaches_nobody
-from ccf_operator.domain.observation import OperatorView, Resolution
+from ccf_operator.domain.observation import Observation, OperatorView, Resolution
 from ccf_operator.model import names
 from ccf_operator.model.command_lines import kubectl_command
 
@@ -22,7 +22,7 @@ def check_operator_network(context: ReadOnlyContext, silent: Collection[NodeReco
     look = [f"network policies that apply to the nodes ({_policies(namespace)})"]
     if reaches_nobody(operator, context.now):
         look.insert(0, _about_operator(operator))
-    look.append(f"their addresses ({_endpoints(context)})")
+    look.append(f"their addresses ({_endpoints(context.observation)})")
     addresses = sorted({pod.ip for r in silent if (pod := context.pod(r)) is not None and pod.ip is not None})
     if addresses:
         look.append(f"whether the operator reaches one ({_try(operator, addresses[0])})")
@@ -31,28 +31,28 @@ def check_operator_network(context: ReadOnlyContext, silent: Collection[NodeReco
     return f"look at the network between the operator and the nodes first: {'; '.join(look)}"
 
 
-def check_node_network(context: ReadOnlyContext) -> str:
+def check_node_network(observation: Observation) -> str:
     """Where to look for what keeps nodes from one another that all answer the operator."""
     return (
         f"look at the network between the nodes first, port {names.NODE_PORT}: network policies that apply to them "
-        f"({_policies(context.namespace)}); their addresses and names ({_endpoints(context)})"
+        f"({_policies(observation.namespace)}); their addresses and names ({_endpoints(observation)})"
     )
 
 
-def check_node_names(context: ReadOnlyContext, joiners: Collection[NodeRecord]) -> str:
+def check_node_names(observation: Observation, joiners: Collection[NodeRecord]) -> str:
     """Where to look for what keeps joiners from whom they ask, names first where they do not resolve."""
-    namespace, service = context.namespace, names.nodes_service(context.name)
-    addresses = _endpoints(context)
+    namespace, service = observation.namespace, names.nodes_service(observation.name)
+    addresses = _endpoints(observation)
     ports = sorted({str(names.NODE_PORT), *(join_port(record) for record in joiners)})
     policies = (
         f"whether network policies let the nodes reach one another, ports {' and '.join(ports)} "
         f"({_policies(namespace)}), and DNS"
     )
-    return f"{_about_domain(context, joiners)}see what Service {service} leads to ({addresses}); {policies}"
+    return f"{_about_domain(observation, joiners)}see what Service {service} leads to ({addresses}); {policies}"
 
 
-def _about_domain(context: ReadOnlyContext, joiners: Collection[NodeRecord]) -> str:
-    known, domain = context.observation.names, context.observation.cluster_domain
+def _about_domain(observation: Observation, joiners: Collection[NodeRecord]) -> str:
+    known, domain = observation.names, observation.cluster_domain
     if known.search_domain is not None and known.search_domain != domain:
         return (
             f"the operator takes the cluster's domain to be {domain} (chart value clusterDomain, "
@@ -94,6 +94,6 @@ def _policies(namespace: str) -> str:
     return kubectl_command("get", "networkpolicy", "-n", namespace)
 
 
-def _endpoints(context: ReadOnlyContext) -> str:
-    selector = f"kubernetes.io/service-name={names.nodes_service(context.name)}"
-    return kubectl_command("get", "endpointslices", "-l", selector, "-o", "wide", namespace=context.namespace)
+def _endpoints(observation: Observation) -> str:
+    selector = f"kubernetes.io/service-name={names.nodes_service(observation.name)}"
+    return kubectl_command("get", "endpointslices", "-l", selector, "-o", "wide", namespace=observation.namespace)

@@ -39,7 +39,7 @@ def describe_phase(state: PhaseState) -> Message:
     if state.reason is Reason.DELETED:
         return message
     if state.reason is not Reason.STATUS_OUTDATED:
-        message = image_summary.add_fallback(context, image_summary.add_image_refusal(context, message))
+        message = image_summary.add_fallback(context.status, image_summary.add_image_refusal(context, message))
     return add_deletion_advice(message, state.facts.deletion)
 
 
@@ -63,7 +63,7 @@ def _describe_reason(state: PhaseState) -> Message:
         case Reason.VOLUMES_FOUND:
             return restore_summary.volumes_found(context)
         case Reason.PROBING_IMAGE:
-            return image_summary.probing_image(context)
+            return image_summary.probing_image(context.observation)
         case Reason.IMAGE_REFUSED:
             assert facts.image_refusal is not None
             return image_summary.image_refused(context, facts.image_refusal)
@@ -71,11 +71,11 @@ def _describe_reason(state: PhaseState) -> Message:
             return _operator_isolated(context)
 
         case Reason.NAME_TAKEN:
-            return creation_summary.name_taken(context)
+            return creation_summary.name_taken(context.observation)
         case Reason.INPUTS_MISSING:
             return creation_summary.inputs_missing(context.observation.inputs.problems)
         case Reason.RESTORING:
-            return creation_summary.restoring(context)
+            return creation_summary.restoring(context.observation)
         case Reason.START_FAILED:
             assert facts.first_node is not None
             if state.phase is Phase.CREATING:
@@ -185,7 +185,11 @@ def _advise_on_answers(context: ReadOnlyContext, message: Message) -> Message | 
     required = message.required
     if required is None or required.kind is not ActionKind.FIX_NETWORK:
         return None
-    failing = {one.node for one in overdue_answers(context) if one.status_code not in (None, HTTPStatus.NOT_FOUND)}
+    failing = {
+        one.node
+        for one in overdue_answers(context.status, context.now)
+        if one.status_code not in (None, HTTPStatus.NOT_FOUND)
+    }
     about = [
         one for one in obstacles_of(context.status.obstacles, required.targets) if one.source is ObstacleSource.CCF
     ]

@@ -61,7 +61,7 @@ def joining(context: ReadOnlyContext, awaited: Sequence[str]) -> Message:
         return _offer_replay(context, Message(f"{winner}; nodes are joining it").with_details(failures))
     message = (
         Message(f"{winner}; {', '.join(awaited)} join it")
-        .with_details(failures, describe_problems(context, joiners(context)))
+        .with_details(failures, describe_problems(context, joiners(context.status.nodes, context.attempt)))
         .with_advice(advise_on_silent_nodes(context))
     )
     return _offer_replay(context, message)
@@ -72,7 +72,9 @@ def losers_remain(context: ReadOnlyContext, remaining: Sequence[str]) -> Message
         f"{_describe_winner(context)}; {', '.join(remaining)} must have ended before the members are asked, so that "
         "no two are offered"
     )
-    return _offer_replay(context, message.with_advice(release_machines(context, losers(context))))
+    return _offer_replay(
+        context, message.with_advice(release_machines(context, losers(context.status, context.attempt, context.winner)))
+    )
 
 
 def electing(context: ReadOnlyContext) -> Message:
@@ -89,7 +91,11 @@ def _describe_winner(context: ReadOnlyContext) -> str:
 
 
 def _advise_on_hung_nodes(context: ReadOnlyContext) -> Message:
-    living = [r for r in (context.status.node(context.winner.node), *joiners(context)) if r and may_be_running(r)]
+    living = [
+        r
+        for r in (context.status.node(context.winner.node), *joiners(context.status.nodes, context.attempt))
+        if r and may_be_running(r)
+    ]
     if unclear := unreported_nodes(context, living):
         return release_machines(context, unclear)
     gone = [record for record in living if context.pod(record) is None]
@@ -106,7 +112,7 @@ def _advise_on_hung_nodes(context: ReadOnlyContext) -> Message:
 
 def _offer_replay(context: ReadOnlyContext, message: Message) -> Message:
     """If joiners get no snapshot and the attempt can still be aborted, offer a recovery that needs none."""
-    seqno = snapshot_that_joiners_lack(context)
+    seqno = snapshot_that_joiners_lack(context.status.join_failures, context.attempt)
     if seqno is None or may_have_been_accepted(context):
         return message
     step = Step(

@@ -93,7 +93,7 @@ def awaiting_approval(context: ReadOnlyContext) -> Message:
     """Put the advice to check the network first if candidates are running but do not answer."""
     attempt, operator, nodes = context.attempt, context.observation.operator, _candidate_nodes(context)
     advice = _offer_decisions(context)
-    silent = [one for one in unresponsive.unresponsive_nodes(context, nodes) if is_reported_running(context, one)]
+    silent = [one for one in unresponsive.unresponsive_nodes(nodes, context.now) if is_reported_running(context, one)]
     if any(is_running_unheard(context, one) for one in nodes) and is_isolated(operator, context.now):
         otherwise = advice.with_preface("Else, ")
         advice = for_person(ActionKind.FIX_NETWORK, Step(check_isolated_operator(operator)), *otherwise.steps)
@@ -106,7 +106,7 @@ def awaiting_approval(context: ReadOnlyContext) -> Message:
 def advise_on_doubt(context: ReadOnlyContext) -> Message:
     """Advise on an attempt that waits because new observations contradict the proof of quorum loss."""
     nodes = context.status.service_nodes()
-    if has_given_up_the_old(context):
+    if has_given_up_the_old(context.attempt, context.uid):
         return release_machines(context, nodes).with_preface("if it stays so, ")
     fenced = [r for r in nodes if r.stop is not None and r.ended is None]
     if fenced and context.attempt.winner is None and judge_deadlock(context) is Deadlock.CONFIRMED:
@@ -201,7 +201,7 @@ def _unreported_writers(context: ReadOnlyContext) -> list[NodeRecord]:
     return [
         r
         for r in context.status.live_nodes()
-        if r.volume in unread and unreported.unreported_end(context, r) is not None
+        if r.volume in unread and unreported.unreported_end(r, context.answers(r), context.pod(r)) is not None
     ]
 
 

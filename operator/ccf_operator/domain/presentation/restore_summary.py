@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import replace
 
 from ccf_operator.api.decision import Action
@@ -11,7 +12,7 @@ from ccf_operator.api.restore_status import OrphanedVolumes
 from ccf_operator.domain.adoption.orphaned_volumes import service_without_volumes
 from ccf_operator.domain.adoption.volume_scan import pods_possibly_running
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.observation import FINAL_PHASES, scanner_name
+from ccf_operator.domain.observation import FINAL_PHASES, PodView, scanner_name
 from ccf_operator.domain.obstacles.tracking import obstacles_of
 from ccf_operator.domain.presentation.message import (
     Message,
@@ -47,7 +48,7 @@ def status_outdated(context: ReadOnlyContext) -> Message:
 
 
 def _about_running_pods(context: ReadOnlyContext) -> Message:
-    if running := pods_possibly_running(context):
+    if running := pods_possibly_running(context.observation):
         return _end_what_runs(context, running)
     return optional(Step("Else correct what was found, if it is wrong; the operator checks again by itself"))
 
@@ -84,7 +85,7 @@ def describe_volumes(found: OrphanedVolumes) -> str:
 
 
 def _end_what_runs(context: ReadOnlyContext, running: list[str]) -> Message:
-    unreported = [name for name in running if _is_never_reported(context, name)]
+    unreported = [name for name in running if _is_never_reported(context.observation.pods, name)]
     reported = [name for name in running if name not in unreported]
     delete = commands_for(context).delete_pods(reported) if reported else None
     ends = [f"end what may still run of it: {delete}"] if reported else []
@@ -97,9 +98,9 @@ def _end_what_runs(context: ReadOnlyContext, running: list[str]) -> Message:
     return for_person(ActionKind.END_NODES, Step(f"{end} ; then the volumes are read"), targets=running, command=delete)
 
 
-def _is_never_reported(context: ReadOnlyContext, name: str) -> bool:
+def _is_never_reported(pods: Mapping[str, PodView], name: str) -> bool:
     """Whether a pod of no record is being deleted, and its kubelet has given it up without a word of its containers."""
-    pod = context.observation.pods[name]
+    pod = pods[name]
     return pod.deleting and pod.phase in FINAL_PHASES and not pod.ccf.running and pod.ccf.terminated is None
 
 
@@ -122,7 +123,7 @@ def _keeps_from_reading(context: ReadOnlyContext, found: OrphanedVolumes) -> lis
 
 def _about_orphaned_volumes(context: ReadOnlyContext, found: OrphanedVolumes) -> Message | None:
     """What to do about orphaned volumes: a decision has to wait until they have been read."""
-    if running := pods_possibly_running(context):
+    if running := pods_possibly_running(context.observation):
         return _end_what_runs(context, running)
     about_volumes = obstacles_of(context.status.obstacles, {volume.name for volume in found.volumes})
     if newer := [one for one in about_volumes if one.reason == ObstacleReason.NEWER_FORMAT]:

@@ -43,7 +43,7 @@ def advise_on_rollout(context: ReadOnlyContext) -> Message | None:
         return None
     if rollout.failure is not None or rollout.phase is RolloutPhase.STOPPED:
         return _end(context, rollout)
-    if rollout.phase is RolloutPhase.WAITING and awaits_permission(context):
+    if rollout.phase is RolloutPhase.WAITING and awaits_permission(context.status.join_failures, context.spec):
         described, action = _action_that_allows(context)
         step = Step(f"members: allow the code of {rollout.to.image}: propose and vote {described}")
         propose = commands_for(context).propose({"actions": [action]}, "allow-code.json") if action else None

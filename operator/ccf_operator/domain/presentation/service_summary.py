@@ -40,7 +40,7 @@ def running(context: ReadOnlyContext, service: ServiceView, membership: Membersh
         status.quorum.message,
         describe_problems(context, nodes),
         describe_excluded(context, excluded),
-        describe_backfills(context),
+        describe_backfills(status),
         status.service.approved_loss,
         describe_rollout(status.rollout),
         describe_join_failures(status),
@@ -62,7 +62,7 @@ def nodes_ended(
     advice = _ask_members(context, membership) or (advise_on_degraded_service(context, service) if is_held_up else None)
     return (
         Message(f"{', '.join(ended)} ended; quorum holds")
-        .with_details(describe_backfills(context), describe_join_failures(context.status))
+        .with_details(describe_backfills(context.status), describe_join_failures(context.status))
         .with_advice(advice)
     )
 
@@ -72,7 +72,7 @@ def nodes_silent(context: ReadOnlyContext, service: ServiceView) -> Message:
     status = context.status
     advice = advise_on_degraded_service(context, service)
     nodes = status.configuration.nodes if status.configuration else []
-    if unknown := [node for node in nodes if context.status.by_node_id(node) is None]:
+    if unknown := [node for node in nodes if status.by_node_id(node) is None]:
         actions = "; ".join(f"remove_node {node}" for node in unknown)
         remove = Step(
             f"{len(unknown)} node(s) of the service have no known pod; if they run nowhere, members propose: {actions}"

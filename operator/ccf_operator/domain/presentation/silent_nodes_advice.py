@@ -47,7 +47,8 @@ def describe_problems(
     why; empty if none."""
     those = list(records)
     stuck = [
-        f"{record.name} {describe_unregistered(context, record)}" for record in unregistered_joiners(context, those)
+        f"{record.name} {describe_unregistered(context.observation, record)}"
+        for record in unregistered_joiners(those, context.now)
     ]
     if observed is not None:
         stuck += [
@@ -55,7 +56,9 @@ def describe_problems(
             for record in nodes_unheard_by_primary(context, observed, those)
         ]
     return "; ".join(
-        filter(None, (unresponsive.describe_all_unresponsive(unresponsive.unresponsive_nodes(context, those)), *stuck))
+        filter(
+            None, (unresponsive.describe_all_unresponsive(unresponsive.unresponsive_nodes(those, context.now)), *stuck)
+        )
     )
 
 
@@ -68,13 +71,13 @@ def describe_join_failures(status: NetworkStatus) -> str:
 def advise_on_silent_nodes(context: ReadOnlyContext) -> Message | None:
     """What to look at where nodes run and do not answer, or cannot join; None if there are none."""
     living = list(context.status.live_nodes())
-    silent = [record for record in unresponsive.unresponsive_nodes(context, living) if record.stop is None]
+    silent = [record for record in unresponsive.unresponsive_nodes(living, context.now) if record.stop is None]
     dark = [record for record in silent if not is_reported_running(context, record)]
-    stuck = unregistered_joiners(context, living)
+    stuck = unregistered_joiners(living, context.now)
     said = [
         check_operator_network(context, silent) if len(dark) < len(silent) else "",
         advise_on_machines(context, dark) if dark else "",
-        check_node_names(context, stuck) if stuck else "",
+        check_node_names(context.observation, stuck) if stuck else "",
     ]
     steps = [Step(text) for text in said if text]
     return _look_into(steps, dark, [*silent, *stuck]) if steps else None
@@ -98,7 +101,7 @@ def advise_on_suspected_loss(context: ReadOnlyContext, observed: ServiceView, st
         return _end_blocked(context, blocked)
     waits = [
         record
-        for record in service_joiners(context)
+        for record in service_joiners(context.status)
         if judge_joiner(context, record, observed, frozenset())[0] is JoinerState.STARTING
     ]
     silent = [record for record in silent_nodes(context, observed) if record not in waits]
@@ -112,7 +115,7 @@ def advise_on_suspected_loss(context: ReadOnlyContext, observed: ServiceView, st
         checks = [Step(check_network_before_ending(context, living))]
         checks += [Step(advise_on_machines(context, dark))] if dark else []
     elif observed.answers and not dark:
-        checks = [Step(check_node_network(context))]
+        checks = [Step(check_node_network(context.observation))]
     else:
         return for_person(
             ActionKind.RELEASE_MACHINES,
@@ -140,7 +143,7 @@ def _blocked_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[str]
         if record.name in observed.answers and (survivor := read_survivor(context, record)) is not None
     }
     committed = max((survivor.configs[0].seqno for survivor in survivors.values() if survivor.configs), default=0)
-    ended = terminated_nodes(context)
+    ended = terminated_nodes(context.status.nodes)
     return [
         name
         for name, survivor in survivors.items()
@@ -187,11 +190,13 @@ def advise_on_degraded_service(context: ReadOnlyContext, observed: ServiceView) 
     living = [record for record in silent if is_reported_running(context, record)]
     dark = [record for record in silent if record not in living]
     unheard = nodes_unheard_by_primary(context, observed, context.status.service_nodes())
-    unheard += [record for record in nodes_without_primary(context, observed) if record not in unheard]
+    unheard += [
+        record for record in nodes_without_primary(context.status, observed, context.now) if record not in unheard
+    ]
     said = (
         check_network_before_ending(context, living) if living else "",
         advise_on_machines(context, dark) if dark else "",
-        f"{check_node_network(context)}. {_replace_astray(context, unheard[0])}" if unheard else "",
+        f"{check_node_network(context.observation)}. {_replace_astray(context, unheard[0])}" if unheard else "",
     )
     steps = [Step(text) for text in said if text]
     return _look_into(steps, dark, [*living, *unheard]) if steps else None

@@ -6,6 +6,7 @@ from enum import StrEnum
 
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.spec import AccessMode, Storage
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.cluster.expansion import pending_expansions
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.scrubbing import is_scrubbed
@@ -71,10 +72,10 @@ def describe_no_scrubbing(storage: Storage) -> str:
     return f"spec.storage.scrubInterval is 0s: {lacking}"
 
 
-def describe_backfills(context: ReadOnlyContext) -> str:
+def describe_backfills(status: NetworkStatus) -> str:
     """Which volumes of nodes that run still receive the beginning of the ledger, and how that goes; empty: none."""
     said = []
-    for record in context.status.live_nodes():
+    for record in status.live_nodes():
         if (backfill := record.backfill) is None or record.started_at is None or record.stop is not None:
             continue
         read = f" ({readable_size(backfill.read.done)} so far)" if backfill.read and backfill.read.done else ""

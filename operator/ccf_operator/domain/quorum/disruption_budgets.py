@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import ApplyRecoveryBudget, ApplyTrustedBudget, Effect, RemoveRecoveryBudget
 from ccf_operator.domain.nodes.records import current_configuration, trusted_node_ids
@@ -20,7 +22,7 @@ def budget_changes(context: ReadOnlyContext, evictable: int) -> Iterator[Effect]
 
     `evictable`: how many nodes may be evicted while all are well.
     """
-    least = min_available(context, evictable)
+    least = min_available(context.status, context.spec, evictable)
     if least is not None:
         yield ApplyTrustedBudget(min_available=least + _leaving(context))
     yield ApplyRecoveryBudget() if context.status.attempt is not None else RemoveRecoveryBudget()
@@ -31,7 +33,7 @@ def _leaving(context: ReadOnlyContext) -> int:
 
     They make up for no other. Nor may they go yet: a primary that is retired hands over first (CCF facts §7.2).
     """
-    trusted = trusted_node_ids(context)
+    trusted = trusted_node_ids(context.status)
     pods = (context.pod(record) for record in context.status.live_nodes() if record.node_id not in trusted)
     running = (pod for pod in pods if pod is not None and pod.ccf.running and not pod.deleting)
     return sum(
@@ -39,19 +41,19 @@ def _leaving(context: ReadOnlyContext) -> int:
     )
 
 
-def min_available(context: ReadOnlyContext, evictable: int) -> int | None:
+def min_available(status: NetworkStatus, spec: CCFNetworkSpec, evictable: int) -> int | None:
     """How many of the trusted nodes under the budget must stay, or None while no configuration is known.
 
     All but `evictable`, and a majority in any case; but never all that the spec wants where one may go, for no machine
     with a node could then ever be drained. In a recovery, and before a service is open, nothing replaces a node that is
     evicted: a majority stays, but never all. The winner of a recovery counts, and is under a budget of its own.
     """
-    configuration, attempt = current_configuration(context), context.status.attempt
+    configuration, attempt = current_configuration(status), status.attempt
     if configuration is None:
         return None
     size = len(configuration.nodes)
-    if attempt is None and context.status.service.opened_at is not None:
-        return max(size - evictable, min(majority(size), context.spec.nodes - 1))
-    winner = context.status.node(attempt.winner.node) if attempt is not None and attempt.winner is not None else None
+    if attempt is None and status.service.opened_at is not None:
+        return max(size - evictable, min(majority(size), spec.nodes - 1))
+    winner = status.node(attempt.winner.node) if attempt is not None and attempt.winner is not None else None
     elsewhere = int(winner is not None and winner.node_id in configuration.nodes)
     return max(0, min(majority(size), size - 1) - elsewhere)

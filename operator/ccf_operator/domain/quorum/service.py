@@ -8,10 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Set
 from dataclasses import dataclass
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 from ccf_operator.api.node_status import Command, NodeRecord
 from ccf_operator.api.service_status import Configuration, HighWaterMark, ServiceStatus
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.node_responses import ConsensusConfig, NodeAnswers
 from ccf_operator.ccf.states import LeadershipState, MembershipState, ServiceState, StartupState
@@ -19,7 +20,7 @@ from ccf_operator.ccf.versions.ledger_versions import updated_versions
 from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.termination import may_be_running
-from ccf_operator.domain.observation import Observation
+from ccf_operator.domain.observation import Observation, PodView
 from ccf_operator.domain.quorum.quorum_loss import NodeIds, Testimony, agreed_primary, majority
 from ccf_operator.model.txid import TxID
 
@@ -128,35 +129,34 @@ def updated_service(context: ReadOnlyContext, observed: ServiceView) -> ServiceS
         status, opened_at = leader.network.service_status, context.now if observed.is_open() else None
     elif leader.network.service_status == ServiceState.OPEN:
         status = ServiceState.OPEN.value
+    trusted_versions = _trusted_versions(context.status.nodes, observed)
     return service.model_copy(
         update={
             "certificate": leader.network.service_certificate,
             "recovery_count": leader.network.recovery_count,
             "create_tx_id": leader.network.create_tx_id or service.create_tx_id,
-            "versions": updated_versions(service.versions, _trusted_versions(context, observed), observed.commit()),
+            "versions": updated_versions(service.versions, trusted_versions, observed.commit()),
             "status": status,
             "opened_at": opened_at,
         }
     )
 
 
-def _trusted_versions(context: ReadOnlyContext, observed: ServiceView) -> set[CCFVersion]:
+def _trusted_versions(nodes: list[NodeRecord], observed: ServiceView) -> set[CCFVersion]:
     """The versions of the nodes of every active configuration, as far as these have ever told them."""
     trusted = frozenset[str]().union(*(config.nodes for config in observed.configs))
-    versions = (version_or_none(record.ccf_version) for record in context.status.nodes if record.node_id in trusted)
+    versions = (version_or_none(record.ccf_version) for record in nodes if record.node_id in trusted)
     return {version for version in versions if version is not None}
 
 
-def updated_configuration(
-    current: Configuration | None, context: ReadOnlyContext, observed: ServiceView
-) -> Configuration | None:
+def updated_configuration(current: Configuration | None, observed: ServiceView, now: datetime) -> Configuration | None:
     """The last committed configuration, and those that may have replaced it.
 
     An agreed primary knows both; without one, whatever any node has heard of is added, and nothing forgotten.
     """
     known = current if current is not None and current.service == observed.key else None
     if observed.primary is not None and observed.configs:
-        return _as_configuration(known, observed.configs, observed.key, context)
+        return _as_configuration(known, observed.configs, observed.key, now)
     if known is None:
         return current
     heard = {
@@ -173,7 +173,7 @@ def updated_configuration(
 
 
 def _as_configuration(
-    known: Configuration | None, configs: tuple[ConsensusConfig, ...], key: str, context: ReadOnlyContext
+    known: Configuration | None, configs: tuple[ConsensusConfig, ...], key: str, now: datetime
 ) -> Configuration:
     committed, *pending = sorted(configs, key=lambda config: config.seqno)
     if known is not None and known.seqno > committed.seqno:
@@ -184,7 +184,7 @@ def _as_configuration(
         nodes=sorted(committed.nodes),
         pending=[sorted(config.nodes) for config in pending],
         service=key,
-        seen_at=known.seen_at if known is not None and same else context.now,
+        seen_at=known.seen_at if known is not None and same else now,
     )
 
 
@@ -217,22 +217,22 @@ def committed_before(context: ReadOnlyContext) -> TxID | None:
     return heard.tx_id if heard is not None and heard.service == context.status.service.public_key else None
 
 
-def updated_volumes(context: ReadOnlyContext) -> list[VolumeRecord]:
+def updated_volumes(status: NetworkStatus) -> list[VolumeRecord]:
     """The volumes, with the generations that hold the ledger: of a node that is part of the open service, or may be.
 
     The generation a joiner writes is a whole copy; a winner's is whole only with its ancestors. What a node of a
     configuration that is under way has acknowledged may be committed by that.
     """
-    service, known = context.status.service, context.status.configuration
+    service, known = status.service, status.configuration
     if service.opened_at is None or known is None:
-        return context.status.volumes
+        return status.volumes
     trusted = set(known.nodes).union(*known.pending)
-    return [_with_ledger(context, volume, trusted) for volume in context.status.volumes]
+    return [_with_ledger(status, volume, trusted) for volume in status.volumes]
 
 
-def _with_ledger(context: ReadOnlyContext, volume: VolumeRecord, trusted: Set[str]) -> VolumeRecord:
-    key = context.status.service.public_key
-    for record in context.status.nodes_on_volume(volume.name):
+def _with_ledger(status: NetworkStatus, volume: VolumeRecord, trusted: Set[str]) -> VolumeRecord:
+    key = status.service.public_key
+    for record in status.nodes_on_volume(volume.name):
         if record.node_id not in trusted or record.generation <= max(volume.lineage, default=-1):
             continue
         holds_a_copy = bool(volume.lineage) and volume.service == key
@@ -256,23 +256,21 @@ def possibly_trusted(
     majority of it has it in its ledger, and then one that lives does, as long as a majority of it could still form. So
     where all of them that live answer, in this very pass, and none names a joiner, no joiner is part of any.
     """
-    living = [r for r in joiners if may_be_running(r) and r.node_id not in known and may_have_run(context, r)]
+    living = [r for r in joiners if may_be_running(r) and r.node_id not in known and may_have_run(r, context.pod(r))]
     ids = frozenset(id_or_name(r) for r in living)
     named = any(ids & nodes for testimony in observed.testimonies() for nodes in testimony.configurations)
-    all_answer = all(_has_testified(context, observed, node) for node in known) and all(
-        is_pending(context, r) for r in living
-    )
+    all_testified = all(_has_testified(context.status, observed, node) for node in known)
+    all_answer = all_testified and all(is_pending(context, r) for r in living)
     return frozenset() if all_answer and not named else ids
 
 
-def may_have_run(context: ReadOnlyContext, record: NodeRecord) -> bool:
+def may_have_run(record: NodeRecord, pod: PodView | None) -> bool:
     """Return whether a node's pod was created and may have been scheduled."""
-    pod = context.pod(record)
     return record.pod_uid is not None and (pod is None or pod.machine is not None)
 
 
-def _has_testified(context: ReadOnlyContext, observed: ServiceView, node: str) -> bool:
-    record = context.status.by_node_id(node) or context.status.node(node)
+def _has_testified(status: NetworkStatus, observed: ServiceView, node: str) -> bool:
+    record = status.by_node_id(node) or status.node(node)
     if record is None or record.ended is not None:
         return record is not None
     answers = observed.answers.get(record.name)
@@ -284,6 +282,6 @@ def is_pending(context: ReadOnlyContext, record: NodeRecord) -> bool:
     return context.startup_state(record) == StartupState.PENDING
 
 
-def terminated_nodes(context: ReadOnlyContext) -> NodeIds:
+def terminated_nodes(nodes: list[NodeRecord]) -> NodeIds:
     """Ids of the nodes that have provably ended."""
-    return frozenset(id_or_name(record) for record in context.status.nodes if not may_be_running(record))
+    return frozenset(id_or_name(record) for record in nodes if not may_be_running(record))

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from datetime import timedelta
+from datetime import datetime, timedelta
 
+from ccf_operator.api.attempt_status import Attempt
 from ccf_operator.api.node_status import NodeRecord, StopReason
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import ConsensusConfig
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.termination import may_be_running
@@ -31,14 +33,15 @@ def judge_deadlock(context: ReadOnlyContext) -> Deadlock:
     survivors = [
         found for record in context.status.service_nodes() if (found := read_survivor(context, record)) is not None
     ]
-    ended = terminated_nodes(context) | {id_or_name(record) for record in silent}
+    ended = terminated_nodes(context.status.nodes) | {id_or_name(record) for record in silent}
     recorded = ConsensusConfig(known.seqno, known.seqno, frozenset(known.nodes))
     accounted = ended | {survivor.node_id for survivor in survivors}
     if not recorded.nodes.union(*known.pending) <= accounted:
         return Deadlock.NOT_SHOWN
     if find_blocking_configuration(recorded, survivors, ended) is None:
         return Deadlock.NOT_SHOWN
-    return Deadlock.CONFIRMED if not silent and have_terminations_settled(context) else Deadlock.EXPECTED
+    confirmed = not silent and have_terminations_settled(context.status, context.now)
+    return Deadlock.CONFIRMED if confirmed else Deadlock.EXPECTED
 
 
 def nodes_without_answer(context: ReadOnlyContext) -> list[NodeRecord]:
@@ -46,7 +49,7 @@ def nodes_without_answer(context: ReadOnlyContext) -> list[NodeRecord]:
 
     Joiners and removed nodes count too. Any of them may be the only node that knows of a commit.
     """
-    running = (r for r in context.status.service_nodes() if may_be_running(r) and may_have_run(context, r))
+    running = (r for r in context.status.service_nodes() if may_be_running(r) and may_have_run(r, context.pod(r)))
     return [record for record in running if read_survivor(context, record) is None]
 
 
@@ -66,20 +69,19 @@ def read_survivor(context: ReadOnlyContext, record: NodeRecord) -> Survivor | No
     return Survivor(node) if network.recovery_count < service.recovery_count else None
 
 
-def have_terminations_settled(context: ReadOnlyContext) -> bool:
+def have_terminations_settled(status: NetworkStatus, now: datetime) -> bool:
     """Return whether this reconcile's answers are newer than the last message from any terminated node."""
-    ends = (record.ended for record in context.status.service_nodes() if record.ended is not None)
-    return all(context.now - ended.at >= SETTLE_TIME for ended in ends)
+    ends = (record.ended for record in status.service_nodes() if record.ended is not None)
+    return all(now - ended.at >= SETTLE_TIME for ended in ends)
 
 
-def is_fencing_on_time(context: ReadOnlyContext) -> bool:
+def is_fencing_on_time(attempt: Attempt | None, now: datetime) -> bool:
     """Return whether an attempt has started so recently that its fenced nodes may still be terminating."""
-    attempt = context.status.attempt
     started = attempt.timeline.proven_at if attempt is not None else None
-    return started is not None and context.now - started < FENCING_TIME
+    return started is not None and now - started < FENCING_TIME
 
 
 def _is_being_fenced(context: ReadOnlyContext, record: NodeRecord) -> bool:
     pod = context.pod(record)
     stopping = record.stop is StopReason.FENCED and pod is not None and pod.deleting
-    return stopping and record.alive_evidence is None and is_fencing_on_time(context)
+    return stopping and record.alive_evidence is None and is_fencing_on_time(context.status.attempt, context.now)

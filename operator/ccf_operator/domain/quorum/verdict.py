@@ -8,6 +8,8 @@ from datetime import datetime
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import Command
 from ccf_operator.api.service_status import Participation, QuorumEvidence, QuorumStatus, Verdict
+from ccf_operator.api.spec import Recovery
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.termination import describe_termination
 from ccf_operator.domain.nodes.unreported import unreported_state
@@ -43,7 +45,7 @@ def judge_service_loss(context: ReadOnlyContext, observed: ServiceView) -> Quoru
         [set(p) for p in configuration.pending],
         possibly_trusted(context, observed, known, joiners),
     )
-    loss = judge_loss(possible, terminated_nodes(context), observed.testimonies())
+    loss = judge_loss(possible, terminated_nodes(context.status.nodes), observed.testimonies())
     if loss.proven or (deadlock := judge_deadlock(context)) is Deadlock.NOT_SHOWN:
         return loss
     why = "the surviving nodes are still running, but they wait for a majority of nodes that have terminated"
@@ -56,7 +58,7 @@ def judge_quorum(context: ReadOnlyContext, observed: ServiceView, loss: QuorumLo
     evidence = _with_earlier_times(before.evidence, _evidence(context, observed))
     unseen_since = None if observed.primary is not None else before.unseen_since or context.now
     if unseen_since is None:
-        missing = [one.node for one in evidence if _is_missing(context, observed, one)]
+        missing = [one.node for one in evidence if _is_missing(context.spec.recovery, observed, one, context.now)]
         verdict = Verdict.DEGRADED if missing else Verdict.HEALTHY
         message = f"{observed.primary} leads" + (f", without {', '.join(missing)}{_silent(context)}" if missing else "")
     elif loss.permits_fencing or (loss.deadlock is Deadlock.EXPECTED and before.verdict is Verdict.LOST):
@@ -83,15 +85,15 @@ def verdict_events(before: QuorumStatus, quorum: QuorumStatus) -> Iterator[Event
 
 def _silent(context: ReadOnlyContext) -> str:
     """Which nodes of the service run and do not answer, and why."""
-    said = describe_all_unresponsive(unresponsive_nodes(context, context.status.service_nodes()))
+    said = describe_all_unresponsive(unresponsive_nodes(context.status.service_nodes(), context.now))
     return f"; {said}" if said else ""
 
 
-def _is_missing(context: ReadOnlyContext, observed: ServiceView, node: QuorumEvidence) -> bool:
+def _is_missing(recovery_spec: Recovery, observed: ServiceView, node: QuorumEvidence, now: datetime) -> bool:
     """Whether a node of the configuration has ended, or has taken no part under the present primary for a window."""
     if observed.leader is not None and node.primary == observed.leader.node_id:
         return False
-    return node.state is Participation.ENDED or context.now - node.at >= context.spec.recovery.quorum_loss_window
+    return node.state is Participation.ENDED or now - node.at >= recovery_spec.quorum_loss_window
 
 
 def _evidence(context: ReadOnlyContext, observed: ServiceView) -> Iterator[QuorumEvidence]:
@@ -100,7 +102,7 @@ def _evidence(context: ReadOnlyContext, observed: ServiceView) -> Iterator[Quoru
         yield QuorumEvidence(
             node=context.status.node_title(node),
             state=state,
-            primary=_primary_of(context, observed, node),
+            primary=_primary_of(context.status, observed, node),
             observation=words,
             at=context.now,
             detail=_detail(context, observed, node),
@@ -111,13 +113,13 @@ def _detail(context: ReadOnlyContext, observed: ServiceView, node: str) -> str:
     record = context.status.by_node_id(node)
     if record is None:
         return ""
-    if is_unresponsive(context, record):
+    if is_unresponsive(record, context.now):
         return describe_silence(record)
-    return describe_unheard(observed) if is_unheard_by_primary(context, observed, record) else ""
+    return describe_unheard(observed) if is_unheard_by_primary(observed, record, context.answers(record)) else ""
 
 
-def _primary_of(context: ReadOnlyContext, observed: ServiceView, node: str) -> str | None:
-    record = context.status.by_node_id(node)
+def _primary_of(status: NetworkStatus, observed: ServiceView, node: str) -> str | None:
+    record = status.by_node_id(node)
     answers = observed.answers.get(record.name) if record is not None else None
     return answers.consensus.primary_id if answers is not None and answers.consensus is not None else None
 

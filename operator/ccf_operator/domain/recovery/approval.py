@@ -42,7 +42,7 @@ def is_required_to_discard(assessment: LossAssessment) -> bool:
 def may_be_required(context: ReadOnlyContext) -> bool:
     """Return whether the results so far leave it possible that the choice requires approval."""
     automatic = context.spec.recovery.mode is RecoveryMode.AUTOMATIC and not _newer_volumes(context)
-    return not automatic or assess_data_loss(context).loss_possible
+    return not automatic or assess_data_loss(context.status, context.attempt, context.spec.recovery).loss_possible
 
 
 def current_approval(uid: str, attempt: Attempt, assessment: LossAssessment) -> Approval | None:

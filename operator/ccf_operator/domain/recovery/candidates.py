@@ -6,10 +6,11 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from datetime import timedelta
+from datetime import datetime, timedelta
 
-from ccf_operator.api.attempt_status import Candidate, CandidateResult, CandidateStage
+from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult, CandidateStage
 from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.cluster.deletions import why_not_readable
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import CreateNode, DeletePod, ReleasePod
@@ -38,18 +39,18 @@ _FINAL = frozenset(
 _SPEC_MAY_CAUSE = frozenset({CandidateResult.UNREACHABLE, CandidateResult.TIMED_OUT, CandidateResult.DAMAGED})
 
 
-def running_candidates(context: ReadOnlyContext) -> list[tuple[Candidate, NodeRecord]]:
+def running_candidates(status: NetworkStatus, attempt: Attempt) -> list[tuple[Candidate, NodeRecord]]:
     """Return the candidates whose result can still change, each with its node."""
     return [
         (candidate, record)
-        for candidate in context.attempt.candidates
-        if candidate.result not in _FINAL and (record := context.status.node(candidate.node or "")) is not None
+        for candidate in attempt.candidates
+        if candidate.result not in _FINAL and (record := status.node(candidate.node or "")) is not None
     ]
 
 
-def with_silence(context: ReadOnlyContext, record: NodeRecord, found: Judgement | None) -> Judgement | None:
+def with_silence(record: NodeRecord, found: Judgement | None, now: datetime) -> Judgement | None:
     """Add the connection failure to the timeout of a node that runs but does not respond."""
-    if found is None or found.result is not CandidateResult.TIMED_OUT or not is_unresponsive(context, record):
+    if found is None or found.result is not CandidateResult.TIMED_OUT or not is_unresponsive(record, now):
         return found
     return replace(found, detail=f"{found.detail}; it {describe_silence(record)}")
 

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from datetime import datetime
+
 from ccf_operator.api.service_status import ServiceStatus
-from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.api.spec import ServiceIdentity
 from ccf_operator.domain.quorum.service import ServiceView
 
 
@@ -15,9 +17,9 @@ def previous_certificate(service: ServiceStatus, observed: ServiceView) -> str |
     return leader.previous_identity if observed.key == service.public_key and leader.network.recovery_count else None
 
 
-def is_overlap_over(context: ReadOnlyContext) -> bool:
+def is_overlap_over(service: ServiceStatus, service_identity_spec: ServiceIdentity, now: datetime) -> bool:
     """Whether the overlap that the spec sets is over; without one, it lasts until the next recovery."""
-    service, overlap = context.status.service, context.spec.service_identity.overlap
+    overlap = service_identity_spec.overlap
     if service.previous_certificate is None or service.opened_at is None or overlap is None:
         return False
-    return context.now - service.opened_at >= overlap
+    return now - service.opened_at >= overlap

@@ -19,6 +19,7 @@ from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_chan
 from ccf_operator.domain.helper_pods.outcome import Cause, Outcome, State, classify, describe_exit
 from ccf_operator.domain.helper_pods.policy import Kind
 from ccf_operator.domain.nodes.pod_progress import has_stalled, update_reader_progress
+from ccf_operator.domain.observation import PodView
 from ccf_operator.model import names
 
 REFUSED_FOR = timedelta(seconds=10)
@@ -34,7 +35,8 @@ def comparer_changes(context: ReadOnlyContext) -> Iterator[Effect]:
     wanted = [
         WantedPod(names.comparer(record.name), CompareLedger(record.name))
         for candidate in candidates
-        if (record := context.status.node(candidate.node or "")) is not None and _needs_pod(context, candidate, record)
+        if (record := context.status.node(candidate.node or "")) is not None
+        and _needs_pod(candidate, record, context.pod(record))
     ]
     return helper_pod_changes(context.observation, wanted, Kind.COMPARER)
 
@@ -51,7 +53,7 @@ class Comparison:
 def observe_comparison(context: ReadOnlyContext, candidate: Candidate, record: NodeRecord) -> Comparison:
     """Return the current state of the comparison for a candidate's node."""
     known = Comparison(candidate.compared, candidate.compared_at)
-    if not _needs_pod(context, candidate, record):
+    if not _needs_pod(candidate, record, context.pod(record)):
         return known
     pod, recovery = own_pod(context.observation, Kind.COMPARER, names.comparer(record.name)), context.spec.recovery
     if pod is None:
@@ -78,9 +80,8 @@ def _describe_failure(outcome: Outcome) -> str:
     return "its comparer did not start" if outcome.missed_deadline else "its comparer was rejected, evicted or deleted"
 
 
-def _needs_pod(context: ReadOnlyContext, candidate: Candidate, record: NodeRecord) -> bool:
+def _needs_pod(candidate: Candidate, record: NodeRecord, pod: PodView | None) -> bool:
     """Not before the `stage` of this very node has ended: until then the survey on record is that of an earlier one."""
-    pod = context.pod(record)
     is_staged = pod is not None and pod.stage.terminated is not None and pod.stage.terminated.exit_code == 0
     lives = record.ended is None and record.stop is None and record.machine is not None
     return is_staged and lives and candidate.awaits_comparison and candidate.result in _MAY_YET_RECOVER

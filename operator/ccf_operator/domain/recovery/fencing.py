@@ -6,19 +6,20 @@ consensus state, or that it is still waiting to join. An unresponsive node keeps
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from datetime import timedelta
+from collections.abc import Iterator, Mapping
+from datetime import datetime, timedelta
 
-from ccf_operator.api.attempt_status import Candidate, CandidateResult
+from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult
 from ccf_operator.api.node_status import LedgerHistory, NodeRecord, StopReason
-from ccf_operator.api.spec import AccessMode
+from ccf_operator.api.spec import AccessMode, CCFNetworkSpec
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.cluster.deletions import why_not_readable
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import DeletePod
 from ccf_operator.domain.membership.ledger_history import least_snapshot_of_candidates
 from ccf_operator.domain.nodes.termination import prove_pod_termination
 from ccf_operator.domain.nodes.unreported import unreported_state
-from ccf_operator.domain.observation import only_reads
+from ccf_operator.domain.observation import MachineView, Observation, only_reads
 from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.quorum.survivors import read_survivor
 from ccf_operator.model.durations import milliseconds
@@ -33,14 +34,14 @@ TRIES = 4
 """Nodes of one candidate that the others wait for, where something else than its ledger ends them."""
 
 
-def candidates_to_fence(context: ReadOnlyContext) -> list[Candidate]:
+def candidates_to_fence(attempt: Attempt, now: datetime) -> list[Candidate]:
     """Those that have no node, are not excluded, and whose next try is due."""
     return [
         candidate
-        for candidate in context.attempt.candidates
+        for candidate in attempt.candidates
         if candidate.result is not CandidateResult.EXCLUDED
         and candidate.node is None
-        and (candidate.retry_at is None or context.now >= candidate.retry_at)
+        and (candidate.retry_at is None or now >= candidate.retry_at)
     ]
 
 
@@ -66,7 +67,7 @@ def nodes_to_fence(context: ReadOnlyContext, candidate: Candidate, loss: QuorumL
 
 def is_fenced(context: ReadOnlyContext, candidate: Candidate) -> bool:
     """Return whether nothing can write to a candidate's volume any more."""
-    return not _running_nodes(context, candidate) and not _foreign_pods(context, candidate.volume)
+    return not _running_nodes(context.status, candidate) and not _foreign_pods(context, candidate.volume)
 
 
 def why_fencing_failed(context: ReadOnlyContext, candidate: Candidate, loss: QuorumLoss) -> str | None:
@@ -75,17 +76,17 @@ def why_fencing_failed(context: ReadOnlyContext, candidate: Candidate, loss: Quo
     Record the stops of `nodes_to_fence` first, because a node that was told to stop gets more time.
     """
     foreign = _foreign_pods(context, candidate.volume)
-    if foreign and _waited(context) > context.spec.recovery.quorum_loss_window + STOPPING:
+    if foreign and _waited(context.attempt, context.now) > context.spec.recovery.quorum_loss_window + STOPPING:
         return f"pods that are not on record may write to it: {', '.join(foreign)}"
-    running = _running_nodes(context, candidate)
+    running = _running_nodes(context.status, candidate)
     if loss.proven and (hopeless := [r for r in running if is_hopeless(context, candidate, r)]):
         state = unreported_state(hopeless[0], context.pod(hopeless[0])) or "its end is not proven"
         return f"{hopeless[0].name} may still run: {state}"
     return None
 
 
-def _running_nodes(context: ReadOnlyContext, candidate: Candidate) -> list[NodeRecord]:
-    return [record for record in context.status.nodes_on_volume(candidate.volume) if record.ended is None]
+def _running_nodes(status: NetworkStatus, candidate: Candidate) -> list[NodeRecord]:
+    return [record for record in status.nodes_on_volume(candidate.volume) if record.ended is None]
 
 
 def revocably_fenced(context: ReadOnlyContext) -> Iterator[NodeRecord]:
@@ -98,23 +99,24 @@ def revocably_fenced(context: ReadOnlyContext) -> Iterator[NodeRecord]:
 
 def why_never_free(context: ReadOnlyContext, candidate: Candidate) -> str | None:
     """Return why waiting cannot free the volume of a candidate that has no node and no result yet."""
-    if _waited(context) < REPORTED_WITHIN or candidate.result is not None or candidate.node is not None:
+    waited = _waited(context.attempt, context.now)
+    if waited < REPORTED_WITHIN or candidate.result is not None or candidate.node is not None:
         return None
-    running = _running_nodes(context, candidate)
-    if not running or any(may_yet_testify(context, record) for record in running):
+    running = _running_nodes(context.status, candidate)
+    if not running or any(may_yet_testify(context.observation, record) for record in running):
         return None
     if all(record.stop is None for record in running):
         return f"{running[0].name} is silent"
-    stuck = all(record.stop is None or _cannot_be_stopped(context, record) for record in running)
+    stuck = all(record.stop is None or _cannot_be_stopped(context.observation, record) for record in running)
     return f"{running[0].name} cannot be ended" if stuck else None
 
 
-def may_yet_testify(context: ReadOnlyContext, record: NodeRecord) -> bool:
+def may_yet_testify(observation: Observation, record: NodeRecord) -> bool:
     """Whether a node whose end is not proven is being asked, and may yet contradict a loss: however slow, it is heard.
 
     One that has had its full time and said nothing is silent, and is waited for by nobody.
     """
-    answers = context.observation.answers.get(record.name)
+    answers = observation.answers.get(record.name)
     return record.ended is None and answers is not None and answers.may_yet_testify
 
 
@@ -152,21 +154,23 @@ def _foreign_pods(context: ReadOnlyContext, volume: str) -> list[str]:
     )
 
 
-def history_for_candidate(context: ReadOnlyContext, candidate: Candidate) -> LedgerHistory:
+def history_for_candidate(
+    status: NetworkStatus, attempt: Attempt, spec: CCFNetworkSpec, candidate: Candidate
+) -> LedgerHistory:
     """What is planned for the next node of a candidate: no snapshot, once it or a winner has failed with one."""
-    compare_ms = _time_to_compare(context, candidate)
+    compare_ms = _time_to_compare(spec, candidate)
     if candidate.failed_snapshot is not None:
         return LedgerHistory(compare_ms=compare_ms)
-    volumes = {one.volume for one in context.attempt.candidates}
-    checks = (it.check for it in context.status.volumes if it.name in volumes)
-    return LedgerHistory(least_snapshot=least_snapshot_of_candidates(context, checks), compare_ms=compare_ms)
+    volumes = {one.volume for one in attempt.candidates}
+    checks = (it.check for it in status.volumes if it.name in volumes)
+    return LedgerHistory(least_snapshot=least_snapshot_of_candidates(status, spec, checks), compare_ms=compare_ms)
 
 
-def _time_to_compare(context: ReadOnlyContext, candidate: Candidate) -> int | None:
+def _time_to_compare(spec: CCFNetworkSpec, candidate: Candidate) -> int | None:
     """Milliseconds for which `stage` compares; None: to the end, for no pod beside it is to be relied on."""
-    if candidate.compares_first or context.spec.storage.access_mode is AccessMode.READ_WRITE_ONCE_POD:
+    if candidate.compares_first or spec.storage.access_mode is AccessMode.READ_WRITE_ONCE_POD:
         return None
-    return milliseconds(context.spec.recovery.compare_before_start)
+    return milliseconds(spec.recovery.compare_before_start)
 
 
 def is_hopeless(context: ReadOnlyContext, candidate: Candidate, record: NodeRecord) -> bool:
@@ -174,28 +178,28 @@ def is_hopeless(context: ReadOnlyContext, candidate: Candidate, record: NodeReco
 
     One of this attempt, in whose place another is to come, was told to stop when that was decided, and not before.
     """
-    if _machine_is_down(context, record):
+    if _machine_is_down(context.observation.machines, record):
         return True
     patience = context.spec.recovery.quorum_loss_window + (STOPPING if record.stop is not None else timedelta())
-    waited = _waited(context)
+    waited = _waited(context.attempt, context.now)
     if record.attempt == context.attempt.number and candidate.retry_at is not None:
         waited = min(waited, context.now - candidate.retry_at)
-    return waited > patience and not _cannot_be_stopped(context, record)
+    return waited > patience and not _cannot_be_stopped(context.observation, record)
 
 
-def _cannot_be_stopped(context: ReadOnlyContext, record: NodeRecord) -> bool:
+def _cannot_be_stopped(observation: Observation, record: NodeRecord) -> bool:
     """Whether the API server refuses to end its pod: then it has not been told to stop."""
-    return record.stop is not None and context.observation.refusal(DeletePod, of=record.name) is not None
+    return record.stop is not None and observation.refusal(DeletePod, of=record.name) is not None
 
 
-def _waited(context: ReadOnlyContext) -> timedelta:
-    return context.now - (context.attempt.timeline.proven_at or context.now)
+def _waited(attempt: Attempt, now: datetime) -> timedelta:
+    return now - (attempt.timeline.proven_at or now)
 
 
-def _machine_is_down(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    if record.machine is None or context.observation.machines is None:
+def _machine_is_down(machines: Mapping[str, MachineView] | None, record: NodeRecord) -> bool:
+    if record.machine is None or machines is None:
         return False
-    machine = context.observation.machines.get(record.machine.name)
+    machine = machines.get(record.machine.name)
     return machine is not None and not machine.ready
 
 

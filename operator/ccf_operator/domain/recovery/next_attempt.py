@@ -19,6 +19,8 @@ from ccf_operator.api.attempt_status import (
     Timeline,
 )
 from ccf_operator.api.spec import RecoveryMode
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.cluster.deletions import deletion_blocking_recovery
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.observation import annotation_on
@@ -39,72 +41,72 @@ def may_begin_attempt(context: ReadOnlyContext, loss: QuorumLoss) -> bool:
         and status.attempt is None
         and status.service.opened_at is not None
         and status.service.certificate is not None
-        and not any(may_yet_testify(context, record) for record in context.status.service_nodes())
+        and not any(may_yet_testify(context.observation, record) for record in status.service_nodes())
         and (status.start is not None or _begins_by_itself(context))
-        and deletion_blocking_recovery(context, _volumes_with_a_ledger(context)) is None
+        and deletion_blocking_recovery(context, _volumes_with_a_ledger(status)) is None
     )
 
 
-def _volumes_with_a_ledger(context: ReadOnlyContext) -> list[str]:
-    prior = context.status.prior_network(Opening.POSSIBLE)
-    return list(prior.lineages) if prior is not None else [v.name for v in context.status.volumes if v.lineage]
+def _volumes_with_a_ledger(status: NetworkStatus) -> list[str]:
+    prior = status.prior_network(Opening.POSSIBLE)
+    return list(prior.lineages) if prior is not None else [v.name for v in status.volumes if v.lineage]
 
 
 def _begins_by_itself(context: ReadOnlyContext) -> bool:
-    wanted = context.spec.recovery.mode is not RecoveryMode.DISABLED or unfinished_start(context) is not None
-    return context.status.paused is None and wanted and context.now >= next_may_begin_at(context)
+    wanted = context.spec.recovery.mode is not RecoveryMode.DISABLED or unfinished_start(context.status) is not None
+    return context.status.paused is None and wanted and context.now >= next_may_begin_at(context.status, context.now)
 
 
-def next_may_begin_at(context: ReadOnlyContext) -> datetime:
+def next_may_begin_at(status: NetworkStatus, now: datetime) -> datetime:
     """When the next attempt may begin: at once after one that led nowhere, later after several in a row."""
-    failed = _led_nowhere(context)
+    failed = _led_nowhere(status)
     if len(failed) < 3:
-        return context.now
+        return now
     return failed[0].ended_at + ATTEMPT_BACKOFF.delay(len(failed) - 2)
 
 
-def _led_nowhere(context: ReadOnlyContext) -> list[AttemptSummary]:
+def _led_nowhere(status: NetworkStatus) -> list[AttemptSummary]:
     """The attempts just before that were superseded, the last first."""
-    return list(takewhile(lambda past: past.result is AttemptResult.SUPERSEDED, context.status.history))
+    return list(takewhile(lambda past: past.result is AttemptResult.SUPERSEDED, status.history))
 
 
-def _failed_snapshot(context: ReadOnlyContext) -> int | None:
+def _failed_snapshot(status: NetworkStatus) -> int | None:
     """A snapshot that has failed an attempt just before: one that led nowhere, or was abandoned during this loss."""
-    since = context.status.quorum.since
+    since = status.quorum.since
 
     def counts(past: AttemptSummary) -> bool:
         is_of_this_loss = since is None or since <= past.ended_at
         return past.result is AttemptResult.SUPERSEDED or (past.result is AttemptResult.ABANDONED and is_of_this_loss)
 
-    before = takewhile(counts, context.status.history)
+    before = takewhile(counts, status.history)
     return next((past.failed_snapshot for past in before if past.failed_snapshot), None)
 
 
-def unfinished_start(context: ReadOnlyContext) -> Start | None:
+def unfinished_start(status: NetworkStatus) -> Start | None:
     """The decision that began the last attempt, where that led nowhere: the next one goes on with it, if no other loss
     has come since."""
-    last = context.status.history[0] if context.status.history else None
+    last = status.history[0] if status.history else None
     if last is None or last.result is not AttemptResult.SUPERSEDED:
         return None
-    return last.start if (context.status.quorum.since or last.ended_at) <= last.ended_at else None
+    return last.start if (status.quorum.since or last.ended_at) <= last.ended_at else None
 
 
 def new_attempt(context: ReadOnlyContext) -> Attempt:
     """The attempt that begins now: what is being recovered, on what proof, from which volumes."""
     status = context.status
     prior = status.prior_network(Opening.POSSIBLE)
-    base = _from_prior_network(context, prior) if prior is not None else _from_service(context)
+    base = _from_prior_network(status.volumes, prior) if prior is not None else _from_service(context)
     attempt = Attempt(
         number=status.start.attempt if status.start is not None else status.counters.next_attempt,
         phase=AttemptPhase.FENCING,
-        start=status.start or unfinished_start(context),
+        start=status.start or unfinished_start(status),
         evidence=[e.model_copy() for e in status.quorum.evidence],
-        tried=sorted({past.winner_volume for past in _led_nowhere(context) if past.winner_volume is not None}),
+        tried=sorted({past.winner_volume for past in _led_nowhere(status) if past.winner_volume is not None}),
         timeline=Timeline(suspected_at=status.quorum.unseen_since, proven_at=context.now),
         **dict(base),
     )
     # All candidates, for volumes have copies of the same snapshots.
-    failed_snapshot = _failed_snapshot(context)
+    failed_snapshot = _failed_snapshot(status)
     attempt.candidates = [one.model_copy(update={"failed_snapshot": failed_snapshot}) for one in attempt.candidates]
     attempt.token = attempt_token(context.uid, attempt)
     return attempt
@@ -146,7 +148,7 @@ def volumes_of(context: ReadOnlyContext, node_ids: Set[str]) -> dict[str, str]:
         for record in context.status.nodes
         if record.node_id is not None
         and record.node_id in node_ids
-        and wrote_last(context, record.volume, record.generation)
+        and wrote_last(context.status, record.volume, record.generation)
     }
     for volume in context.status.volumes:
         claim = context.claim(volume.name)
@@ -158,15 +160,15 @@ def volumes_of(context: ReadOnlyContext, node_ids: Set[str]) -> dict[str, str]:
     return found
 
 
-def wrote_last(context: ReadOnlyContext, volume: str, generation: int) -> bool:
+def wrote_last(status: NetworkStatus, volume: str, generation: int) -> bool:
     """Whether the ledger on a volume ends in this generation."""
-    record = context.status.volume(volume)
+    record = status.volume(volume)
     return record is not None and bool(record.lineage) and record.lineage[-1] == generation
 
 
-def _from_prior_network(context: ReadOnlyContext, prior: PriorNetwork) -> RecoveryBase:
+def _from_prior_network(volumes: list[VolumeRecord], prior: PriorNetwork) -> RecoveryBase:
     """A recovered network that was lost, and of which it is not known whether it had opened."""
-    uid_of = {volume.name: volume.uid for volume in context.status.volumes}
+    uid_of = {volume.name: volume.uid for volume in volumes}
     return RecoveryBase(
         base_attempt=prior.attempt,
         base_service=prior.public_key,

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from ccf_operator.api.attempt_status import Winner
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.ccf.node_responses import NetworkInfo, NodeAnswers
 from ccf_operator.ccf.states import ServiceState, StartupState
@@ -87,16 +88,16 @@ def _can_never_lead(context: ReadOnlyContext, answers: NodeAnswers) -> bool:
     if configurations and network is None:
         return False  # A node with a ledger has a service. An error from `/node/network` may hide an opening.
     if not configurations or answers.node_id not in configurations[-1]:
-        return state.state == StartupState.PART_OF_PUBLIC_NETWORK and not _has_opened(context, network)
+        return state.state == StartupState.PART_OF_PUBLIC_NETWORK and not _has_opened(context.winner, network)
     return (
         network is not None
         and network.service_key == context.winner.public_key
-        and not _has_opened(context, network)
-        and any(cannot_form_again(nodes, terminated_nodes(context)) for nodes in configurations)
+        and not _has_opened(context.winner, network)
+        and any(cannot_form_again(nodes, terminated_nodes(context.status.nodes)) for nodes in configurations)
     )
 
 
-def _has_opened(context: ReadOnlyContext, network: NetworkInfo | None) -> bool:
+def _has_opened(winner: Winner, network: NetworkInfo | None) -> bool:
     """Whether what a node says of its service is that the recovered one is open, or may be."""
-    recovered = network is not None and network.service_key == context.winner.public_key
+    recovered = network is not None and network.service_key == winner.public_key
     return recovered and network is not None and network.service_status not in _BEFORE_OPENING

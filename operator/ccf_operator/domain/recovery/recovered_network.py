@@ -8,11 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from datetime import timedelta
+from datetime import datetime, timedelta
 
-from ccf_operator.api.attempt_status import Attempt, AttemptPhase, AttemptResult, Opening
+from ccf_operator.api.attempt_status import Attempt, AttemptPhase, AttemptResult, Opening, Winner
 from ccf_operator.api.node_status import Command, NodeRecord
 from ccf_operator.api.reasons import Reason
+from ccf_operator.api.status import JoinFailures, NetworkStatus
 from ccf_operator.ccf.node_responses import NetworkInfo
 from ccf_operator.ccf.states import ServiceState
 from ccf_operator.domain.context import ReadOnlyContext
@@ -53,36 +54,36 @@ def service_status(observed: ServiceView) -> str | None:
     )
 
 
-def losers(context: ReadOnlyContext) -> list[NodeRecord]:
+def losers(status: NetworkStatus, attempt: Attempt, winner: Winner) -> list[NodeRecord]:
     """The candidates that were not chosen; those of earlier attempts too, which members could open as well."""
     return [
         r
-        for r in context.status.nodes
+        for r in status.nodes
         if r.attempt is not None
         and r.command is Command.RECOVER
-        and r.name != context.winner.node
-        and (r.attempt == context.attempt.number or not _was_given_up_as_lost(context, r))
+        and r.name != winner.node
+        and (r.attempt == attempt.number or not _was_given_up_as_lost(status, r))
     ]
 
 
-def _was_given_up_as_lost(context: ReadOnlyContext, record: NodeRecord) -> bool:
+def _was_given_up_as_lost(status: NetworkStatus, record: NodeRecord) -> bool:
     """Whether it is the winner of an attempt whose network provably can never be opened any more."""
     return any(
         past.number == record.attempt
         and past.result is AttemptResult.SUPERSEDED
         and past.winner_volume == record.volume
-        for past in context.status.history
+        for past in status.history
     )
 
 
-def joiners(context: ReadOnlyContext) -> list[NodeRecord]:
+def joiners(nodes: list[NodeRecord], attempt: Attempt) -> list[NodeRecord]:
     """The joiners of the attempt."""
-    return [r for r in context.status.nodes if r.attempt == context.attempt.number and r.command is Command.JOIN]
+    return [r for r in nodes if r.attempt == attempt.number and r.command is Command.JOIN]
 
 
 def _network(context: ReadOnlyContext) -> Iterator[NodeRecord]:
     yield from (r for r in context.status.nodes if r.name == context.winner.node)
-    yield from joiners(context)
+    yield from joiners(context.status.nodes, context.attempt)
 
 
 def shows_acceptance(observed: ServiceView) -> bool:
@@ -96,7 +97,9 @@ def may_have_been_accepted(context: ReadOnlyContext) -> bool:
     awaits = awaited_step(recovering_view(context))
     if context.attempt.timeline.accepted_at is not None:
         return True
-    return _may_have_been_opened(context) if awaits is None else awaits is not AwaitedStep.ACCEPT_SERVICE
+    if awaits is None:
+        return _may_have_been_opened(context.attempt, context.now)
+    return awaits is not AwaitedStep.ACCEPT_SERVICE
 
 
 @dataclass(frozen=True)
@@ -112,7 +115,7 @@ def find_hopeless(context: ReadOnlyContext, observed: ServiceView) -> Hopeless |
     """What this pass alone proves about the nodes of the network."""
     loss, network = judge_recovering_loss(context, observed), list(_network(context))
     if loss.proven:
-        possible = context.attempt.network is not None and _may_have_been_opened(context)
+        possible = context.attempt.network is not None and _may_have_been_opened(context.attempt, context.now)
         return Hopeless(
             f"the recovering network is lost: {loss.why}{_who_gave_up(context)}",
             Opening.POSSIBLE if possible else Opening.DOUBTFUL,
@@ -146,11 +149,10 @@ def were_members_asked(attempt: Attempt) -> bool:
     return attempt.phase is AttemptPhase.AWAITING_MEMBERS or attempt.timeline.joined_at is not None
 
 
-def _may_have_been_opened(context: ReadOnlyContext) -> bool:
+def _may_have_been_opened(attempt: Attempt, now: datetime) -> bool:
     """Whether members had the time: they were asked, or need not wait for it while the operator is away."""
-    attempt = context.attempt
     asked = were_members_asked(attempt) or attempt.timeline.accepted_at is not None
-    return asked or context.now - (attempt.timeline.chosen_at or context.now) > JOINER_PATIENCE
+    return asked or now - (attempt.timeline.chosen_at or now) > JOINER_PATIENCE
 
 
 def judge_recovering_loss(context: ReadOnlyContext, observed: ServiceView) -> QuorumLoss:
@@ -165,9 +167,9 @@ def judge_recovering_loss(context: ReadOnlyContext, observed: ServiceView) -> Qu
     alone = {id_or_name(record)} if record is not None else set()
     committed = set(known.nodes) if known is not None else alone
     reported = committed.union(*known.pending) if known is not None else committed
-    maybe = possibly_trusted(context, observed, reported, joiners(context))
+    maybe = possibly_trusted(context, observed, reported, joiners(context.status.nodes, context.attempt))
     possible = possible_configurations(committed, [set(p) for p in known.pending] if known else [], maybe)
-    return judge_loss(possible, terminated_nodes(context), observed.testimonies())
+    return judge_loss(possible, terminated_nodes(context.status.nodes), observed.testimonies())
 
 
 def _waits_for_the_dead(context: ReadOnlyContext, observed: ServiceView) -> bool:
@@ -176,7 +178,7 @@ def _waits_for_the_dead(context: ReadOnlyContext, observed: ServiceView) -> bool
     A quorum is needed in every active configuration, and one that was set is not taken back (CCF facts §0.9). That the
     committed one could still form a majority makes their word good: one of them would know of an opening.
     """
-    ended = terminated_nodes(context)
+    ended = terminated_nodes(context.status.nodes)
     if cannot_form_again(committed_nodes(context, list(_network(context))), ended):
         return False
     living = [r for r in _network(context) if r.ended is None and r.stop is None]
@@ -206,15 +208,14 @@ def commit_at_dead_end(observed: ServiceView) -> TxID | None:
     return leader.commit if leader is not None and awaited_step(observed) is AwaitedStep.DEAD_END else None
 
 
-def confirm_dead_end(context: ReadOnlyContext, observed: ServiceView) -> Hopeless | None:
+def confirm_dead_end(attempt: Attempt, observed: ServiceView, now: datetime) -> Hopeless | None:
     """Return the proof of a dead end, once the network has stayed in one for long enough.
 
     One pass proves nothing: a node passes through this state when it opens the service. Two passes that see one
     primary in one view, with all the time between them that it would have needed, and every pass between them the same,
     do.
     """
-    attempt = context.attempt
-    if attempt.stuck_since is None or context.now - attempt.stuck_since <= DEAD_END_PATIENCE:
+    if attempt.stuck_since is None or now - attempt.stuck_since <= DEAD_END_PATIENCE:
         return None
     return Hopeless(
         "the shares were submitted, but whoever was to open the service ended before that was committed, and no "
@@ -226,7 +227,7 @@ def confirm_dead_end(context: ReadOnlyContext, observed: ServiceView) -> Hopeles
 def state_while_loss_is_unproven(context: ReadOnlyContext, base: ServiceView, loss: QuorumLoss) -> AttemptState:
     """Return what an attempt with a winner waits for while the old service's quorum loss is not proven."""
     phase = context.attempt.phase
-    if has_given_up_the_old(context):
+    if has_given_up_the_old(context.attempt, context.uid):
         message = f"what is left of the service before it is being ended: {loss.why}"
         return AttemptState(phase, Reason.LOSS_DOUBTED, message)
     if may_have_been_accepted(context):
@@ -234,18 +235,18 @@ def state_while_loss_is_unproven(context: ReadOnlyContext, base: ServiceView, lo
     return AttemptState(phase, Reason.LOSS_DOUBTED, f"nothing more is done while {loss.why}")
 
 
-def trusted_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[NodeRecord]:
+def trusted_nodes(status: NetworkStatus, attempt: Attempt, observed: ServiceView) -> list[NodeRecord]:
     """Nodes of the attempt that answer, and are in the newest configuration of its network."""
     trusted = observed.trusted
-    mine = (record for record in context.status.live_nodes() if record.attempt == context.attempt.number)
+    mine = (record for record in status.live_nodes() if record.attempt == attempt.number)
     return [record for record in mine if record.name in observed.answers and record.node_id in trusted]
 
 
-def admitting_primary(context: ReadOnlyContext, observed: ServiceView) -> NodeRecord | None:
+def admitting_primary(status: NetworkStatus, observed: ServiceView) -> NodeRecord | None:
     """The primary as long as the members have not voted: CCF trusts joiners at once then, and not after (CCF facts
     §7.1)."""
     is_recovering = service_status(observed) == ServiceState.RECOVERING
-    return context.status.node(observed.primary or "") if is_recovering else None
+    return status.node(observed.primary or "") if is_recovering else None
 
 
 def missing_joiners(context: ReadOnlyContext, target: NodeRecord, network: NetworkInfo) -> WantedJoiners:
@@ -254,13 +255,12 @@ def missing_joiners(context: ReadOnlyContext, target: NodeRecord, network: Netwo
     return WantedJoiners(missing, target, network.service_certificate, context.node_spec, context.attempt.number)
 
 
-def snapshot_that_joiners_lack(context: ReadOnlyContext) -> int | None:
+def snapshot_that_joiners_lack(failures: JoinFailures | None, attempt: Attempt) -> int | None:
     """Seqno of the snapshot that the winner has started from, where the last of its joiners failed for want of one.
 
     A winner that reads the ledger from its first entry would admit it. This one lives, and its members may open it at
     any moment, asked or not: so only a person ends the attempt for that (rules 13 and 15).
     """
-    attempt, failures = context.attempt, context.status.join_failures
     winner = attempt.winner
     if winner is None or failures is None or not failures.no_snapshot or failures.last_at < winner.chosen_at:
         return None
@@ -280,7 +280,7 @@ def awaited_joiners(context: ReadOnlyContext) -> list[NodeRecord]:
     deadline = context.spec.recovery.candidate_deadline
     return [
         r
-        for r in joiners(context)
+        for r in joiners(context.status.nodes, context.attempt)
         if r.ended is None
         and r.stop is None
         and r.joined_at is None

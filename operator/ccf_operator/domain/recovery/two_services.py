@@ -36,9 +36,8 @@ def may_choose(attempt: Attempt, token: str) -> bool:
     return attempt.reason is Reason.TWO_SERVICES and token == attempt.token
 
 
-def has_given_up_the_old(context: ReadOnlyContext) -> bool:
+def has_given_up_the_old(attempt: Attempt, network_uid: str) -> bool:
     """Whether a person has said that the recovered service goes on: what is left of the other is then ended."""
-    attempt = context.attempt
     if attempt.winner is None or attempt.approval is None:
         return False
-    return attempt.approval.token == two_services_token(context.uid, attempt, attempt.winner.public_key)
+    return attempt.approval.token == two_services_token(network_uid, attempt, attempt.winner.public_key)

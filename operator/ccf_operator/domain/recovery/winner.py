@@ -9,6 +9,7 @@ from dataclasses import dataclass
 
 from ccf_operator.api.attempt_status import (
     Approval,
+    Attempt,
     AttemptPhase,
     Candidate,
     CandidateStage,
@@ -17,6 +18,8 @@ from ccf_operator.api.attempt_status import (
     Winner,
 )
 from ccf_operator.api.reasons import Reason
+from ccf_operator.api.spec import Recovery
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.recovery import approval
 from ccf_operator.domain.recovery.data_loss.assessment import assess_data_loss, shows_opening
@@ -58,16 +61,15 @@ def is_awaiting_results(context: ReadOnlyContext) -> bool:
     return attempt.base_attempt is not None or approval.may_be_required(context)
 
 
-def the_others_suffice(context: ReadOnlyContext) -> bool:
+def the_others_suffice(status: NetworkStatus, attempt: Attempt, recovery_spec: Recovery) -> bool:
     """Whether volumes that are not fenced, or whose pods are refused, are all that is waited for, and nothing committed
     can be missing without."""
-    attempt = context.attempt
     surpassed = surpassed_candidates(attempt)
     waiting = [c for c in attempt.candidates if c.result is None and c not in surpassed]
     started = [c for c in waiting if c.node is not None and c.stage is not CandidateStage.REFUSED]
     if not waiting or started or any(c.volume == attempt.pinned for c in waiting):
         return False
-    return best_candidate(attempt) is not None and not assess_data_loss(context).loss_possible
+    return best_candidate(attempt) is not None and not assess_data_loss(status, attempt, recovery_spec).loss_possible
 
 
 def choose(context: ReadOnlyContext, assessment: LossAssessment) -> Choice:

@@ -18,7 +18,7 @@ from ccf_operator.domain.effects import Effect, FillVolume, ShowVolume
 from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_changes, own_pod
 from ccf_operator.domain.helper_pods.outcome import State, classify
 from ccf_operator.domain.helper_pods.policy import Kind
-from ccf_operator.domain.observation import PodView
+from ccf_operator.domain.observation import Observation, PodView
 from ccf_operator.model import names
 from ccf_operator.model.identity import BadCertificate, key_fingerprint
 
@@ -29,7 +29,7 @@ def awaits_backup(context: ReadOnlyContext) -> bool:
     Volumes of an earlier network come first. Whoever leaves those alone wants the backup; whoever leaves the backup's
     own volume alone wants a new service.
     """
-    if context.spec.restore is None or has_begun(context) or orphaned_claims(context):
+    if context.spec.restore is None or has_begun(context.status) or orphaned_claims(context):
         return False
     shown = context.observation.claims.get(names.restored_volume(context.name, context.uid))
     return shown is None or shown.uid not in context.status.ignored
@@ -39,7 +39,7 @@ def restore_changes(context: ReadOnlyContext) -> Iterator[Effect]:
     """Run the pod that restores the backup to a new volume, and label the volume when the pod succeeds."""
     wanted = []
     if awaits_backup(context):
-        pod, volume = _restorer(context), names.restored_volume(context.name, context.uid)
+        pod, volume = _restorer(context.observation), names.restored_volume(context.name, context.uid)
         report = _report(pod) if pod is not None else None
         annotation = report.annotation if report is not None else None
         wanted.append(
@@ -50,12 +50,12 @@ def restore_changes(context: ReadOnlyContext) -> Iterator[Effect]:
     yield from helper_pod_changes(context.observation, wanted, Kind.RESTORER)
 
 
-def describe_restore(context: ReadOnlyContext) -> tuple[str, bool]:
+def describe_restore(observation: Observation) -> tuple[str, bool]:
     """How far the restore is, in a sentence, and whether it has failed for now."""
-    pod = _restorer(context)
+    pod = _restorer(observation)
     if pod is None:
         return "a volume is being made for the backup", False
-    report, outcome = _report(pod), classify(Kind.RESTORER, pod, context.now, context.spec.recovery)
+    report, outcome = _report(pod), classify(Kind.RESTORER, pod, observation.now, observation.spec.recovery)
     if report is not None and report.annotation is not None:
         return "the backup is on a volume, and whole", False
     if (ended := outcome.exit) is not None:
@@ -100,8 +100,8 @@ def continues_ledger(network_uid: str, status: NetworkStatus, origin: LedgerOrig
         return True  # nobody can tell
 
 
-def _restorer(context: ReadOnlyContext) -> PodView | None:
-    return own_pod(context.observation, Kind.RESTORER, names.restorer(context.name, context.uid))
+def _restorer(observation: Observation) -> PodView | None:
+    return own_pod(observation, Kind.RESTORER, names.restorer(observation.name, observation.uid))
 
 
 def _report(pod: PodView) -> ScanReport | None:

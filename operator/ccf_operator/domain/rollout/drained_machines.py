@@ -6,16 +6,18 @@ Once the operator has seen the mark, the budget refuses that until another node 
 
 from __future__ import annotations
 
-from datetime import timedelta
+from collections.abc import Mapping
+from datetime import datetime, timedelta
 
 from ccf_operator.api.node_status import NodeRecord, PodState
 from ccf_operator.api.spec import Evictions
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import is_cordoned, service_joiners
 from ccf_operator.domain.nodes.image_refusals import joiner_refusal
 from ccf_operator.domain.nodes.pod_progress import UNTIL_IT_RUNS
 from ccf_operator.domain.nodes.records import trusted_node_ids
-from ccf_operator.domain.observation import PodView
+from ccf_operator.domain.observation import MachineView, PodView
 from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.domain.rollout.failures import describe_failure_to_join, has_way_back
 
@@ -32,16 +34,16 @@ _STANDS_STILL = UNTIL_IT_RUNS - {PodState.STAGING} | {PodState.NOT_CREATED, PodS
 """States in which nothing of a long ledger is read."""
 
 
-def drained_machine(context: ReadOnlyContext, record: NodeRecord) -> str | None:
+def drained_machine(machines: Mapping[str, MachineView] | None, record: NodeRecord) -> str | None:
     """The machine of a node, if that is being drained."""
     machine = record.machine.name if record.machine is not None else None
-    return machine if machine is not None and is_cordoned(context, machine) else None
+    return machine if machine is not None and is_cordoned(machines, machine) else None
 
 
-def drained_machines(context: ReadOnlyContext) -> list[str]:
+def drained_machines(status: NetworkStatus, machines: Mapping[str, MachineView] | None) -> list[str]:
     """Those on which nodes of the network run."""
-    joined = context.status.joined_nodes()
-    return sorted({machine for record in joined if (machine := drained_machine(context, record)) is not None})
+    joined = status.joined_nodes()
+    return sorted({machine for record in joined if (machine := drained_machine(machines, record)) is not None})
 
 
 def evictable_nodes(context: ReadOnlyContext) -> int:
@@ -52,8 +54,8 @@ def evictable_nodes(context: ReadOnlyContext) -> int:
     not begin under a budget that allows nothing. A network of one or two nodes can spare none, nor can one
     in which a trusted node has not caught up: the budget counts it, though it may not have heard of its trust yet.
     """
-    trusted = trusted_node_ids(context)
-    if any(record.node_id in trusted for record in _coming(context)):
+    trusted = trusted_node_ids(context.status)
+    if any(record.node_id in trusted for record in _coming(context.status)):
         return 0
     rollout, wanted = context.status.rollout, context.spec.rollout
     has_stopped = wanted.paused or (rollout is not None and rollout.failure is not None and not has_way_back(context))
@@ -62,12 +64,16 @@ def evictable_nodes(context: ReadOnlyContext) -> int:
     if joiner_refusal(context) is not None:
         return 1
     can_spare_one = context.spec.nodes - 1 >= majority(context.spec.nodes)
-    return int(can_spare_one and wanted.evictions is Evictions.ONE_AT_A_TIME and not drained_machines(context))
+    return int(
+        can_spare_one
+        and wanted.evictions is Evictions.ONE_AT_A_TIME
+        and not drained_machines(context.status, context.observation.machines)
+    )
 
 
 def describe_obstructed_drain(context: ReadOnlyContext) -> str | None:
     """Why a drain does not go on, and what becomes of it; None where a new node is on its way."""
-    machines, joiner = drained_machines(context), _unplaced_joiner(context)
+    machines, joiner = drained_machines(context.status, context.observation.machines), _unplaced_joiner(context)
     come = _do_new_nodes_come(context)
     if not machines or (joiner is None and come):
         return None
@@ -83,24 +89,24 @@ def _do_new_nodes_come(context: ReadOnlyContext) -> bool:
     """Whether a new node can be expected: none has waited too long, nor have too many failed in a row."""
     failures = context.status.join_failures
     if has_way_back(context):  # new nodes are made as before: how those of the spec have failed says nothing of them
-        if describe_failure_to_join(context, context.node_spec) is not None:
+        if describe_failure_to_join(context.status.join_failures, context.node_spec) is not None:
             return False
     elif failures is not None and failures.count >= TRIES:
         return False
-    return not any(_waits_in_vain(context, record) for record in _coming(context))
+    return not any(_waits_in_vain(record, context.now) for record in _coming(context.status))
 
 
-def _waits_in_vain(context: ReadOnlyContext, record: NodeRecord) -> bool:
+def _waits_in_vain(record: NodeRecord, now: datetime) -> bool:
     """Whether a new node has waited too long for what it needs to start, or for the primary to know it."""
     since = record.state_since if record.state in _STANDS_STILL else record.unregistered_since
-    return since is not None and context.now - since >= PATIENCE
+    return since is not None and now - since >= PATIENCE
 
 
 def _unplaced_joiner(context: ReadOnlyContext) -> PodView | None:
     """The pod of a new node that the scheduler has found no machine for."""
-    pods = (context.pod(record) for record in _coming(context))
+    pods = (context.pod(record) for record in _coming(context.status))
     return next((pod for pod in pods if pod is not None and pod.machine is None and pod.unschedulable), None)
 
 
-def _coming(context: ReadOnlyContext) -> list[NodeRecord]:
-    return [r for r in service_joiners(context) if r.ended is None and r.stop is None and r.joined_at is None]
+def _coming(status: NetworkStatus) -> list[NodeRecord]:
+    return [r for r in service_joiners(status) if r.ended is None and r.stop is None and r.joined_at is None]

@@ -8,6 +8,7 @@ from datetime import datetime
 from ccf_operator.api.node_status import NodeRecord, UnhealthyReason
 from ccf_operator.api.rollout_status import FallbackReason, RolloutFailure
 from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.api.status import JoinFailures
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long
@@ -42,12 +43,9 @@ def _as_failure(context: ReadOnlyContext, found: tuple[str | None, str] | None) 
     return RolloutFailure(node=node, message=why, revision=context.revision, resumed_at=context.spec.rollout.resumed_at)
 
 
-def awaits_permission(context: ReadOnlyContext) -> bool:
+def awaits_permission(failures: JoinFailures | None, spec: CCFNetworkSpec) -> bool:
     """Whether the new nodes cannot join before the members have allowed their code: that is no failure of theirs."""
-    failures = context.status.join_failures
-    return (
-        failures is not None and failures.refused is not None and failures.spec_digest == pod_spec_digest(context.spec)
-    )
+    return failures is not None and failures.refused is not None and failures.spec_digest == pod_spec_digest(spec)
 
 
 def has_way_back(context: ReadOnlyContext) -> bool:
@@ -58,9 +56,8 @@ def has_way_back(context: ReadOnlyContext) -> bool:
     return revision_digest(context.node_spec) != context.revision
 
 
-def describe_failure_to_join(context: ReadOnlyContext, spec: CCFNetworkSpec) -> str | None:
+def describe_failure_to_join(failures: JoinFailures | None, spec: CCFNetworkSpec) -> str | None:
     """That too many nodes of a spec could not join, and why the last; None as long as more are tried."""
-    failures = context.status.join_failures
     if failures is None or failures.count < TRIES or failures.spec_digest != pod_spec_digest(spec):
         return None
     return f"{failures.count} new nodes in a row could not join, last {failures.message}"
@@ -68,8 +65,13 @@ def describe_failure_to_join(context: ReadOnlyContext, spec: CCFNetworkSpec) -> 
 
 def _failures_to_join(context: ReadOnlyContext, since: datetime) -> tuple[str | None, str] | None:
     """Each rollout has one try, whatever has failed before it: somebody may have mended the cause."""
-    failures, why = context.status.join_failures, describe_failure_to_join(context, context.spec)
-    if failures is None or why is None or failures.last_at < since or awaits_permission(context):
+    failures, why = context.status.join_failures, describe_failure_to_join(context.status.join_failures, context.spec)
+    if (
+        failures is None
+        or why is None
+        or failures.last_at < since
+        or awaits_permission(context.status.join_failures, context.spec)
+    ):
         return None
     return failures.node, why
 

@@ -26,6 +26,7 @@ from ccf_operator.api.rollout_status import (
 )
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.versions.settings import UnsupportedSetting, unsupported_settings
 from ccf_operator.ccf.versions.upgrades import Refused
 from ccf_operator.domain.context import ReadOnlyContext
@@ -43,14 +44,10 @@ _RECOVERS = frozenset({CandidateResult.RECOVERED, CandidateResult.SURPASSED})
 _FAILS = frozenset({CandidateResult.UNREACHABLE, CandidateResult.TIMED_OUT, CandidateResult.DAMAGED})
 
 
-def fallback_events(context: ReadOnlyContext, before: Fallback | None) -> list[Event]:
+def fallback_events(status: NetworkStatus, before: Fallback | None) -> list[Event]:
     """That a recovery goes on with another image than the spec's, if it does, and did not with that one `before`."""
-    fallback = context.status.active_fallback
-    if (
-        context.status.attempt is None
-        or fallback is None
-        or (before is not None and before.made_of == fallback.made_of)
-    ):
+    fallback = status.active_fallback
+    if status.attempt is None or fallback is None or (before is not None and before.made_of == fallback.made_of):
         return []
     return [Event(EventReason.FALLBACK_IMAGE, describe_fallback(fallback), warning=True)]
 
@@ -69,10 +66,10 @@ def find_fallback(context: ReadOnlyContext) -> Fallback | None:
     asked = Revision(image=context.spec.image, command=context.spec.command)
     failed, refused = _rollout_failure(context), _refusal(context)
     back = _revision_to_go_back_to(context, failed)
-    is_relied_on = failed is None and refused is None and asked in _joined(context)
+    is_relied_on = failed is None and refused is None and asked in _joined(status)
     if status.service.opened_at is None or (is_relied_on and (back is None or not _unsupported(context, context.spec))):
         return None
-    others = (it for it in _known(context) if it != asked and refused_return(status, it.image) is None)
+    others = (it for it in _known(status) if it != asked and refused_return(status, it.image) is None)
     runs = Revision(image=back.image, command=back.command) if back is not None else next(others, None)
     if runs is None:
         return None
@@ -118,7 +115,7 @@ def _find_failure(context: ReadOnlyContext, runs: Revision, asked: Revision) -> 
     """
     if _is_unavailable(context, runs):
         return FallbackFailure.IMAGE_UNAVAILABLE
-    if _describe_giving_up(context, runs) is not None:
+    if _describe_giving_up(context.status, runs) is not None:
         return FallbackFailure.GIVES_UP
     before = context.status.fallback
     if (before is None or before.instead_of != asked) and (known := _failure_known_to_person(context, runs)):
@@ -137,7 +134,7 @@ def _failure_known_to_person(context: ReadOnlyContext, runs: Revision) -> Fallba
         return FallbackFailure.GIVES_UP if context.status.quorum.verdict is Verdict.LOST else None
     if any(one.result in _FAILS for one in attempt.candidates):
         return FallbackFailure.GIVES_UP
-    awaited = any(awaits_ccf_image(context.pod(record)) for record in _made_of(context, runs).values())
+    awaited = any(awaits_ccf_image(context.pod(record)) for record in _made_of(context.status.nodes, runs).values())
     return FallbackFailure.IMAGE_UNAVAILABLE if awaited else None
 
 
@@ -159,12 +156,12 @@ def _rollout_failure(context: ReadOnlyContext) -> RolloutFailure | None:
     return failure if failure.resumed_at == context.spec.rollout.resumed_at and failure.storage_class is None else None
 
 
-def _joined(context: ReadOnlyContext) -> list[Revision]:
+def _joined(status: NetworkStatus) -> list[Revision]:
     """What nodes were made of that have been part of the network, or have recovered its ledger, the newest first; last
     those that gave up."""
-    attempt = context.status.attempt
+    attempt = status.attempt
     recovered = {one.node for one in attempt.candidates if one.result in _RECOVERS} if attempt is not None else set()
-    joined = [record for record in context.status.nodes if record.joined_at is not None or record.name in recovered]
+    joined = [record for record in status.nodes if record.joined_at is not None or record.name in recovered]
     joined.sort(key=lambda record: (not _has_crashed(record), record.planned_at), reverse=True)
     return [Revision(image=record.image, command=record.entrypoint) for record in joined if record.image is not None]
 
@@ -173,10 +170,10 @@ def _has_crashed(record: NodeRecord) -> bool:
     return record.ended is not None and describe_ccf_failure(record.ended) is not None
 
 
-def _known(context: ReadOnlyContext) -> Iterator[Revision]:
+def _known(status: NetworkStatus) -> Iterator[Revision]:
     """What the network has run, as far as that is on record."""
-    yield from _joined(context)
-    rollout, before = context.status.rollout, context.status.fallback
+    yield from _joined(status)
+    rollout, before = status.rollout, status.fallback
     if rollout is not None and rollout.phase is not RolloutPhase.COMPLETE and not rollout.rollback:
         yield Revision(image=rollout.previous.image, command=rollout.previous.command)
     if before is not None:
@@ -197,13 +194,13 @@ def _objection(
     if status.attempt is not None or status.quorum.verdict is Verdict.LOST:  # else the rollout finds out
         if before is not None and before.reason is FallbackReason.FAILED and before.instead_of == asked:
             return before.reason, before.message
-        if (why := _describe_giving_up(context, asked)) is not None:
+        if (why := _describe_giving_up(status, asked)) is not None:
             return FallbackReason.FAILED, why
     return FallbackReason.NOT_TRIED, "no node of it has joined yet"
 
 
-def _made_of(context: ReadOnlyContext, of: Revision) -> dict[str, NodeRecord]:
-    return {r.name: r for r in context.status.nodes if r.image == of.image and r.entrypoint == of.command}
+def _made_of(nodes: list[NodeRecord], of: Revision) -> dict[str, NodeRecord]:
+    return {r.name: r for r in nodes if r.image == of.image and r.entrypoint == of.command}
 
 
 def _is_unavailable(context: ReadOnlyContext, of: Revision) -> bool:
@@ -213,20 +210,20 @@ def _is_unavailable(context: ReadOnlyContext, of: Revision) -> bool:
         and record.stop is None
         and awaits_ccf_image(context.pod(record))
         and context.now - (record.state_since or context.now) >= PULLED_WITHIN
-        for record in _made_of(context, of).values()
+        for record in _made_of(context.status.nodes, of).values()
     )
 
 
-def _describe_giving_up(context: ReadOnlyContext, of: Revision) -> str | None:
+def _describe_giving_up(status: NetworkStatus, of: Revision) -> str | None:
     """Which candidate made of this does not recover its ledger, where the others do not do without it: none has
     recovered, or what they recover may lack something. None: nothing speaks against it."""
-    attempt = context.status.attempt
+    attempt = status.attempt
     if attempt is None or attempt.winner is not None or not all(one.result for one in attempt.candidates):
         return None
     recovers = any(one.result in _RECOVERS for one in attempt.candidates)
     if recovers and attempt.reason is not Reason.APPROVAL_REQUIRED:
         return None
-    made = _made_of(context, of)
+    made = _made_of(status.nodes, of)
     for one in attempt.candidates:
         record = made.get(one.node) if one.node is not None else None
         if record is None or one.result not in _FAILS:

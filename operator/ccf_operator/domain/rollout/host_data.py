@@ -50,7 +50,11 @@ def with_attested_code(context: ReadOnlyContext) -> JoinFailures | None:
 
 def host_data_probe(context: ReadOnlyContext) -> ProbeImage | None:
     """The pod that asks. It stays, and so does its answer, for as long as the members are waited for."""
-    if not awaits_permission(context) or not is_virtual(context.spec) or context.observation.namespace_terminating:
+    if (
+        not awaits_permission(context.status.join_failures, context.spec)
+        or not is_virtual(context.spec)
+        or context.observation.namespace_terminating
+    ):
         return None
     name = names.host_data_probe(context.name, probe_digest(context.spec))
     return ProbeImage(name, ("sha256sum", file)) if (file := application_file(context.spec)) else None

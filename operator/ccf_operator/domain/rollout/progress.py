@@ -13,6 +13,8 @@ from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.rollout_status import Revision, RolloutFailure, RolloutPhase, RolloutStatus
 from ccf_operator.api.service_status import Verdict
+from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.versions.upgrades import Refusal, Refused
 from ccf_operator.domain.cluster.expansion import is_of_another_class
 from ccf_operator.domain.context import ReadOnlyContext
@@ -23,6 +25,7 @@ from ccf_operator.domain.nodes.disruptions import describe_disruption
 from ccf_operator.domain.nodes.image_probe import is_awaited
 from ccf_operator.domain.nodes.image_refusals import joiner_refusal
 from ccf_operator.domain.nodes.unreported import unreported_end
+from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.rollout.drained_machines import describe_obstructed_drain, drained_machines
@@ -91,12 +94,12 @@ def plan_rollout(context: ReadOnlyContext, observed: ServiceView, left: NodesLef
     if context.spec.rollout.paused:
         return RolloutPlan(surge, ids, in_progress=True, unhealthy=unhealthy)
     joined = frozenset(_ids([r for r in context.status.live_nodes() if not _catches_up(context, r)]))
-    return RolloutPlan(surge, ids, True, Replacement(ids, joined, _joins_through(context)), unhealthy)
+    return RolloutPlan(surge, ids, True, Replacement(ids, joined, _joins_through(context.status.nodes)), unhealthy)
 
 
 def _describe_failed_rollback(context: ReadOnlyContext) -> str | None:
     """Why no more nodes are tried on the way back, but for those that are missing; None while they are."""
-    why = describe_failure_to_join(context, context.node_spec) if has_way_back(context) else None
+    why = describe_failure_to_join(context.status.join_failures, context.node_spec) if has_way_back(context) else None
     return f"nodes as they were before fail, too: {why}" if why is not None else None
 
 
@@ -105,12 +108,12 @@ def _catches_up(context: ReadOnlyContext, record: NodeRecord) -> bool:
     return record.joined_at is None and not is_unhealthy_for_long(context, record)
 
 
-def suspended_rollout(context: ReadOnlyContext) -> RolloutStatus | None:
+def suspended_rollout(status: NetworkStatus) -> RolloutStatus | None:
     """The rollout on record; one in progress says that something else comes first: a recovery, or an election."""
-    rollout = context.status.rollout
+    rollout = status.rollout
     if rollout is None or rollout.phase in (RolloutPhase.COMPLETE, RolloutPhase.STOPPED):
         return rollout
-    why = "a recovery comes first" if context.status.attempt is not None else "the service has no primary"
+    why = "a recovery comes first" if status.attempt is not None else "the service has no primary"
     return rollout.model_copy(update={"phase": RolloutPhase.WAITING, "message": why, "remove": [], "waiting": []})
 
 
@@ -164,7 +167,7 @@ def are_join_failures_obsolete(context: ReadOnlyContext, left: NodesLeft) -> boo
         lacks_no_node = len(context.status.joined_nodes()) >= context.spec.nodes
         return lacks_no_node or failures.spec_digest not in (None, pod_spec_digest(context.spec))
     before = _about_these(context, left.old)
-    return before is not None and _goes_on(context, before) and _is_resumed(context, before)
+    return before is not None and _goes_on(context, before) and _is_resumed(context.spec, before)
 
 
 def updated_rollout(
@@ -175,22 +178,27 @@ def updated_rollout(
     done = sum(record not in old for record in context.status.joined_nodes())
     numbers = {"total": context.spec.nodes, "done": max(0, min(done, context.spec.nodes - len(old)))}
     if before is not None and left.goes_back:  # even if the last of the old nodes has ended meanwhile
-        return before.model_copy(update={**numbers, "drained_machines": drained_machines(context)}), []
+        return before.model_copy(
+            update={**numbers, "drained_machines": drained_machines(context.status, context.observation.machines)}
+        ), []
     if not old:
         return _without_old_nodes(context, observed, before, numbers)
-    before, drained, events = _about_these(context, old), drained_machines(context), []
+    drained = drained_machines(context.status, context.observation.machines)
+    before, events = _about_these(context, old), []
     if before is not None and _goes_on(context, before):
         rollout = before.model_copy(deep=True)
     else:
-        rollout = _begun(context, before, old, wanted_revision(context)).model_copy(
+        rollout = _begun(context.observation, before, old, wanted_revision(context)).model_copy(
             update={"drained_machines": drained}
         )
         unhealthy = "".join(f"; {r.name} is unhealthy: {r.unhealthy.reason}" for r in old if r.unhealthy is not None)
-        disrupted = "".join(f"; {r.name}: {why}" for r in old if (why := describe_disruption(context, r)) is not None)
+        disrupted = "".join(
+            f"; {r.name}: {why}" for r in old if (why := describe_disruption(r, context.pod(r))) is not None
+        )
         words = f"{len(old)} nodes are replaced, one at a time: {describe_revisions(rollout)}{unhealthy}{disrupted}"
         events.append(Event(EventReason.ROLLOUT_STARTED, words))
     rollout.from_storage_class = rollout.from_storage_class or _other_storage_class(context, observed.trusted)
-    if _is_resumed(context, rollout):
+    if _is_resumed(context.spec, rollout):
         rollout.failure, rollout.started_at = None, context.now
         events.append(Event(EventReason.ROLLOUT_RESUMED, "new nodes are tried again"))
     if rollout.failure is None and (failure := _new_failure(context, rollout, observed.trusted)) is not None:
@@ -212,11 +220,11 @@ def _goes_on(context: ReadOnlyContext, rollout: RolloutStatus) -> bool:
     return rollout.phase is not RolloutPhase.COMPLETE and rollout.to.is_same(wanted_revision(context))
 
 
-def _is_resumed(context: ReadOnlyContext, rollout: RolloutStatus) -> bool:
+def _is_resumed(spec: CCFNetworkSpec, rollout: RolloutStatus) -> bool:
     if (failure := rollout.failure) is None:
         return False
-    is_corrected = failure.storage_class not in (None, context.spec.storage.storage_class_name)
-    return is_corrected or failure.resumed_at != context.spec.rollout.resumed_at
+    is_corrected = failure.storage_class not in (None, spec.storage.storage_class_name)
+    return is_corrected or failure.resumed_at != spec.rollout.resumed_at
 
 
 def _other_storage_class(context: ReadOnlyContext, trusted: frozenset[str]) -> str | None:
@@ -227,7 +235,7 @@ def _other_storage_class(context: ReadOnlyContext, trusted: frozenset[str]) -> s
 
 
 def _begun(
-    context: ReadOnlyContext, before: RolloutStatus | None, old: Sequence[NodeRecord], to: Revision
+    observation: Observation, before: RolloutStatus | None, old: Sequence[NodeRecord], to: Revision
 ) -> RolloutStatus:
     """A rollout to another revision. One that was in progress had come from what is known to be good: so does this."""
     previous = next((made for made in map(revision_of, old) if made is not None and not made.is_same(to)), to)
@@ -240,11 +248,11 @@ def _begun(
     return RolloutStatus(
         previous=previous,
         to=to,
-        generation=context.generation,
-        total=context.spec.nodes,
+        generation=observation.generation,
+        total=observation.spec.nodes,
         phase=RolloutPhase.STARTING_NODE,
         rollback=rollback,
-        started_at=context.now,
+        started_at=observation.now,
     )
 
 
@@ -297,16 +305,16 @@ def _ids(records: Sequence[NodeRecord]) -> tuple[str, ...]:
     return tuple(record.node_id for record in records if record.node_id is not None)
 
 
-def _joins_through(context: ReadOnlyContext) -> dict[str, str | None]:
+def _joins_through(nodes: list[NodeRecord]) -> dict[str, str | None]:
     """The CCF ids of whom joiners ask, by those of the joiners."""
-    ids = {record.name: record.node_id for record in context.status.nodes}
-    return {r.node_id: ids.get(r.join_target or "") for r in context.status.nodes if r.node_id is not None}
+    ids = {record.name: record.node_id for record in nodes}
+    return {r.node_id: ids.get(r.join_target or "") for r in nodes if r.node_id is not None}
 
 
 def _is_one_more(context: ReadOnlyContext, trusted: frozenset[str]) -> bool:
     """Whether there is one node more than the spec says, or is to be: it stays until its turn has come."""
     living = [node for node in trusted if (r := context.status.by_node_id(node)) is None or r.ended is None]
-    return len(living) + len(coming_joiners(service_joiners(context), trusted)) > context.spec.nodes
+    return len(living) + len(coming_joiners(service_joiners(context.status), trusted)) > context.spec.nodes
 
 
 def _what_comes_first(context: ReadOnlyContext, observed: ServiceView) -> tuple[RolloutPhase, str] | None:
@@ -324,7 +332,11 @@ def _what_comes_first(context: ReadOnlyContext, observed: ServiceView) -> tuple[
         return RolloutPhase.CATCHING_UP, f"{', '.join(behind)} catches up with the primary"
     leaving = [r for r in context.status.live_nodes() if r.joined_at is not None and r.node_id not in trusted]
     # The service does without them: none is waited for whose end nobody will report.
-    ending = [record.name for record in leaving if unreported_end(context, record) is None]
+    ending = [
+        record.name
+        for record in leaving
+        if unreported_end(record, context.answers(record), context.pod(record)) is None
+    ]
     if ending:
         return RolloutPhase.STOPPING_NODE, f"{', '.join(ending)} is being stopped"
     if (refused := joiner_refusal(context)) is not None:
@@ -351,7 +363,7 @@ def _progress(
         return RolloutPhase.STOPPED, "; ".join(filter(None, failures))
     if context.spec.rollout.paused:
         return RolloutPhase.PAUSED, "spec.rollout.paused says so"
-    if awaits_permission(context):
+    if awaits_permission(context.status.join_failures, context.spec):
         return RolloutPhase.WAITING, f"the members must allow the code of {rollout.to.image}"
     if (first := _what_comes_first(context, observed)) is not None:
         return first
@@ -372,5 +384,5 @@ def _progress(
         return RolloutPhase.WAITING, f"Kubernetes is about to end {ending}"
     if (why := describe_obstructed_drain(context)) is not None:
         return RolloutPhase.WAITING, why
-    coming = ", ".join(r.name for r in coming_joiners(service_joiners(context), observed.configs[-1].nodes))
+    coming = ", ".join(r.name for r in coming_joiners(service_joiners(context.status), observed.configs[-1].nodes))
     return RolloutPhase.STARTING_NODE, f"{coming or 'a new node'} is being started"

@@ -10,6 +10,8 @@ from collections.abc import Callable, Iterator
 
 from ccf_operator.api.node_status import NodeRecord, UnhealthyReason
 from ccf_operator.api.rollout_status import CurrentRevision, Revision
+from ccf_operator.api.spec import Rollout
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.governance.actions import remove_node
 from ccf_operator.ccf.governance.equivalence import canonical
@@ -67,19 +69,19 @@ def is_to_be_rolled_back(context: ReadOnlyContext, record: NodeRecord) -> bool:
 def _must_go(context: ReadOnlyContext, record: NodeRecord) -> bool:
     return (
         record.name in context.spec.rollout.replace
-        or drained_machine(context, record) is not None
+        or drained_machine(context.observation.machines, record) is not None
         or is_worth_replacing(context, record)
         or is_of_another_class(context, record.volume)
     )
 
 
-def volumes_to_set_aside(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, str]]:
+def volumes_to_set_aside(status: NetworkStatus, rollout_spec: Rollout) -> Iterator[tuple[VolumeRecord, str]]:
     """Volumes that no new node gets, and why: their node was replaced for its disk, or at a person's word."""
-    for record in context.status.nodes:
-        volume = context.status.volume(record.volume)
+    for record in status.nodes:
+        volume = status.volume(record.volume)
         if volume is None or volume.next_generation != record.generation + 1 or record.stop is None:
             continue
-        if record.name in context.spec.rollout.replace:
+        if record.name in rollout_spec.replace:
             yield volume, f"a person has had {record.name} replaced"
         elif record.unhealthy is not None and record.unhealthy.reason is UnhealthyReason.LEDGER_DAMAGED:
             yield volume, f"the ledger of {record.name} has rotted on it"
@@ -97,9 +99,9 @@ def nodes_to_replace(
     One whose removal the operator's member has proposed stays the first, so that members' ballots are not lost.
     """
     trusted = observed.trusted
-    proposed = proposed_by_operator_member(context)
+    proposed = proposed_by_operator_member(context.observation)
     disrupted = {
-        r.name for r in context.status.live_nodes() if disruption_of(context, r) and r.name != observed.primary
+        r.name for r in context.status.live_nodes() if disruption_of(r, context.pod(r)) and r.name != observed.primary
     }
     found = [
         r for r in context.status.live_nodes() if r.node_id in trusted and (r.name in disrupted or goes(context, r))
@@ -107,7 +109,7 @@ def nodes_to_replace(
 
     def place(record: NodeRecord) -> tuple[bool, bool, bool, bool, str, str]:
         is_proposed = canonical(remove_node(record.node_id or "")) in proposed
-        stays = drained_machine(context, record) is None
+        stays = drained_machine(context.observation.machines, record) is None
         is_well = record.name not in disrupted and not is_unhealthy_for_long(context, record)
         leads = record.name == observed.primary
         return not is_proposed, is_well, stays, leads, record.planned_at.isoformat(), record.name

@@ -23,7 +23,7 @@ def judge_health(context: ReadOnlyContext, observed: ServiceView) -> Iterator[tu
     membership, leader = current_membership(context, observed), observed.leader
     if membership is None or leader is None or leader.consensus is None or leader.commit is None:
         return
-    primary, damaged = context.status.by_node_id(membership.primary), damaged_volumes(context)
+    primary, damaged = context.status.by_node_id(membership.primary), damaged_volumes(context.status)
     # A new node gets its ledger from the primary: where that has rotted, too, it is for a person to look.
     has_whole_source = primary is not None and primary.volume not in damaged
     skewed = _with_wrong_clocks(context)
@@ -45,7 +45,7 @@ def is_unhealthy_for_long(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Whether a node that answers has been unhealthy for so long that it is waited for no more."""
     found, answers = record.unhealthy, context.answers(record)
     if found is not None and found.reason is UnhealthyReason.CLOCK_SKEWED:
-        check = present_check(context, record)
+        check = present_check(context.status, record)
         if check is None or check.at <= found.since:
             return False  # it may have been set since it was seen
     return found is not None and answers is not None and context.now - found.since >= REPLACED_AFTER
@@ -65,7 +65,9 @@ def is_worth_replacing(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 def _with_wrong_clocks(context: ReadOnlyContext) -> list[NodeRecord]:
     """Nobody, unless most clocks are known to be right: the one that is wrong may be the operator's."""
-    checks = [(record, check) for record in context.status.live_nodes() if (check := present_check(context, record))]
+    checks = [
+        (record, check) for record in context.status.live_nodes() if (check := present_check(context.status, record))
+    ]
     wrong = [record for record, check in checks if check.clock_skew_seconds is not None]
     return wrong if len(checks) - len(wrong) >= majority(context.spec.nodes) else []
 

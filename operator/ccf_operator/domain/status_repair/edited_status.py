@@ -6,20 +6,20 @@ every ledger from being chosen.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from datetime import timedelta
+from collections.abc import Iterator, Mapping
+from datetime import datetime, timedelta
 
 from ccf_operator.api.attempt_status import Start
 from ccf_operator.api.decision import Action, DecisionState
 from ccf_operator.api.node_status import Command, Ended, NodeRecord, StopReason
-from ccf_operator.api.service_status import HighWaterMark
+from ccf_operator.api.service_status import Configuration, HighWaterMark
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.records import ids_in_rows, relevant_node_ids
 from ccf_operator.domain.nodes.termination import MACHINE_EVIDENCE
-from ccf_operator.domain.observation import PodView, annotation_on
+from ccf_operator.domain.observation import MachineView, PodView, annotation_on
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.recovery.tokens import numbered_token
 from ccf_operator.model.txid import TxID
@@ -48,12 +48,12 @@ def corrected_lineage(context: ReadOnlyContext, volume: VolumeRecord) -> list[in
     if annotation is None or annotation.service_key != volume.service or not lineage:
         return lineage
     never_given = lineage[-1] >= max(volume.next_generation, annotation.next_generation or 0)
-    lacks_ancestors = annotation.lineage[-1] == lineage[-1] and _lacks_ancestors(context, volume.name, lineage)
+    lacks_ancestors = annotation.lineage[-1] == lineage[-1] and _lacks_ancestors(context.status, volume.name, lineage)
     return list(annotation.lineage) if never_given or lacks_ancestors else lineage
 
 
-def _lacks_ancestors(context: ReadOnlyContext, volume: str, lineage: list[int]) -> bool:
-    writers = (record for record in context.status.nodes_on_volume(volume) if record.generation == lineage[-1])
+def _lacks_ancestors(status: NetworkStatus, volume: str, lineage: list[int]) -> bool:
+    writers = (record for record in status.nodes_on_volume(volume) if record.generation == lineage[-1])
     return len(lineage) == 1 and any(record.command is Command.RECOVER for record in writers)
 
 
@@ -77,7 +77,7 @@ def corrected_node_ids(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, s
     One without an id may just not have answered yet; but if its claim knows the id, it has, and its end proves nothing
     without it.
     """
-    matters = relevant_node_ids(context)
+    matters = relevant_node_ids(context.status)
     unknown = [record for record in context.status.nodes if record.node_id not in matters]
     if not unknown:
         return
@@ -103,17 +103,16 @@ def _ids_on_claims(context: ReadOnlyContext) -> dict[str, str]:
     return found
 
 
-def why_not_to_start(context: ReadOnlyContext, start: Start) -> str | None:
+def why_not_to_start(status: NetworkStatus, network_uid: str, start: Start) -> str | None:
     """Return why a recorded manual start must not stop the nodes of the service.
 
     A start needs an applied decision, and it is valid for one attempt to recover one service key.
     """
-    status = context.status
     decided = ((one.name, one.action, one.state) for one in status.decisions)
     if (start.decision, Action.START, DecisionState.APPLIED) not in decided:
         return f"no decision on record has started attempt {start.attempt}"
     done = start.attempt in {past.number for past in status.history}
-    if done or start.token != numbered_token(context.uid, start.attempt, status.service.public_key or ""):
+    if done or start.token != numbered_token(network_uid, start.attempt, status.service.public_key or ""):
         return f"attempt {start.attempt}, which {start.decision} has started, is over"
     return None
 
@@ -128,15 +127,15 @@ def sign_of_life(context: ReadOnlyContext, record: NodeRecord, ended: Ended) -> 
     if pod is None or pod.ccf.terminated is not None:
         return None
     if ended.evidence in MACHINE_EVIDENCE:
-        back = pod.ccf.running and _reports_from_the_same_boot(context, record, pod)
+        back = pod.ccf.running and _reports_from_the_same_boot(context.observation.machines, record, pod)
         return "its machine is there, has not booted since, and reports that it runs" if back else None
     if answers is not None and answers.reached:
         return "it answers"
     return "its kubelet reports that it runs" if pod.ccf.running else None
 
 
-def _reports_from_the_same_boot(context: ReadOnlyContext, record: NodeRecord, pod: PodView) -> bool:
-    known, machine = record.machine, (context.observation.machines or {}).get(pod.machine or "")
+def _reports_from_the_same_boot(machines: Mapping[str, MachineView] | None, record: NodeRecord, pod: PodView) -> bool:
+    known, machine = record.machine, (machines or {}).get(pod.machine or "")
     if known is None or machine is None or known.boot_id is None:
         return False
     there = machine.ready and not machine.out_of_service
@@ -150,7 +149,7 @@ def mistaken_stops(context: ReadOnlyContext, observed: ServiceView) -> Iterator[
     primary, the last known configuration counts, and a justified stop is decided again later. A node of a recovering
     network never stops while it is part of it. A pod deletion that was already requested cannot be undone.
     """
-    needed, attempt = _needed(context, observed), context.status.attempt
+    needed, attempt = _needed(context.status, observed), context.status.attempt
     for record in context.status.live_nodes():
         pod = context.pod(record)
         mine = record.attempt == (attempt.number if attempt is not None else None)
@@ -160,9 +159,9 @@ def mistaken_stops(context: ReadOnlyContext, observed: ServiceView) -> Iterator[
             yield record, record.stop
 
 
-def _needed(context: ReadOnlyContext, observed: ServiceView) -> set[str]:
+def _needed(status: NetworkStatus, observed: ServiceView) -> set[str]:
     """CCF node ids of those that are part of the service, or of the one that is being recovered."""
-    status, known = context.status, context.status.configuration
+    known = status.configuration
     if status.attempt is not None:
         network = status.attempt.network
         return set(network.nodes).union(*network.pending) if network is not None else set()
@@ -172,24 +171,28 @@ def _needed(context: ReadOnlyContext, observed: ServiceView) -> set[str]:
     return set(known.nodes).union(*known.pending) - removable
 
 
-def commit_below_mark(context: ReadOnlyContext, observed: ServiceView, mark: HighWaterMark) -> TxID | None:
+def commit_below_mark(
+    configuration: Configuration | None, observed: ServiceView, mark: HighWaterMark, now: datetime
+) -> TxID | None:
     """Return the service's commit point if its primary and all of its nodes are below the high-water mark."""
     commit = observed.commit()
-    if commit is None or mark.service != observed.key or not _all_answer(context, observed):
+    if commit is None or mark.service != observed.key or not _all_answer(configuration, observed):
         return None
-    return None if timedelta(0) <= context.now - mark.seen_at < SETTLED or mark.tx_id <= commit else commit
+    return None if timedelta(0) <= now - mark.seen_at < SETTLED or mark.tx_id <= commit else commit
 
 
-def why_configuration_is_wrong(context: ReadOnlyContext, observed: ServiceView) -> str | None:
+def why_configuration_is_wrong(configuration: Configuration | None, observed: ServiceView, now: datetime) -> str | None:
     """Return why the recorded configuration cannot be committed: it is beyond the agreed primary's commit point."""
-    known, leader = context.status.configuration, observed.leader
-    if known is None or known.service != observed.key:
+    leader = observed.leader
+    if configuration is None or configuration.service != observed.key:
         return None
     if leader is None or leader.commit is None or not observed.configs:
         return None
-    age = context.now - known.seen_at
-    if has_committed(leader) and known.seqno > leader.commit.seqno and not timedelta(0) <= age < SETTLED:
-        return f"the configuration was not set at seqno {known.seqno}: the primary has committed {leader.commit}"
+    age = now - configuration.seen_at
+    if has_committed(leader) and configuration.seqno > leader.commit.seqno and not timedelta(0) <= age < SETTLED:
+        return (
+            f"the configuration was not set at seqno {configuration.seqno}: the primary has committed {leader.commit}"
+        )
     return None
 
 
@@ -199,9 +202,9 @@ def has_committed(leader: NodeAnswers) -> bool:
     return consensus is not None and commit is not None and commit.view == consensus.view
 
 
-def _all_answer(context: ReadOnlyContext, observed: ServiceView) -> bool:
-    leader, known = observed.leader, context.status.configuration
-    if leader is None or known is None or not has_committed(leader):
+def _all_answer(configuration: Configuration | None, observed: ServiceView) -> bool:
+    leader = observed.leader
+    if leader is None or configuration is None or not has_committed(leader):
         return False
     heard = {answers.node_id for answers in observed.answers.values() if answers.commit is not None}
-    return set(known.nodes).union(*known.pending) <= heard
+    return set(configuration.nodes).union(*configuration.pending) <= heard

@@ -6,14 +6,14 @@ one. Anything else is shown to a person, like the volumes of an earlier network 
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
 from ccf_operator.api.base import MalformedTxID
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import Backfill, Command, LedgerHistory, NodeRecord
 from ccf_operator.api.service_status import HighWaterMark, ServiceStatus
-from ccf_operator.api.status import Counters
+from ccf_operator.api.status import Counters, NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.node_responses import NetworkInfo, NodeAnswers
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
@@ -62,7 +62,7 @@ def records_from_pods(pods: Iterable[PodView], owner_uid: str) -> list[NodeRecor
 def runs_without_status(context: ReadOnlyContext) -> bool:
     """Whether pods of this very network are there, though its status knows of none."""
     own = (pod for pod in context.observation.pods.values() if pod.owner_uid == context.uid and not only_reads(pod))
-    return not has_begun(context) and any(pod.ccf.running for pod in own)
+    return not has_begun(context.status) and any(pod.ccf.running for pod in own)
 
 
 @dataclass(frozen=True)
@@ -85,7 +85,7 @@ def rebuild_status(context: ReadOnlyContext) -> RebuiltStatus | None:
     So it is where the status is gone, in whole or in part, and where it is older than what runs.
     """
     if (
-        (has_begun(context) and context.status.outdated is None)
+        (has_begun(context.status) and context.status.outdated is None)
         or context.observation.name_taken
         or not orphaned_claims(context)
     ):
@@ -100,7 +100,7 @@ def rebuild_status(context: ReadOnlyContext) -> RebuiltStatus | None:
         context, observed.leader.network.recovery_count, observed.key
     ):
         return None
-    volumes = [_volume(context, claim, annotated.get(claim.name), records, observed) for claim in claims]
+    volumes = [_volume(context.status, claim, annotated.get(claim.name), records, observed) for claim in claims]
     if not _have_lineages(volumes, records, observed):
         return None
     return _rebuilt(context, observed, observed.leader.network, volumes, records, annotated)
@@ -169,7 +169,7 @@ def _fits(observed: ServiceView, annotated: Iterable[VolumeAnnotation]) -> bool:
 
 
 def _volume(
-    context: ReadOnlyContext,
+    status: NetworkStatus,
     claim: ClaimView,
     annotation: VolumeAnnotation | None,
     records: list[NodeRecord],
@@ -177,7 +177,7 @@ def _volume(
 ) -> VolumeRecord:
     """What is known of a volume; a generation that may have been given away is never given again."""
     written = [record.generation for record in records if record.volume == claim.name]
-    known = context.status.volume(claim.name)
+    known = status.volume(claim.name)
     lineage = _lineage(claim, annotation, records, observed)
     if known is not None and known.service == observed.key and known.lineage[-1:] > lineage[-1:]:
         lineage = list(known.lineage)
@@ -231,16 +231,16 @@ def _rebuilt(
     records: list[NodeRecord],
     annotated: dict[str, VolumeAnnotation],
 ) -> RebuiltStatus:
-    status, gone = context.status, not has_begun(context)
+    status, gone = context.status, not has_begun(context.status)
     left = [
         record.model_copy(update={"attempt": None})
         for record in status.nodes
-        if _still_matters(context, record, records, annotated, observed)
+        if _still_matters(context.uid, record, records, annotated, observed)
     ]
     others = [claim.uid for claim in orphaned_claims(context) if claim.name not in {v.name for v in volumes}]
     counters = counters_above_all_seen(context)
     next_attempt = max(counters.next_attempt, network.recovery_count + GAP)
-    annotated_mark = annotated_high_water_mark(context, observed.key, annotated.values())
+    annotated_mark = annotated_high_water_mark(observed.key, annotated.values(), context.now)
     found = describe_evidence(status.outdated.evidence) if status.outdated is not None else ""
     what = "the status was gone" if gone else f"the status was out of date ({found})"
     return RebuiltStatus(
@@ -255,7 +255,13 @@ def _rebuilt(
         ),
         recoveries=network.recovery_count,
         volumes=volumes,
-        nodes=[*(_completed(context, record, annotated.get(record.volume), observed) for record in records), *left],
+        nodes=[
+            *(
+                _completed(context.observation.pods, record, annotated.get(record.volume), observed)
+                for record in records
+            ),
+            *left,
+        ],
         high_water_mark=_greatest(observed.key, annotated_mark, status.high_water_mark),
         counters=counters.model_copy(update={"next_attempt": next_attempt}),
         ignored=[*status.ignored, *others] if gone else status.ignored,
@@ -269,19 +275,19 @@ def _rebuilt(
 
 
 def _completed(
-    context: ReadOnlyContext, found: NodeRecord, annotation: VolumeAnnotation | None, observed: ServiceView
+    pods: Mapping[str, PodView], found: NodeRecord, annotation: VolumeAnnotation | None, observed: ServiceView
 ) -> NodeRecord:
     """A node with the id that its claim tells of, and with whom it asks if it still joins."""
     record = found.model_copy()
     if record.node_id is None and annotation is not None and annotation.lineage[-1] == record.generation:
         record.node_id = annotation.node_id
     if record.command is Command.JOIN and record.name not in observed.answers:
-        record.join_target = context.observation.pods[record.name].join_target or observed.primary
+        record.join_target = pods[record.name].join_target or observed.primary
     return record
 
 
 def _still_matters(
-    context: ReadOnlyContext,
+    network_uid: str,
     old: NodeRecord,
     records: list[NodeRecord],
     annotated: dict[str, VolumeAnnotation],
@@ -297,7 +303,7 @@ def _still_matters(
         return any(old.node_id in config.nodes for config in observed.configs)
     later = [record.generation for record in records if record.volume == old.volume]
     known = annotated.get(old.volume)
-    if known is not None and known.network_uid == context.uid:
+    if known is not None and known.network_uid == network_uid:
         later += [known.lineage[-1], (known.next_generation or 0) - 1]
     return max(later, default=-1) <= old.generation
 

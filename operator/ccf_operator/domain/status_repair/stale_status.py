@@ -7,8 +7,9 @@ strength, so nothing of ours can be ahead of it unless it is not the newest ther
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
+from datetime import datetime
 
 from ccf_operator.api.base import MalformedTxID
 from ccf_operator.api.event_reasons import EventReason
@@ -24,7 +25,7 @@ from ccf_operator.domain.adoption.orphaned_volumes import has_begun
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.records import relevant_node_ids
 from ccf_operator.domain.nodes.termination import prove_pod_termination
-from ccf_operator.domain.observation import FINAL_PHASES, PodView, Terminated, annotation_on, only_reads
+from ccf_operator.domain.observation import FINAL_PHASES, MachineView, PodView, Terminated, annotation_on, only_reads
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.domain.quorum.service import ServiceView, view_recorded_service, view_service
@@ -63,13 +64,12 @@ def staleness_events(before: Outdated | None, found: list[Evidence]) -> Iterator
         yield Event(EventReason.STATUS_CURRENT, "nothing is found any more that is newer than the status: it goes on")
 
 
-def updated_staleness(context: ReadOnlyContext, found: list[Evidence]) -> Outdated | None:
+def updated_staleness(status: NetworkStatus, found: list[Evidence], now: datetime) -> Outdated | None:
     """What shows that the status is out of date, and what it knew of numbers when that was found out; None: nothing."""
     if not found:
         return None
-    status = context.status
     known = status.outdated or Outdated(
-        since=context.now,
+        since=now,
         next_node=status.counters.next_node,
         next_volume=status.counters.next_volume,
         next_generations={volume.name: volume.next_generation for volume in status.volumes},
@@ -87,68 +87,68 @@ def describe_evidence(found: list[Evidence] | list[OutdatedEvidence]) -> str:
 
 def find_evidence(context: ReadOnlyContext) -> list[Evidence]:
     """All that is newer than the status; nothing is where it knows of nothing that could be old."""
-    known = has_begun(context) or context.status.nodes
+    known = has_begun(context.status) or context.status.nodes
     return list(dict.fromkeys(_evidence(context, view_recorded_service(context)))) if known else []
 
 
 def _evidence(context: ReadOnlyContext, observed: ServiceView) -> Iterator[Evidence]:
     """`observed` is the service on record as its own nodes show it."""
-    yield from _of_transaction_ids(context)
+    yield from _of_transaction_ids(context.status)
     yield from _of_pods(context)
     yield from _of_config_maps(context)
     yield from _of_volumes(context)
     yield from _of_services(context)
-    yield from _of_nodes(context)
-    yield from _of_an_attempt(context)
+    yield from _of_nodes(context.status)
+    yield from _of_an_attempt(context.status)
     if context.status.adopted is None:  # else a person has decided about just these
         yield from _of_claims(context, observed)
         yield from _of_the_identity(context, observed)
-        yield from _of_missing_records(context, observed)
-        yield from _of_members(context, observed)
+        yield from _of_missing_records(context.status, observed)
+        yield from _of_members(context.status, observed)
 
 
 # Pods and what belongs to them
 
 
 def _of_pods(context: ReadOnlyContext) -> Iterator[Evidence]:
-    next_node = _next_node(context)
+    next_node = _next_node(context.status)
     for name, pod in sorted(context.observation.pods.items()):
         if pod.owner_uid != context.uid or only_reads(pod):
             continue
-        if is_on_record(context, pod):
-            yield from _of_a_winner(context, pod)
+        if is_on_record(context.status, pod):
+            yield from _of_a_winner(context.status, pod)
             continue
         number = names.node_counter(name, context.name, context.uid)
         if number is not None and number >= next_node:
             yield Evidence(f"Pod {name}", f"a node of that number was never planned: the next is {next_node}")
-        elif may_run_ccf(context, pod) and not _is_of_no_account(context, pod):
+        elif may_run_ccf(context.observation.machines, pod, context.now) and not _is_of_no_account(context, pod):
             yield Evidence(f"Pod {name}", "it runs, and no node of this pod is on record")
-        elif (wrote := describe_written_ledger(context, pod)) is not None:
+        elif (wrote := describe_written_ledger(context.status, pod)) is not None:
             yield Evidence(f"Pod {name}", f"it wrote {wrote}, which is on record, and no node of this pod is")
 
 
-def is_on_record(context: ReadOnlyContext, pod: PodView) -> bool:
+def is_on_record(status: NetworkStatus, pod: PodView) -> bool:
     """Whether this very pod is that of a node on record."""
-    record = context.status.node(pod.name)
+    record = status.node(pod.name)
     return record is not None and record.pod_uid in (None, pod.uid)
 
 
-def may_run_ccf(context: ReadOnlyContext, pod: PodView) -> bool:
+def may_run_ccf(machines: Mapping[str, MachineView] | None, pod: PodView, now: datetime) -> bool:
     """Whether a pod's CCF has started, and its end is not proven."""
     started = pod.ccf.running or pod.ccf.started_at is not None
-    return started and prove_pod_termination(None, pod, context.observation.machines, context.now) is None
+    return started and prove_pod_termination(None, pod, machines, now) is None
 
 
-def describe_written_ledger(context: ReadOnlyContext, pod: PodView) -> str | None:
+def describe_written_ledger(status: NetworkStatus, pod: PodView) -> str | None:
     """What a pod has written of the ledger of the service on record: its node is on record for as long as it is there.
 
     However it ended: that is proof of a node's end only where a record keeps it. Where a person has adopted the volumes
     of a network whose status was gone, nodes of before are on no record.
     """
-    volume = context.status.volume(pod.volume or "")
-    if context.status.adopted is not None or volume is None or not _may_have_run(pod):
+    volume = status.volume(pod.volume or "")
+    if status.adopted is not None or volume is None or not _may_have_run(pod):
         return None
-    if volume.service != context.status.service.public_key or pod.generation not in volume.lineage:
+    if volume.service != status.service.public_key or pod.generation not in volume.lineage:
         return None
     return f"gen-{pod.generation} of {volume.name}"
 
@@ -166,7 +166,7 @@ def _is_of_no_account(context: ReadOnlyContext, pod: PodView) -> bool:
     good, or has recovered a ledger for an attempt that is over.
     """
     answers = context.observation.answers.get(pod.name)
-    if answers is None or not answers.reached or answers.node_id in relevant_node_ids(context):
+    if answers is None or not answers.reached or answers.node_id in relevant_node_ids(context.status):
         return False
     attempt = context.status.attempt
     if attempt is not None and pod.name in {candidate.node for candidate in attempt.candidates}:
@@ -176,9 +176,9 @@ def _is_of_no_account(context: ReadOnlyContext, pod: PodView) -> bool:
     return answers.network is not None and answers.network.service_status in _NOT_OPEN and answers.ready_app is False
 
 
-def _of_a_winner(context: ReadOnlyContext, pod: PodView) -> Iterator[Evidence]:
+def _of_a_winner(status: NetworkStatus, pod: PodView) -> Iterator[Evidence]:
     """A candidate is marked as the winner once that is written, and then stays so."""
-    attempt, record = context.status.attempt, context.status.node(pod.name)
+    attempt, record = status.attempt, status.node(pod.name)
     if attempt is None or record is None or pod.labels.get(ROLE) != Role.WINNER.value:
         return
     chosen = attempt.winner.node if attempt.winner is not None else None
@@ -187,7 +187,7 @@ def _of_a_winner(context: ReadOnlyContext, pod: PodView) -> Iterator[Evidence]:
 
 
 def _of_config_maps(context: ReadOnlyContext) -> Iterator[Evidence]:
-    next_node = _next_node(context)
+    next_node = _next_node(context.status)
     for name in sorted(context.observation.config_maps):
         number = names.node_counter(name, context.name, context.uid)
         if number is not None and number >= next_node and context.status.node(name) is None:
@@ -214,18 +214,18 @@ def _of_claims(context: ReadOnlyContext, observed: ServiceView) -> Iterator[Evid
         claim = context.claim(record.name)
         annotation = annotation_on(claim) if claim is not None else None
         if annotation is not None and annotation.network_uid == context.uid:
-            for what in _ahead(context, record, annotation, observed):
+            for what in _ahead(context.status, record, annotation, observed):
                 yield Evidence(f"PersistentVolumeClaim {record.name}", what)
 
 
 def _ahead(
-    context: ReadOnlyContext, record: VolumeRecord, annotation: VolumeAnnotation, observed: ServiceView
+    status: NetworkStatus, record: VolumeRecord, annotation: VolumeAnnotation, observed: ServiceView
 ) -> Iterator[str]:
     """What a claim says of its volume that the status does not know.
 
     Another service of the same time is not believed over the one that serves in this very pass.
     """
-    status, key = context.status, annotation.service_key or ""
+    key = annotation.service_key or ""
     service, count = status.service, annotation.recovery_count
     if service.public_key is None:
         yield f"service {key[:8]} was open, and no service is on record"
@@ -246,13 +246,13 @@ def _ahead(
         )
     if edited and service.opened_at is None:
         yield f"service {key[:8]} was open; on record it was not"
-    unused = _next_generation(context, record)
+    unused = _next_generation(status, record)
     if not annotation.final and (annotation.next_generation or 0) > unused:
         yield f"generations below {annotation.next_generation} were given away; on record those below {unused} are"
-    if (annotation.next_node or 0) > _next_node(context):
-        yield f"nodes below number {annotation.next_node} were planned; on record those below {_next_node(context)} are"
-    if (annotation.next_volume or 0) > _next_volume(context):
-        known = _next_volume(context)
+    if (annotation.next_node or 0) > _next_node(status):
+        yield f"nodes below number {annotation.next_node} were planned; on record those below {_next_node(status)} are"
+    if (annotation.next_volume or 0) > _next_volume(status):
+        known = _next_volume(status)
         yield f"volumes below number {annotation.next_volume} were planned; on record those below {known} are"
     if observed.primary is None and _is_later(annotation.configuration, status.configuration, service.public_key):
         yield "a configuration is told of that was committed later than the one on record"
@@ -294,12 +294,11 @@ def _of_the_identity(context: ReadOnlyContext, observed: ServiceView) -> Iterato
 # The status against itself, and against what nodes say
 
 
-def _of_missing_records(context: ReadOnlyContext, observed: ServiceView) -> Iterator[Evidence]:
+def _of_missing_records(status: NetworkStatus, observed: ServiceView) -> Iterator[Evidence]:
     """A network that was open has nodes, volumes, certificate and configuration on record for as long as it lives.
 
     Certificate and configuration are written anew from what a primary says, where there is one.
     """
-    status = context.status
     if status.service.opened_at is None:
         return
     known = status.configuration
@@ -314,28 +313,27 @@ def _of_missing_records(context: ReadOnlyContext, observed: ServiceView) -> Iter
         yield Evidence("status.volumes", "the service was open, and no volume of it is on record")
 
 
-def _of_members(context: ReadOnlyContext, observed: ServiceView) -> Iterator[Evidence]:
+def _of_members(status: NetworkStatus, observed: ServiceView) -> Iterator[Evidence]:
     """So few nodes of the configuration are on record that their ends could never prove a loss of quorum.
 
     A node that has not told its id may be one of the others. While a primary leads, the members can be asked to remove
     those that nobody knows.
     """
-    status, known = context.status, context.status.configuration
+    known = status.configuration
     if known is None or known.service != status.service.public_key or status.attempt is not None or observed.primary:
         return
-    unknown = sum(context.status.by_node_id(node) is None for node in known.nodes)
+    unknown = sum(status.by_node_id(node) is None for node in known.nodes)
     nameless = sum(record.node_id is None for record in status.nodes)
     if len(known.nodes) - unknown + nameless <= len(known.nodes) - majority(len(known.nodes)):
         yield Evidence("status.nodes", f"{unknown} of {counted(len(known.nodes), 'member')} are not on record")
 
 
-def _of_nodes(context: ReadOnlyContext) -> Iterator[Evidence]:
+def _of_nodes(status: NetworkStatus) -> Iterator[Evidence]:
     """What is on record of nodes, and cannot be so together.
 
     With the end of an attempt its nodes are told to stop, or are those of the service; a generation is given to one
     node.
     """
-    status = context.status
     in_progress = {None, status.attempt.number if status.attempt is not None else None}
     given = dict[tuple[str, int], str]()
     for record in status.nodes:
@@ -349,9 +347,9 @@ def _of_nodes(context: ReadOnlyContext) -> Iterator[Evidence]:
             )
 
 
-def _of_an_attempt(context: ReadOnlyContext) -> Iterator[Evidence]:
+def _of_an_attempt(status: NetworkStatus) -> Iterator[Evidence]:
     """What an attempt is made of is on record for as long as it is in progress."""
-    attempt = context.status.attempt
+    attempt = status.attempt
     if attempt is None:
         return
     if attempt.winner is not None and attempt.winner.volume not in {c.volume for c in attempt.candidates}:
@@ -364,12 +362,12 @@ def _of_an_attempt(context: ReadOnlyContext) -> Iterator[Evidence]:
                 f"generations {found} do not follow one another up to gen-{candidate.generation}",
             )
     nodes = {candidate.node for candidate in attempt.candidates} | {attempt.winner.node if attempt.winner else None}
-    for node in sorted(name for name in nodes if name is not None and context.status.node(name) is None):
+    for node in sorted(name for name in nodes if name is not None and status.node(name) is None):
         yield Evidence("status.nodes", f"{node} is of attempt {attempt.number}, and not on record")
-    if context.status.adopted is None and attempt.base_attempt is None:  # else their nodes need not be on record
-        for node in sorted(node for node in attempt.node_volumes if context.status.by_node_id(node) is None):
+    if status.adopted is None and attempt.base_attempt is None:  # else their nodes need not be on record
+        for node in sorted(node for node in attempt.node_volumes if status.by_node_id(node) is None):
             yield Evidence("status.nodes", f"node {node[:8]} is of attempt {attempt.number}, and not on record")
-    for volume in sorted(c.volume for c in attempt.candidates if context.status.volume(c.volume) is None):
+    for volume in sorted(c.volume for c in attempt.candidates if status.volume(c.volume) is None):
         yield Evidence("status.volumes", f"{volume} is of attempt {attempt.number}, and not on record")
 
 
@@ -394,8 +392,8 @@ def _of_services(context: ReadOnlyContext) -> Iterator[Evidence]:
             )
 
 
-def _of_transaction_ids(context: ReadOnlyContext) -> Iterator[Evidence]:
-    for where, tx_id in _recorded_transaction_ids(context.status):
+def _of_transaction_ids(status: NetworkStatus) -> Iterator[Evidence]:
+    for where, tx_id in _recorded_transaction_ids(status):
         if isinstance(tx_id, MalformedTxID):
             yield Evidence(where, f"{tx_id.text[:40]!r} is no transaction id (view.seqno)")
 
@@ -419,19 +417,19 @@ def _recorded_transaction_ids(status: NetworkStatus) -> Iterator[tuple[str, TxID
 # Numbers
 
 
-def _next_node(context: ReadOnlyContext) -> int:
+def _next_node(status: NetworkStatus) -> int:
     """The next node's number as the status had it when it was found to be out of date."""
-    outdated = context.status.outdated
-    return outdated.next_node if outdated is not None else context.status.counters.next_node
+    outdated = status.outdated
+    return outdated.next_node if outdated is not None else status.counters.next_node
 
 
-def _next_volume(context: ReadOnlyContext) -> int:
-    outdated = context.status.outdated
-    return outdated.next_volume if outdated is not None else context.status.counters.next_volume
+def _next_volume(status: NetworkStatus) -> int:
+    outdated = status.outdated
+    return outdated.next_volume if outdated is not None else status.counters.next_volume
 
 
-def _next_generation(context: ReadOnlyContext, volume: VolumeRecord) -> int:
-    outdated = context.status.outdated
+def _next_generation(status: NetworkStatus, volume: VolumeRecord) -> int:
+    outdated = status.outdated
     known = outdated.next_generations.get(volume.name) if outdated is not None else None
     return known if known is not None else volume.next_generation
 
@@ -445,7 +443,7 @@ def foreign_claims(context: ReadOnlyContext, volume: VolumeRecord) -> list[Claim
     for record in context.status.nodes_on_volume(volume.name):
         pod = context.pod(record)
         for claimed in read_claims(pod.stage.terminated) if pod is not None else ():
-            if _is_unknown(context, record, volume, claimed) and claimed not in known:
+            if _is_unknown(context.status, record, volume, claimed) and claimed not in known:
                 known.append(claimed)
     return sorted(known, key=lambda it: it.generation)
 
@@ -465,14 +463,14 @@ def _claimed(found: GenerationClaim) -> ClaimedGeneration:
     return ClaimedGeneration(generation=found.generation, node=found.node, recoveries=recoveries)
 
 
-def _is_unknown(context: ReadOnlyContext, record: NodeRecord, volume: VolumeRecord, claimed: ClaimedGeneration) -> bool:
+def _is_unknown(status: NetworkStatus, record: NodeRecord, volume: VolumeRecord, claimed: ClaimedGeneration) -> bool:
     """Whether this status knows nothing of a claim: each generation is given to one node, once."""
     if any(
         other.generation == claimed.generation and other.name == claimed.node and other is not record
-        for other in context.status.nodes_on_volume(volume.name)
+        for other in status.nodes_on_volume(volume.name)
     ):
         return False
-    return claimed.generation == record.generation or claimed.generation >= _next_generation(context, volume)
+    return claimed.generation == record.generation or claimed.generation >= _next_generation(status, volume)
 
 
 def is_newer_than(context: ReadOnlyContext, recoveries: int, key: str) -> bool:

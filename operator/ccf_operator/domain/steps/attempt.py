@@ -75,7 +75,7 @@ def reconcile_attempt(draft: Draft, observed: ServiceView, loss: QuorumLoss) -> 
     """
     attempt = draft.attempt
     attempt.token = attempt_token(draft.uid, attempt)
-    if not loss.permits_fencing and not has_given_up_the_old(draft):
+    if not loss.permits_fencing and not has_given_up_the_old(draft.attempt, draft.uid):
         for record in revocably_fenced(draft):
             record.stop = None
     if attempt.winner is not None:
@@ -97,12 +97,14 @@ def reconcile_attempt(draft: Draft, observed: ServiceView, loss: QuorumLoss) -> 
 def _reconcile_candidates(draft: Draft, loss: QuorumLoss) -> None:
     """Move to the next phase when every volume is fenced, and again when every candidate has a result."""
     attempt = draft.attempt
-    if loss.proven and the_others_suffice(draft):
+    if loss.proven and the_others_suffice(draft.status, draft.attempt, draft.spec.recovery):
         for candidate in attempt.candidates:
             skip_if_silent(draft, candidate)
         for candidate in attempt.candidates:
             skip_if_refused(draft, candidate)
-    expected = loss.proven or (loss.deadlock is not Deadlock.NOT_SHOWN and is_fencing_on_time(draft))
+    expected = loss.proven or (
+        loss.deadlock is not Deadlock.NOT_SHOWN and is_fencing_on_time(draft.status.attempt, draft.now)
+    )
     doubt = (None, "") if expected else (Reason.LOSS_DOUBTED, f"nothing more is done while {loss.why}")
     if any(c.node is None and c.result is None for c in attempt.candidates):
         enter(attempt, AttemptState(AttemptPhase.FENCING, *doubt))
@@ -122,7 +124,8 @@ def _reconcile_candidates(draft: Draft, loss: QuorumLoss) -> None:
 
 def _make_choice(draft: Draft) -> None:
     """Record the possible loss and any forks, then apply the result of `choose`."""
-    attempt, assessment = draft.attempt, assess_data_loss(draft)
+    attempt = draft.attempt
+    assessment = assess_data_loss(draft.status, attempt, draft.spec.recovery)
     attempt.possible_loss = describe_assessment(assessment)
     if (forks := find_forks(attempt)) != attempt.forks:
         attempt.forks = forks
@@ -167,14 +170,14 @@ def reconcile_recovered_network(draft: Draft, base: ServiceView, loss: QuorumLos
     """
     status, attempt = draft.status, draft.attempt
     observed = recovering_view(draft)
-    attempt.network = updated_configuration(attempt.network, draft, observed)
-    for record in joiners(draft):
+    attempt.network = updated_configuration(attempt.network, observed, draft.now)
+    for record in joiners(status.nodes, attempt):
         update_unknown_joiner(draft, observed, record)
     attempt.leaderless_since = None if observed.primary is not None else attempt.leaderless_since or draft.now
     status.service.status = service_status(observed) or status.service.status
     if shows_acceptance(observed):
         attempt.timeline.accepted_at = attempt.timeline.accepted_at or draft.now
-    if base.primary is not None and not has_given_up_the_old(draft) and not may_have_been_accepted(draft):
+    if base.primary is not None and not has_given_up_the_old(attempt, draft.uid) and not may_have_been_accepted(draft):
         attempt_lifecycle.abandon_attempt(draft, f"the quorum came back: {base.primary} leads")
     elif observed.is_open() and loss.proven:
         attempt_lifecycle.complete_attempt(draft)
@@ -190,7 +193,7 @@ def end_if_lost(draft: Draft, observed: ServiceView) -> bool:
     found = find_hopeless(draft, observed)
     if found is None:
         _track_dead_end(draft, observed)
-        found = confirm_dead_end(draft, observed)
+        found = confirm_dead_end(draft.attempt, observed, draft.now)
     if found is None:
         return False
     if found.opening is not None:
@@ -212,29 +215,29 @@ def _track_dead_end(draft: Draft, observed: ServiceView) -> None:
 
 def reconcile_joiners(draft: Draft, observed: ServiceView, base: ServiceView, loss: QuorumLoss) -> None:
     """Stop the losers, add joiners, and then ask the members to accept. All of this requires a proven quorum loss."""
-    attempt, leader = draft.attempt, observed.leader
+    status, attempt, leader = draft.status, draft.attempt, observed.leader
     attempt.reason, attempt.message = None, ""
-    is_alone = all(record.ended is not None for record in losers(draft))
+    is_alone = all(record.ended is not None for record in losers(status, attempt, draft.winner))
     if not is_alone:  # A loser can return if the evidence about its Kubernetes node was wrong.
         move(attempt, AttemptPhase.JOINING)
         attempt.timeline.losers_gone_at = None
     if not loss.proven:
         enter(attempt, state_while_loss_is_unproven(draft, base, loss))
-        if has_given_up_the_old(draft):
+        if has_given_up_the_old(attempt, draft.uid):
             _stop_old_nodes(draft)
         return
-    for record in losers(draft):
+    for record in losers(status, attempt, draft.winner):
         draft.stop_node(record, StopReason.LOSER)
     _stop_old_nodes(draft)
     if leader is not None:
-        for record in trusted_nodes(draft, observed):
+        for record in trusted_nodes(status, attempt, observed):
             update_joined(draft, record, leader)
-        if leader.network is not None and (target := admitting_primary(draft, observed)) is not None:
-            stop_failed_joiners(draft, joiners(draft), observed, named_nodes(attempt))
+        if leader.network is not None and (target := admitting_primary(status, observed)) is not None:
+            stop_failed_joiners(draft, joiners(status.nodes, attempt), observed, named_nodes(attempt))
             plan_joiners(draft, missing_joiners(draft, target, leader.network))
     else:
         # A joiner that has not started can never join, and it would block the proof that this network is lost.
-        without_target = (record for record in joiners(draft) if is_target_gone(draft.status, record))
+        without_target = (record for record in joiners(status.nodes, attempt) if is_target_gone(status, record))
         stop_failed_joiners(draft, without_target, observed, named_nodes(attempt))
     if not is_alone:
         return

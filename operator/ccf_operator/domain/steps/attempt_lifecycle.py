@@ -46,7 +46,7 @@ def begin_attempt(draft: Draft) -> Attempt:
     status.service.status = None
     volumes = counted(len(attempt.candidates), "volume")
     message = f"attempt {attempt.number}: the loss of quorum is proven; recovering from {volumes}"
-    draft.add(Event(EventReason.RECOVERY_STARTED, message, warning=True), *fallback_events(draft, before=None))
+    draft.add(Event(EventReason.RECOVERY_STARTED, message, warning=True), *fallback_events(status, before=None))
     return attempt
 
 
@@ -217,7 +217,8 @@ def _end(draft: Draft, result: AttemptResult, message: str) -> None:
         message=message,
         winner_volume=winner.volume if winner is not None else None,
         tx_id=winner.tx_id if winner is not None else None,
-        failed_snapshot=_failed_snapshot_of_winner(draft) or snapshot_that_joiners_lack(draft),
+        failed_snapshot=_failed_snapshot_of_winner(draft)
+        or snapshot_that_joiners_lack(draft.status.join_failures, draft.attempt),
         candidates={c.volume: _describe_result(c) for c in attempt.candidates},
         approval=attempt.approval,
         start=attempt.start,

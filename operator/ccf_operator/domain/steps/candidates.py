@@ -51,7 +51,7 @@ def retry_corrected_candidates(draft: Draft) -> None:
 
 def gather_results(draft: Draft) -> None:
     """Update each candidate whose result can still change."""
-    for candidate, record in candidates.running_candidates(draft):
+    for candidate, record in candidates.running_candidates(draft.status, draft.attempt):
         if found_active_writer(record):
             _yield_to_writers(draft, candidate, record)
         else:
@@ -64,7 +64,7 @@ def _yield_to_writers(draft: Draft, candidate: Candidate, record: NodeRecord) ->
     The volume is fenced again after the writer terminates. If no recorded termination is in doubt, this is a normal
     retry.
     """
-    writers = active_writers(draft, record)
+    writers = active_writers(draft.status.nodes, record)
     if not writers:
         message = (record.ended.message if record.ended is not None else None) or ""
         record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, f"its volume is written to: {message}"))
@@ -88,7 +88,7 @@ def gather_result(draft: Draft, candidate: Candidate, record: NodeRecord) -> Non
         _detach_node(candidate)
         draft.stop_node(record, StopReason.ENDED)
         return
-    found = candidates.with_silence(draft, record, _update_and_judge(draft, candidate, record))
+    found = candidates.with_silence(record, _update_and_judge(draft, candidate, record), draft.now)
     if found is not None and (found.again or found.result is not candidate.result):
         record_result(draft, candidate, found)
         if found.again:
@@ -108,7 +108,7 @@ def _update_and_judge(draft: Draft, candidate: Candidate, record: NodeRecord) ->
     """Record a candidate's progress, and return its result if it has one."""
     if (why := not_its_claim(draft, candidate)) is not None:
         return Judgement(CandidateResult.UNREACHABLE, why)  # A pod mounts whichever PVC has the name at that time.
-    if (why := unreported_end(draft, record)) is not None:
+    if (why := unreported_end(record, draft.answers(record), draft.pod(record))) is not None:
         return Judgement(CandidateResult.UNREACHABLE, why, again=True)
     recovery, answers, now = draft.spec.recovery, draft.answers(record), draft.now
     deadlines = Deadlines(start=recovery.start_deadline, progress=recovery.candidate_deadline)

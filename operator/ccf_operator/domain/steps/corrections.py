@@ -50,7 +50,7 @@ def correct_node_ids(draft: Draft) -> None:
 def correct_start(draft: Draft) -> None:
     """Cancel a manual start of a recovery that no current decision supports."""
     start = draft.status.start
-    if start is not None and (why := edited_status.why_not_to_start(draft, start)) is not None:
+    if start is not None and (why := edited_status.why_not_to_start(draft.status, draft.uid, start)) is not None:
         draft.status.start = None
         draft.add(Event(EventReason.START_TAKEN_BACK, f"{why}: no node is ended for it", warning=True))
 
@@ -79,7 +79,11 @@ def correct_stops(draft: Draft, service: ServiceView) -> None:
 def correct_high_water_mark(draft: Draft, service: ServiceView) -> None:
     """Lower a high-water mark that the service cannot have reached."""
     mark = draft.status.high_water_mark
-    if mark is not None and (commit := edited_status.commit_below_mark(draft, service, mark)) is not None:
+    if (
+        mark is not None
+        and (commit := edited_status.commit_below_mark(draft.status.configuration, service, mark, draft.now))
+        is not None
+    ):
         draft.status.high_water_mark = mark.model_copy(update={"tx_id": commit, "seen_at": draft.now})
         why = f"{mark.tx_id} was never committed: the primary and all nodes of the service say {commit}"
         draft.add(Event(EventReason.HIGH_WATER_MARK_CORRECTED, why, warning=True))
@@ -87,6 +91,6 @@ def correct_high_water_mark(draft: Draft, service: ServiceView) -> None:
 
 def correct_configuration(draft: Draft, service: ServiceView) -> None:
     """Forget a configuration that cannot have been committed, so that the primary's answer replaces it."""
-    if (why := edited_status.why_configuration_is_wrong(draft, service)) is not None:
+    if (why := edited_status.why_configuration_is_wrong(draft.status.configuration, service, draft.now)) is not None:
         draft.status.configuration = None
         draft.add(Event(EventReason.CONFIGURATION_CORRECTED, why, warning=True))

@@ -107,5 +107,5 @@ def report_outdated_status(draft: Draft, deletion: Deletion | None) -> None:
     """Report that the status is outdated, and what an administrator must decide."""
     # The running nodes know more than the status. The operator must reach them, even if it moved to another namespace.
     if not draft.observation.namespace_terminating:
-        draft.add(wanted_network_policy(draft))
+        draft.add(wanted_network_policy(draft.status.nodes))
     write_summary(draft, Facts(draft, deletion, is_status_outdated=True))

@@ -19,7 +19,7 @@ from ccf_operator.domain.recovery.volume_snapshots import updated_volume_snapsho
 
 def fence_volumes(draft: Draft, loss: QuorumLoss) -> None:
     """Stop the nodes on each candidate's volume, and start the candidates whose volumes are fenced."""
-    for candidate in fencing.candidates_to_fence(draft):
+    for candidate in fencing.candidates_to_fence(draft.attempt, draft.now):
         if (why := fencing.why_unusable(draft, candidate)) is not None:
             _give_up(draft, candidate, why)  # Stopping its old node would gain nothing.
             continue
@@ -56,7 +56,7 @@ def _start_candidate(draft: Draft, candidate: Candidate) -> None:
         return
     record = new_node(draft, volume, Command.RECOVER, draft.node_spec)
     record.attempt, record.service_certificate = draft.attempt.number, draft.attempt.base_certificate
-    record.history = fencing.history_for_candidate(draft, candidate)
+    record.history = fencing.history_for_candidate(draft.status, draft.attempt, draft.spec, candidate)
     candidate.node, candidate.generation, candidate.snapshot = record.name, record.generation, None
     candidate.created_at, candidate.retry_at = draft.now, None
     candidate.stage, candidate.read = CandidateStage.NOT_CREATED, None

@@ -22,7 +22,7 @@ def ensure_first_node(draft: Draft) -> None:
     observation = draft.observation
     if observation.name_taken:
         return
-    if has_begun(draft):
+    if has_begun(draft.status):
         retry_first_node(draft)
         return
     blocked = observation.inputs.problems or observation.namespace_terminating

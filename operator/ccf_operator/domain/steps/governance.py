@@ -19,5 +19,5 @@ def reconcile_governance(draft: Draft, service: ServiceView, outcome: NodesOutco
     status.operator_member, signed = sign_what_is_due(draft, service, outcome.recovering, outcome.decisions)
     draft.add(*signed)
     if (request := snapshot_request(draft, service)) is not None:
-        status.requested_snapshot = proposed_snapshot(draft)
+        status.requested_snapshot = proposed_snapshot(status.high_water_mark, draft.now)
         draft.add(request)

@@ -47,8 +47,8 @@ def update_unknown_joiner(draft: Draft, observed: ServiceView, record: NodeRecor
     else:
         record.rolled_back_since = None
     record.unregistered_since = unregistered_since(draft, observed, record)
-    if record.note is None and is_unregistered(draft, record):
-        record.note = f"{record.name} {describe_unregistered(draft, record)}"
+    if record.note is None and is_unregistered(record, draft.now):
+        record.note = f"{record.name} {describe_unregistered(draft.observation, record)}"
 
 
 def update_joined(draft: Draft, record: NodeRecord, leader: NodeAnswers) -> None:
@@ -81,7 +81,7 @@ def stop_failed_joiners(draft: Draft, joiners: Iterable[NodeRecord], observed: S
             record.stop = what.stop
             if what.failure is not None:
                 failure = what.failure.format(volume=record.volume, why=why)
-                draft.status.join_failures = count_failure(draft, record, failure)
+                draft.status.join_failures = count_failure(draft.status.join_failures, record, failure, draft.now)
                 message = f"{record.name} did not join: {failure}; another takes its place"
                 draft.add(Event(EventReason.JOIN_FAILED, message, warning=True))
             elif state in (JoinerState.OUTDATED, JoinerState.UNSCHEDULED):

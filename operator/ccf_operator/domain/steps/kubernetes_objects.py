@@ -47,14 +47,14 @@ def update_announcements(draft: Draft, service: ServiceView) -> None:
     """Record the certificates for clients to trust, the token that starts a recovery, and the code to allow."""
     status = draft.status
     status.service.previous_certificate = previous_certificate(status.service, service)
-    status.service.overlap_ended = is_overlap_over(draft)
-    status.recovery_token = start_recovery.next_recovery_token(draft)
+    status.service.overlap_ended = is_overlap_over(status.service, draft.spec.service_identity, draft.now)
+    status.recovery_token = start_recovery.next_recovery_token(status, draft.uid)
     status.join_failures = with_attested_code(draft)
 
 
 def ensure_pods(draft: Draft) -> None:
     """Request the pods that the records need, and stop the joiners whose pods cannot be created."""
-    draft.add(*missing_owner_references(draft))
+    draft.add(*missing_owner_references(draft.observation))
     if not draft.observation.namespace_terminating:
         draft.add(*restore_changes(draft))
     if _may_have_objects(draft):
@@ -90,7 +90,7 @@ def _may_have_objects(context: ReadOnlyContext) -> bool:
 def _shared_objects(context: ReadOnlyContext) -> Iterator[Effect]:
     """Services, who may reach the nodes, disruption budgets, and what clients are told of the service."""
     yield ApplyServices()
-    yield wanted_network_policy(context)
+    yield wanted_network_policy(context.status.nodes)
     yield from budget_changes(context, evictable_nodes(context))
     if context.status.service.certificate is not None:
         yield ApplyIdentity(instead_of=context.observation.identity)

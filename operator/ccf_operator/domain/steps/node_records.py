@@ -34,7 +34,7 @@ def update_pod(draft: Draft, record: NodeRecord) -> None:
     record.note = None
     if pod is None:
         if record.pod_uid is not None and record.ended is None:
-            record.note = describe_removed_pod(draft, record)
+            record.note = describe_removed_pod(draft.observation.machines, record)
         return
     record.pod_uid = pod.uid
     record.pod_ip = pod.ip or record.pod_ip
@@ -63,15 +63,15 @@ def update_identity(draft: Draft, record: NodeRecord) -> None:
 
 def update_state(draft: Draft, record: NodeRecord) -> None:
     """Record whether a node has terminated or is unresponsive, and how far its pod has started."""
-    record.ended = end_of_never_created(draft, record)
+    record.ended = end_of_never_created(record, draft.pod(record), draft.now)
     _update_termination(draft, record)
     record.silence = updated_silence(draft, record)
-    if record.note is None and is_unresponsive(draft, record):
+    if record.note is None and is_unresponsive(record, draft.now):
         record.note = describe_unresponsive(record)
     if record.ended is None:
         read = draft.observation.read.get(record.name)
         update_progress(record, draft.pod(record), read, draft.spec.recovery, draft.now)
-    record.note = record.note or describe_unreported(draft, record) or describe_disruption(draft, record)
+    record.note = record.note or describe_unreported(draft, record) or describe_disruption(record, draft.pod(record))
     record.released = record.ended is not None and draft.pod(record) is None
 
 
@@ -100,7 +100,7 @@ def _update_termination(draft: Draft, record: NodeRecord) -> None:
         return
     if ended is None or (responds and is_indirect) or (before is not None and ended.evidence is before.evidence):
         return  # There is no new proof.
-    disruption = disruption_of(draft, record) or (before.disruption if before is not None else None)
+    disruption = disruption_of(record, draft.pod(record)) or (before.disruption if before is not None else None)
     ended = ended.model_copy(update={"disruption": disruption})
     record.ended, record.serving = ended, False
     message = f"{record.name} has ended ({describe_termination(ended)})"

@@ -39,7 +39,7 @@ def reconcile_nodes(draft: Draft, service: ServiceView, loss: QuorumLoss) -> Nod
     """Begin or continue a recovery if one is due. Otherwise, scale the service and run its rollout."""
     status = draft.status
     if service.primary is None:
-        stop_failed_joiners(draft, service_joiners(draft), service, frozenset())
+        stop_failed_joiners(draft, service_joiners(status), service, frozenset())
     elif status.paused is not None:  # A pause applies to one quorum loss, and that loss is over.
         status.paused = None
         message = f"the quorum is back ({service.primary} leads): recovery is not paused any more"
@@ -47,7 +47,7 @@ def reconcile_nodes(draft: Draft, service: ServiceView, loss: QuorumLoss) -> Nod
     if may_begin_attempt(draft, loss):
         attempt_lifecycle.begin_attempt(draft)
     if status.attempt is not None or status.start is not None:
-        status.rollout = suspended_rollout(draft)
+        status.rollout = suspended_rollout(status)
     if status.attempt is not None:
         return NodesOutcome(recovering=reconcile_attempt(draft, service, loss))
     if status.start is not None:

@@ -32,7 +32,7 @@ def update_node_and_claim_records(draft: Draft) -> None:
     update_records(draft)
     update_claims(draft)
     for record in status.nodes:
-        backfill = updated_backfill(draft, record)
+        backfill = updated_backfill(draft.observation, record)
         draft.add(*backfill_events(record, backfill))
         record.backfill = backfill
     for volume in grown_volumes(draft):
@@ -71,7 +71,7 @@ def update_claims(draft: Draft) -> None:
         if (bound := bound_volume(draft, volume)) is not None:
             volume.persistent_volume, volume.persistent_volume_uid = bound.name, bound.uid
         volume.retained_since = retained_since(draft, volume)
-    for volume, claim in claims_put_back(draft):
+    for volume, claim in claims_put_back(status, draft.observation.claims):
         volume.note = why_not_accepted(draft, volume, claim)
         if volume.note is None:
             for candidate in status.attempt.candidates if status.attempt is not None else ():
@@ -94,4 +94,4 @@ def update_image_records(draft: Draft) -> None:
         status.images = probed_images(draft)
         draft.add(*image_events(images_before, status.images))
     status.fallback = find_fallback(draft)
-    draft.add(*fallback_events(draft, before=fallback_before))
+    draft.add(*fallback_events(status, before=fallback_before))

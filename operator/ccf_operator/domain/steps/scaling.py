@@ -47,14 +47,14 @@ def _update_rollout(draft: Draft, service: ServiceView) -> RolloutPlan:
     """Begin, continue, stop or complete the rollout of an open service that has a primary."""
     status = draft.status
     if service.leader is None or status.service.opened_at is None:
-        status.rollout = suspended_rollout(draft)
+        status.rollout = suspended_rollout(status)
         return RolloutPlan()
-    for record in draft.status.live_nodes():
+    for record in status.live_nodes():
         if (made_of := inferred_revision(draft, record)) is not None:
             record.image, record.entrypoint, record.revision = made_of.image, made_of.command, made_of.digest
     for record, unhealthy in judge_health(draft, service):
         record.unhealthy = unhealthy
-    for volume, why in volumes_to_set_aside(draft):
+    for volume, why in volumes_to_set_aside(status, draft.spec.rollout):
         volume.set_aside = why
     left = find_nodes_left(draft, service)
     if are_join_failures_obsolete(draft, left):
@@ -79,7 +79,7 @@ def ensure_nodes(draft: Draft, service: ServiceView, surge: int = 0) -> Membersh
     if target is None or leader is None or draft.status.service.certificate is None:
         return MembershipChanges()
     active = frozenset[str]().union(*(config.nodes for config in service.configs))
-    joiners = staying_joiners(draft, leader)
+    joiners = staying_joiners(draft.status, leader)
     _retire_removable(draft, leader, target)
     stop_failed_joiners(draft, joiners, service, active)
     for record in draft.status.nodes:  # The pod of a terminated node is kept only while it is part of the service.

@@ -41,7 +41,7 @@ def update_service(draft: Draft, service: ServiceView) -> None:
     if status.service.opened_at is not None and not was_open:
         draft.add(Event(EventReason.SERVICE_OPENED, "the members have opened the service"))
     corrections.correct_configuration(draft, service)
-    status.configuration = updated_configuration(status.configuration, draft, service)
+    status.configuration = updated_configuration(status.configuration, service, draft.now)
 
 
 def update_quorum_records(draft: Draft, service: ServiceView, loss: QuorumLoss) -> None:
@@ -59,9 +59,9 @@ def update_service_records(draft: Draft, service: ServiceView) -> None:
     """Record what the service shows about its nodes and their volumes."""
     corrections.correct_stops(draft, service)
     update_serving(draft, service)
-    for record in service_joiners(draft):
+    for record in service_joiners(draft.status):
         update_unknown_joiner(draft, service, record)
-    draft.status.volumes = updated_volumes(draft)
+    draft.status.volumes = updated_volumes(draft.status)
     draft.status.run_as_user = volume_user(draft, service)
     update_ledger_checks(draft)
 
@@ -77,10 +77,10 @@ def update_serving(draft: Draft, service: ServiceView) -> None:
 
 def update_ledger_checks(draft: Draft) -> None:
     """Record the results of ledger checks on the volumes."""
-    before = damaged_volumes(draft) | damaged_spare_volumes(draft)
+    before = damaged_volumes(draft.status) | damaged_spare_volumes(draft)
     for volume, check in new_ledger_checks(draft):
         volume.check = check
     for volume, removed, event in removed_generations(draft):
         volume.removed = removed
         draft.add(event)
-    draft.add(*damage_events(before, damaged_volumes(draft) | damaged_spare_volumes(draft)))
+    draft.add(*damage_events(before, damaged_volumes(draft.status) | damaged_spare_volumes(draft)))

@@ -40,12 +40,12 @@ def repair_status(draft: Draft) -> None:
     for volume in status.volumes:
         volume.lineage = corrected_lineage(draft, volume)
         volume.claimed = foreign_claims(draft, volume)
-        volume.next_generation = generation_above_records(draft, volume)
+        volume.next_generation = generation_above_records(status, volume)
     status.counters = counters_above_records(draft)
     evidence = find_evidence(draft)
     draft.add(*staleness_events(status.outdated, evidence))
     was_outdated = status.outdated is not None
-    status.outdated = updated_staleness(draft, evidence)
+    status.outdated = updated_staleness(status, evidence, draft.now)
     if was_outdated or status.outdated is not None:  # The evidence may show more numbers that are in use.
         status.counters = counters_above_all_seen(draft)
         for volume in status.volumes:

@@ -70,7 +70,7 @@ def update_conditions(draft: Draft, deletion: Deletion | None) -> None:
     status.conditions = updated_conditions(draft, deletion)
     status.unused_claims = find_unused_claims(draft)
     status.observed_generation = draft.generation
-    status.nodes_total = sum(record.stop is None for record in draft.status.live_nodes())
+    status.nodes_total = sum(record.stop is None for record in status.live_nodes())
     status.ready_nodes = f"{serving}/{draft.spec.nodes}"
     status.ccf = summarize_ccf(draft)
     status.selector = labels.selector_of(draft.name)

@@ -110,10 +110,10 @@ def test_a_reading_may_last_as_long_as_it_comes_further(wording) -> None:
     known = OrphanedVolume(name=CLAIM.name, uid=CLAIM.uid, reading_since=START)
     for after in range(0, 10_000, 290):
         ctx = scanning(READS, after, read={READS.name: ReadProgress(after, 10_000)})
-        known.read = scan_progress(ctx, CLAIM, known)
+        known.read = scan_progress(ctx.observation, CLAIM, known)
         assert scan_failure(ctx, CLAIM, START, known.read) is None
     stuck = scanning(READS, 9_860 + 301, read={READS.name: ReadProgress(9_860, 10_000)})
-    reason = scan_failure(stuck, CLAIM, START, scan_progress(stuck, CLAIM, known))
+    reason = scan_failure(stuck, CLAIM, START, scan_progress(stuck.observation, CLAIM, known))
     assert reason
     assert reason == wording
 
@@ -146,17 +146,17 @@ SPEC_DIGEST = scanner_digest(spec(), "operator:1")
 )  # fmt: skip
 def test_another_pod_reads_in_the_place_of_one_that_did_not_become(of: PodView, after: float, makes_way: bool) -> None:
     ctx = scanning(of, after)
-    assert (DeletePod(pod=of.name, uid=of.uid) in scan_changes(ctx, [CLAIM])) is makes_way
+    assert (DeletePod(pod=of.name, uid=of.uid) in scan_changes(ctx.observation, [CLAIM])) is makes_way
 
 
 def test_a_scanner_of_an_earlier_operator_is_heard_out_and_then_deleted() -> None:
     name = names.volume_scanner("bank", CLAIM.uid).replace("-scan-", "-explore-")
-    assert list(scan_changes(scanning(replace(READS, name=name), 1), [CLAIM])) == []
+    assert list(scan_changes(scanning(replace(READS, name=name), 1).observation, [CLAIM])) == []
     ended = replace(scanner(said({"facts": ANNOTATION, "problems": []})), name=name)
-    [written] = scan_changes(scanning(ended, 200), [CLAIM])
+    [written] = scan_changes(scanning(ended, 200).observation, [CLAIM])
     assert isinstance(written, AnnotateClaim)
     scanned = replace(CLAIM, annotations={VOLUME_ANNOTATION: written.annotation})
-    assert list(scan_changes(scanning(ended, 201), [scanned])) == [DeletePod(pod=name, uid=ended.uid)]
+    assert list(scan_changes(scanning(ended, 201).observation, [scanned])) == [DeletePod(pod=name, uid=ended.uid)]
 
 
 @pytest.mark.parametrize(("key", "count"), [("0" * 64, 0), ("f" * 64, 5)], ids=["the same service", "a later one"])
@@ -164,7 +164,7 @@ def test_how_often_a_service_was_recovered_its_ledger_says_and_not_its_claim(key
     written = {**ANNOTATION, "serviceKey": key, "recoveryCount": 5, "highWaterMark": "2.9"}
     annotated = replace(CLAIM, annotations={VOLUME_ANNOTATION: json.dumps(written)})
     ctx = scanning(scanner(said({"annotation": ANNOTATION, "problems": []})), 200)
-    changes = scan_changes(ctx, [annotated])
+    changes = scan_changes(ctx.observation, [annotated])
     [known] = [read_annotation(effect.annotation) for effect in changes if isinstance(effect, AnnotateClaim)]
     assert known is not None
     assert (known.recovery_count, known.service_key, known.high_water_mark) == (count, key, TxID(2, 9))

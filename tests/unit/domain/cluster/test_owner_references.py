@@ -18,7 +18,7 @@ THEIRS = pod("c", owner_uid="uid-of-another", has_controller=False)
 
 
 def wanted(**observed: Any) -> list[Effect]:
-    return list(missing_owner_references(context(status(), **observed)))
+    return list(missing_owner_references(context(status(), **observed).observation))
 
 
 def test_all_that_has_lost_its_owner_is_taken_over_at_once() -> None:

@@ -147,7 +147,7 @@ def failed(why: str, after: float = 0) -> Backfill:
 def test_a_volume_is_whole_only_when_its_own_pod_has_ended_well(
     shown: PodView, after: float, expected: Backfill | None, event: str | None
 ) -> None:
-    assert updated_backfill(context_with(joiner(), shown, after=after), joiner()) == expected
+    assert updated_backfill(context_with(joiner(), shown, after=after).observation, joiner()) == expected
     assert [one.reason for one in backfill_events(joiner(), expected)] == ([event] if event else [])
 
 
@@ -160,7 +160,7 @@ def test_a_volume_is_whole_only_when_its_own_pod_has_ended_well(
     ],
 )
 def test_a_pod_that_fails_without_a_message_counts_as_a_failure(shown: PodView, after: float, wording) -> None:
-    found = updated_backfill(context_with(joiner(), shown, after=after), joiner())
+    found = updated_backfill(context_with(joiner(), shown, after=after).observation, joiner())
     assert found == failed(found.message, after)
     assert found.message == wording
     assert [one.reason for one in backfill_events(joiner(), found)] == ["BackfillFailed"]
@@ -183,7 +183,7 @@ def test_one_that_comes_no_further_has_failed(
 ) -> None:
     noted = StageProgress(done=5, total=9, at=at(noted_at)) if noted_at is not None else None
     node, read = joiner(backfill=Backfill(read=noted)), {FILL: ReadProgress(says, 9)} if says is not None else {}
-    found = updated_backfill(context_with(node, filler(), after=after, read=read), node)
+    found = updated_backfill(context_with(node, filler(), after=after, read=read).observation, node)
     assert (found == failed(found.message, after)) is given_up
     if given_up:
         assert found.message == wording
@@ -192,7 +192,7 @@ def test_one_that_comes_no_further_has_failed(
 def test_people_read_how_far_it_has_come_and_why_it_has_failed(wording) -> None:
     node = joiner(backfill=failed("no room"))
     ctx = context_with(node, filler("j-backfill-1"), read={"j-backfill-1": ReadProgress(5 << 20, 9 << 20)})
-    said = describe_backfills(context_with(joiner(backfill=updated_backfill(ctx, node))))
+    said = describe_backfills(context_with(joiner(backfill=updated_backfill(ctx.observation, node))).status)
     assert all(data in said for data in ("v-j", "5.0 MiB", "no room"))
     assert said == wording
 
@@ -324,7 +324,7 @@ def test_a_full_volume_is_an_obstacle_and_is_tried_again() -> None:
     said = termination_message(Report(Outcome.NO_ROOM, error="too few are free", missing_bytes=7))
     of = status(A, B, joiner(backfill=Backfill(failures=9), machine=on("m-j")))
     ended = filler("j-backfill-9", scanner=ended_container(ExitCode.NO_ROOM, message=said))
-    of.nodes[2].backfill = updated_backfill(context(of, pods={ended.name: ended}), of.nodes[2])
+    of.nodes[2].backfill = updated_backfill(context(of, pods={ended.name: ended}).observation, of.nodes[2])
     ctx = context(of, after=300, pods={"j": pod("j", ccf=RUNS)})
     told = [(it.object, it.missing_bytes) for it in find_obstacles(ctx) if "ENOSPC" in it.message]
     assert told == [("PersistentVolumeClaim v-j", 7)]

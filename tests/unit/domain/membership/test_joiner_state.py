@@ -297,7 +297,7 @@ def test_a_joiner_that_has_not_started_is_let_go_where_nobody_leads(
     joiner: dict[str, Any], after: float, stop: str | None
 ) -> None:
     ctx = context(network(**joiner), after=after, **observed_fields())
-    stop_failed_joiners(ctx, service_joiners(ctx), view(ctx), set())
+    stop_failed_joiners(ctx, service_joiners(ctx.status), view(ctx), set())
     assert ctx.status.nodes[1].stop == stop
 
 
@@ -315,7 +315,7 @@ def test_a_joiner_that_has_not_started_is_let_go_where_nobody_leads(
 )
 def test_one_that_may_have_started_is_left_alone(fields: dict[str, Any]) -> None:
     ctx = context(network(spec_digest="another"), after=3600, **observed_fields(**fields))
-    stop_failed_joiners(ctx, service_joiners(ctx), view(ctx), set())
+    stop_failed_joiners(ctx, service_joiners(ctx.status), view(ctx), set())
     assert ctx.status.nodes[1].stop is None
     assert judge_joiner(ctx, ctx.status.nodes[1], view(ctx), set())[0] is JoinerState.RUNNING
 
@@ -323,7 +323,7 @@ def test_one_that_may_have_started_is_left_alone(fields: dict[str, Any]) -> None
 def test_one_whose_pod_somebody_deletes_is_let_go_at_once() -> None:
     going = replace(STUCK["j"], deleting=True)
     ctx = context(network(), after=60, **observed_fields(pods={"a": pod("a", ccf=ended_container()), "j": going}))
-    stop_failed_joiners(ctx, service_joiners(ctx), view(ctx), set())
+    stop_failed_joiners(ctx, service_joiners(ctx.status), view(ctx), set())
     assert ctx.status.nodes[1].stop == "NotStarted"
 
 
@@ -363,7 +363,7 @@ def orphaned(*nodes: NodeRecord, after: float = 31, **observed: Any) -> bool:
     ctx = after_pass(*nodes, after=after, **observed)
     of = view(ctx)
     trusted = frozenset[str]().union(*(config.nodes for config in of.configs))
-    states = [judge_joiner(ctx, r, of, trusted)[0] for r in service_joiners(ctx)]
+    states = [judge_joiner(ctx, r, of, trusted)[0] for r in service_joiners(ctx.status)]
     return JoinerState.ORPHANED in states
 
 

@@ -193,8 +193,8 @@ def test_nothing_else_is_and_it_is_forgotten_that_it_looked_so(said: dict[str, N
 @pytest.mark.parametrize(("seconds", "for_good"), [(0, False), (30, False), (30.1, True)])
 def test_it_is_so_for_good_after_more_than_any_election_takes(seconds: float, for_good: bool) -> None:
     ctx = context(status(*ABC, joiner()), after=100 + seconds)
-    assert not is_rolled_back(ctx, joiner())
-    assert is_rolled_back(ctx, joiner(rolled_back_since=at(100))) is for_good
+    assert not is_rolled_back(joiner(), ctx.now)
+    assert is_rolled_back(joiner(rolled_back_since=at(100)), ctx.now) is for_good
 
 
 # Who has not asked
@@ -221,9 +221,9 @@ def test_a_joiner_that_nobody_has_heard_of_is_told_after_half_a_minute(wording) 
     of = status(record("a"), joiner())
     assert of_it(after_pass(of, rows(), ASKS - 1)).unregistered_since is None, "nothing is written while it starts"
     first = after_pass(of, rows(), ASKS)
-    assert not is_unregistered(first, of_it(first))
+    assert not is_unregistered(of_it(first), first.now)
     later = after_pass(first.status, rows(), ASKS + TOLD)
-    assert is_unregistered(later, of_it(later))
+    assert is_unregistered(of_it(later), later.now)
     assert f"{HOST}:8080" in of_it(later).note
     assert of_it(later).note == wording
     assert of_it(after_pass(later.status, rows("j"), ASKS + TOLD + 1)).unregistered_since is None
@@ -250,7 +250,7 @@ def test_what_else_is_no_such_joiner(said: dict[str, NodeAnswers], fields: dict[
 def test_the_note_depends_on_the_answer_of_the_resolver(resolution: Resolution | None, wording) -> None:
     names = NamesView({HOST: resolution} if resolution is not None else {})
     ctx = context(status(record("a"), joiner(unregistered_since=at(0))), names=names)
-    assert describe_unregistered(ctx, of_it(ctx)) == wording
+    assert describe_unregistered(ctx.observation, of_it(ctx)) == wording
 
 
 def test_only_names_of_such_joiners_are_to_be_resolved() -> None:

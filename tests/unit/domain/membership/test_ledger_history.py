@@ -111,7 +111,7 @@ def test_candidates_start_from_snapshots_only_where_every_joiner_can_be_sent_one
     mode: str, checks: list[LedgerCheck | None], least: int | None
 ) -> None:
     wanted = spec(snapshots={"txCount": 100}, storage={"accessMode": mode})
-    assert least_snapshot_of_candidates(context(status(), spec=wanted), checks) == least
+    assert least_snapshot_of_candidates(status(), wanted, checks) == least
 
 
 @pytest.mark.parametrize(
@@ -129,7 +129,7 @@ def test_a_snapshot_that_spares_half_of_a_large_ledger_is_used(size: int, commit
     of = status(LEADER, volumes=[measured], high_water_mark=mark, attempt=attempt(winner=chosen_node("a")))
     joiner = planned(committed, of=of)
     assert (joiner.least_snapshot if joiner is not None else None) == (least if least <= committed else None)
-    assert least_snapshot_of_candidates(context(of, spec=SMALL), [measured.check]) == least
+    assert least_snapshot_of_candidates(of, SMALL, [measured.check]) == least
 
 
 @pytest.mark.parametrize(("created", "until"), [("4.21", "2.20"), ("2.1", None), (None, None)])

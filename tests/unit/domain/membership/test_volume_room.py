@@ -154,13 +154,13 @@ def test_programs_are_told_how_many_bytes_are_missing(known: dict[str, Any]) -> 
 
 def test_the_size_stays_known_when_all_nodes_have_begun_on_empty_volumes() -> None:
     of = status(record("a", least_ledger_bytes=900), volumes=[volume("v-a", room=staged(GIGABYTE))])
-    assert known_ledger_bytes(context(of)) == 900
+    assert known_ledger_bytes(of) == 900
 
 
 def test_a_volume_without_a_node_tells_the_size_except_in_a_recovery() -> None:
     volumes = [volume("v-a", check=scrubbed(0, 900))]
-    assert known_ledger_bytes(context(status(volumes=volumes))) == 900
-    assert known_ledger_bytes(context(status(volumes=volumes, attempt=attempt()))) == 0
+    assert known_ledger_bytes(status(volumes=volumes)) == 900
+    assert known_ledger_bytes(status(volumes=volumes, attempt=attempt())) == 0
 
 
 def test_volumes_that_had_no_room_come_last_and_in_turn() -> None:

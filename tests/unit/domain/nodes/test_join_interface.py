@@ -10,7 +10,7 @@ from ccf_operator.api.node_status import EndEvidence, NodeRecord
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import ApplyNetworkPolicy
 from ccf_operator.domain.nodes.join_interface import endpoints_to_close, port_to_join_through, wanted_network_policy
-from unit.domain.given import START, configuration, context, end, observation, pod, quorum, record, status
+from unit.domain.given import START, configuration, end, observation, pod, quorum, record, status
 
 NEW = record("new", join_port=8444)
 
@@ -28,7 +28,7 @@ NEW = record("new", join_port=8444)
 def test_a_joiner_asks_where_every_node_that_may_lead_can_be_asked(
     target: NodeRecord, other: NodeRecord, port: int
 ) -> None:
-    assert port_to_join_through(context(status(target, other)), target) == port
+    assert port_to_join_through(status(target, other), target) == port
 
 
 @pytest.mark.parametrize(
@@ -44,7 +44,7 @@ def test_a_joiner_asks_where_every_node_that_may_lead_can_be_asked(
 def test_new_nodes_take_no_joins_at_the_clients_port_unless_a_joiner_may_ask_there(
     other: NodeRecord, joins: list[str]
 ) -> None:
-    assert endpoints_to_close(context(status(NEW, other))) == [*joins, "/node/network/nodes/{node_id}"]
+    assert endpoints_to_close(status(NEW, other)) == [*joins, "/node/network/nodes/{node_id}"]
 
 
 @pytest.mark.parametrize(
@@ -57,7 +57,7 @@ def test_new_nodes_take_no_joins_at_the_clients_port_unless_a_joiner_may_ask_the
     ],
 )
 def test_the_operators_interface_is_its_own_once_no_older_node_can_run(other: NodeRecord, peers_too: bool) -> None:
-    assert wanted_network_policy(context(status(NEW, other))) == ApplyNetworkPolicy(peers_too)
+    assert wanted_network_policy(status(NEW, other).nodes) == ApplyNetworkPolicy(peers_too)
 
 
 def test_every_pass_asks_for_the_policy() -> None:

@@ -204,21 +204,21 @@ def test_damage_is_told_once_and_by_volume() -> None:
     ctx = context_with(network(), ended(report(damage="ledger_1-9.committed: …")))
     update_ledger_checks(ctx)
     update_ledger_checks(ctx)
-    assert damaged_volumes(ctx) == {"v-a": "ledger_1-9.committed: …"}
+    assert damaged_volumes(ctx.status) == {"v-a": "ledger_1-9.committed: …"}
     assert [event.reason for event in ctx.status.pending_events] == ["LedgerDamaged"]
 
 
 def test_closed_files_that_are_gone_are_damage_though_nothing_tells_of_them(wording) -> None:
     ctx = context_with(network(check(up_to="2.490"), None, committed=500), ended(report()))
     update_ledger_checks(ctx)
-    assert "2.490" in damaged_volumes(ctx)["v-a"]
-    assert damaged_volumes(ctx) == wording
+    assert "2.490" in damaged_volumes(ctx.status)["v-a"]
+    assert damaged_volumes(ctx.status) == wording
 
 
 def test_damage_is_that_of_the_node_that_wrote_it() -> None:
     """Another one on the same volume has a copy of its own."""
     newer = [record("a", serving=True, joined_at=START, generation=1), NODES[1]]
-    assert damaged_volumes(context_with(network(check(damage="…"), None, nodes=newer))) == {}
+    assert damaged_volumes(context_with(network(check(damage="…"), None, nodes=newer)).status) == {}
 
 
 @pytest.mark.parametrize(
@@ -268,7 +268,7 @@ def test_one_that_hangs_is_told_and_the_next_volume_has_its_turn(
         assert found.problem == wording
     following = [DeletePod(SCRUB, f"uid-{SCRUB}"), ScrubVolume("b", whole=True)]
     assert list(scrub_changes(ctx)) == (following if given_up else [])
-    assert damaged_volumes(ctx) == {}
+    assert damaged_volumes(ctx.status) == {}
 
 
 @pytest.mark.parametrize(
@@ -286,7 +286,7 @@ def test_a_disk_that_fails_twice_in_a_row_holds_a_damaged_ledger(
     failed = scrubber(phase="Failed", scanner=ContainerView(terminated=Terminated(now, finished_at=at(50))))
     ctx = context_with(network(check(at=at(-5000), failure=before), None), failed, after=60)
     update_ledger_checks(ctx)
-    assert ("v-a" in damaged_volumes(ctx)) is damaged
+    assert ("v-a" in damaged_volumes(ctx.status)) is damaged
 
 
 def test_what_the_ledger_does_not_need_goes_only_if_somebody_says_so_and_all_of_it_is_read() -> None:
@@ -377,7 +377,7 @@ def test_damage_that_a_copier_has_found_is_told_once_and_stays_until_all_is_read
     for _ in range(2):
         update_ledger_checks(ctx := context_with(of, copier))
         of = ctx.status
-    assert damaged_volumes(ctx) == {"v-b": "ledger_1-9"}
+    assert damaged_volumes(ctx.status) == {"v-b": "ledger_1-9"}
     assert [one.reason for one in of.pending_events] == ["LedgerDamaged"]
     assert changes(of, after=HOUR / 2) == [ScrubVolume(node="b", whole=True)]
 
@@ -386,7 +386,7 @@ def test_damage_that_a_copier_has_found_is_told_once_and_stays_until_all_is_read
 def test_only_who_has_read_all_of_a_ledger_says_that_its_damage_is_gone(whole: bool, damaged: dict[str, str]) -> None:
     ctx = context_with(network(check(damage="rot"), check()), ended(report(whole=whole)))
     update_ledger_checks(ctx)
-    assert damaged_volumes(ctx) == damaged
+    assert damaged_volumes(ctx.status) == damaged
 
 
 @pytest.mark.parametrize(("finished", "skew"), [(30, None), (-300, None), (360, None), (-900, -900), (HOUR + 60, 3600)])
@@ -473,5 +473,5 @@ def test_a_ledger_that_has_shrunk_is_held_to_where_it_ended_until_it_is_there_ag
         assert of.volumes[0].check is not None
         of.volumes[0].check.at = START
         update_ledger_checks(ctx := context_with(of, ended(report(up_to=TxID(2, up_to)))))
-        assert bool(damaged_volumes(ctx)) is is_damaged
+        assert bool(damaged_volumes(ctx.status)) is is_damaged
         of = ctx.status

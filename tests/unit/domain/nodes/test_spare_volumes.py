@@ -103,7 +103,7 @@ def test_one_on_a_lost_machine_is_given_up_soon_and_nothing_else_suffers() -> No
     assert changes(ctx.status, after=1.5 * HOUR - 1) == []
     assert changes(ctx.status, after=3 * HOUR) == [ScrubVolume("a", whole=True)]
     assert (intact(ctx).status, "v-s" in intact(ctx).message) == ("True", True)
-    assert least_snapshot_of_candidates(ctx, [it.check for it in ctx.status.volumes]) is not None
+    assert least_snapshot_of_candidates(ctx.status, ctx.spec, [it.check for it in ctx.status.volumes]) is not None
 
 
 def test_what_is_whole_is_on_record_and_its_pod_goes() -> None:

@@ -44,15 +44,15 @@ def test_one_that_was_heard_before_is_told_of_half_a_minute_after_its_first_sile
     assert one(first).silence is not None
     assert one(first).note is None
     later = after_pass(first.status, TIMED_OUT, 100 + AGE)
-    assert is_unresponsive(later, one(later))
+    assert is_unresponsive(one(later), later.now)
     assert "10.0.0.1:8443" in one(later).note
     assert "connection timed out" in one(later).note
     assert one(later).note == wording
-    assert unresponsive_nodes(later, later.status.nodes) == [one(later)]
+    assert unresponsive_nodes(later.status.nodes, later.now) == [one(later)]
     heard = after_pass(later.status, answers("a"), 101 + AGE)
     assert (one(heard).silence, one(heard).note) == (None, None)
     again = after_pass(heard.status, TIMED_OUT, 102 + AGE)
-    assert not is_unresponsive(again, one(again)), "each silence counts by itself"
+    assert not is_unresponsive(one(again), again.now), "each silence counts by itself"
 
 
 def test_of_one_that_was_never_heard_nothing_is_written_while_it_starts() -> None:
@@ -62,15 +62,15 @@ def test_of_one_that_was_never_heard_nothing_is_written_while_it_starts() -> Non
     silence = one(found).silence
     assert silence is not None
     assert silence.since == at(0), "since its container runs"
-    assert is_unresponsive(found, one(found))
+    assert is_unresponsive(one(found), found.now)
 
 
 def test_an_operator_that_has_just_started_says_nothing_before_it_knows_why() -> None:
     of = status(record("a", node_id=None))
     found = after_pass(of, NOT_YET, 10 * AGE)
-    assert not is_unresponsive(found, one(found))
+    assert not is_unresponsive(one(found), found.now)
     found = after_pass(found.status, TIMED_OUT, 10 * AGE + 2)
-    assert is_unresponsive(found, one(found))
+    assert is_unresponsive(one(found), found.now)
     kept = after_pass(found.status, NOT_YET, 10 * AGE + 3)
     assert one(kept).silence == one(found).silence, "the last cause stands while it is asked again"
 
@@ -133,7 +133,7 @@ def test_of_many_the_first_are_named_and_the_others_counted(wording) -> None:
         ctx = context(of, after=after, answers={**dict.fromkeys("acde", TIMED_OUT), "b": refused})
         update_records(ctx)
         of = ctx.status
-    summary = describe_all_unresponsive(unresponsive_nodes(ctx, of.nodes))
+    summary = describe_all_unresponsive(unresponsive_nodes(of.nodes, ctx.now))
     assert [node.name for node in of.nodes if describe_unresponsive(node) in summary] == ["a", "b", "c"]
     assert "connection refused" in describe_unresponsive(of.nodes[1])
     assert summary == wording

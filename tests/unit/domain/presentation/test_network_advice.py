@@ -35,7 +35,7 @@ def test_names_come_first_where_they_are_in_doubt(
     resolution: Resolution | None, search: str | None, in_doubt: bool, wording
 ) -> None:
     names = NamesView({HOST: resolution} if resolution is not None else {}, search)
-    said = check_node_names(context(status(record("a"), unregistered()), names=names), [unregistered()])
+    said = check_node_names(context(status(record("a"), unregistered()), names=names).observation, [unregistered()])
     assert ("clusterDomain" in said) is in_doubt
     assert ("corp.example" in said) is (search == "corp.example")
     assert "kubectl get networkpolicy -n default" in said

@@ -32,14 +32,14 @@ def wanted(of: NetworkStatus, evictable: int = 0) -> list[Effect]:
 def test_all_nodes_stay_but_the_one_that_may_be_evicted(nodes: str, held: int, let_go: int) -> None:
     of = context(status(*map(record, nodes), configuration=configuration(*nodes)), spec=spec(nodes=len(nodes)))
 
-    assert (min_available(of, 0), min_available(of, 1)) == (held, let_go)
+    assert (min_available(of.status, of.spec, 0), min_available(of.status, of.spec, 1)) == (held, let_go)
 
 
 @pytest.mark.parametrize(("nodes", "least"), [("a", 1), ("ab", 2), ("abc", 2)])
 def test_none_is_evicted_that_a_majority_needs_while_others_are_missing(nodes: str, least: int) -> None:
     of = context(status(*map(record, nodes), configuration=configuration(*nodes)), spec=spec(nodes=5))
 
-    assert min_available(of, 1) == least
+    assert min_available(of.status, of.spec, 1) == least
 
 
 @pytest.mark.parametrize(
@@ -57,7 +57,7 @@ def test_a_node_that_leaves_makes_up_for_no_other(label: str, deleting: bool, le
 def test_a_service_that_is_not_open_yet_holds_up_no_drain() -> None:
     of = status(record("a"), configuration=configuration("a"), service=service(opened_at=None))
 
-    assert min_available(context(of), 0) == 0
+    assert min_available(of, spec(), 0) == 0
 
 
 def test_no_budget_is_made_of_a_configuration_that_nobody_knows() -> None:
@@ -77,11 +77,11 @@ def test_the_winner_counts_though_it_is_under_a_budget_of_its_own(joiners: list[
     recovering = attempt(candidate("a"), winner=chosen_node("r-a"), network=configuration("r-a", *joiners))
     nodes = [record("r-a", attempt=1, command=Command.RECOVER), *(record(j, attempt=1) for j in joiners)]
 
-    assert min_available(context(status(*nodes, attempt=recovering)), 0) == least
+    assert min_available(status(*nodes, attempt=recovering), spec(), 0) == least
 
 
 def test_a_winner_that_is_not_part_of_the_configuration_is_not_counted() -> None:
     recovering = attempt(candidate("a"), winner=chosen_node("r-a"), network=configuration("j1", "j2", "j3"))
     winner = record("r-a", attempt=1, node_id=node_id("r-a"))
 
-    assert min_available(context(status(winner, attempt=recovering)), 0) == 2
+    assert min_available(status(winner, attempt=recovering), spec(), 0) == 2

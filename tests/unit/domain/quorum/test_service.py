@@ -90,7 +90,7 @@ def test_the_committed_configuration_is_the_first_active_one() -> None:
     moving = (config("a", "b", "c"), config("a", "b", "c", "d", seqno=20))
     said = {name: answers(name, configs=moving, primary="a") for name in said}
     ctx = context(status(*ABC), answers=said)
-    kept = updated_configuration(None, ctx, view(ctx))
+    kept = updated_configuration(None, view(ctx), ctx.now)
     assert kept is not None
     assert kept.nodes == configuration("a", "b", "c").nodes
     assert kept.pending == [configuration("a", "b", "c", "d").nodes]
@@ -103,7 +103,7 @@ def test_without_a_primary_what_any_node_has_heard_of_is_added_and_nothing_forgo
         "b": answers("b", configs=[config("a", "b", "c"), config("b", "f", seqno=30)]),
     }
     ctx = context(status(*ABC), answers=said)
-    kept = updated_configuration(known, ctx, view(ctx))
+    kept = updated_configuration(known, view(ctx), ctx.now)
     assert kept is not None
     assert kept.nodes == known.nodes
     assert {frozenset(p) for p in kept.pending} == {frozenset(map(node_id, names)) for names in ("abcd", "ae", "bf")}, (
@@ -114,12 +114,12 @@ def test_without_a_primary_what_any_node_has_heard_of_is_added_and_nothing_forgo
 def test_a_primary_that_lags_behind_what_is_known_changes_nothing() -> None:
     known = configuration("a", "b", "c", seqno=50)
     ctx = context(status(*ABC), answers=quorum("a", "b", "c"))
-    assert updated_configuration(known, ctx, view(ctx)) == known
+    assert updated_configuration(known, view(ctx), ctx.now) == known
 
 
 def test_the_same_configuration_seen_again_is_the_same() -> None:
     ctx = context(status(*ABC), answers=quorum("a", "b", "c"), after=60)
-    assert updated_configuration(configuration("a", "b", "c"), ctx, view(ctx)) == configuration("a", "b", "c")
+    assert updated_configuration(configuration("a", "b", "c"), view(ctx), ctx.now) == configuration("a", "b", "c")
 
 
 def mark_after(known: HighWaterMark | None, *, after: float = 60, primary: bool = True, **fields: Any) -> str | None:
@@ -175,7 +175,7 @@ def lineage_after(
     joiner = record("c", generation=3, **joiner_fields)
     ctx = context(status(*ABC[:2], joiner, configuration=configuration("a", "b", "c")))
     ctx.status.volumes = [volume("v-c", lineage, service=service_of_volume)]
-    return updated_volumes(ctx)[0].lineage
+    return updated_volumes(ctx.status)[0].lineage
 
 
 def test_a_joiners_volume_holds_the_ledger_once_it_is_trusted() -> None:
@@ -196,20 +196,20 @@ def test_so_does_that_of_one_whose_trust_is_under_way() -> None:
     under_way = configuration("a", "b", pending=[("a", "b", "c")])
     ctx = context(status(*ABC[:2], record("c", generation=3), configuration=under_way))
     ctx.status.volumes = [volume("v-c", [])]
-    assert updated_volumes(ctx)[0].lineage == [3]
+    assert updated_volumes(ctx.status)[0].lineage == [3]
 
 
 def test_a_node_that_is_not_trusted_changes_no_lineage() -> None:
     stranger = record("d", generation=3)
     ctx = context(status(*ABC, stranger, configuration=configuration("a", "b", "c")))
     ctx.status.volumes = [volume("v-d", [0])]
-    assert updated_volumes(ctx)[0].lineage == [0]
+    assert updated_volumes(ctx.status)[0].lineage == [0]
 
 
 def test_before_the_opening_no_volume_counts() -> None:
     ctx = context(status(*ABC, configuration=configuration("a", "b", "c"), service=ServiceStatus(public_key=OLD)))
     ctx.status.volumes = [volume("v-a", [])]
-    assert updated_volumes(ctx)[0].lineage == []
+    assert updated_volumes(ctx.status)[0].lineage == []
 
 
 def possibly(said: dict[str, NodeAnswers], **fields: Any) -> frozenset[str]:

@@ -10,9 +10,8 @@ from unit.domain.given import at, context, service, spec, status
 
 def ended(after: float, overlap: str | None, **fields: Any) -> bool:
     recovered = service(**{"previous_certificate": "OLD", "opened_at": at(0), **fields})
-    return is_overlap_over(
-        context(status(service=recovered), after=after, spec=spec(serviceIdentity={"overlap": overlap}))
-    )
+    ctx = context(status(service=recovered), after=after, spec=spec(serviceIdentity={"overlap": overlap}))
+    return is_overlap_over(ctx.status.service, ctx.spec.service_identity, ctx.now)
 
 
 @pytest.mark.parametrize(("after", "expected"), [(0, False), (3599, False), (3600, True), (90000, True)])

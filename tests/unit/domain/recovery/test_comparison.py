@@ -116,7 +116,7 @@ def test_else_another_node_follows_that_compares_all_first(
     assert (found.result, found.node) == (CandidateResult.UNREACHABLE, None)
     assert data in found.detail
     assert found.detail == wording
-    assert history_for_candidate(ctx, found).compare_ms is None
+    assert history_for_candidate(ctx.status, ctx.attempt, ctx.spec, found).compare_ms is None
 
 
 def test_what_that_node_finds_damaged_is() -> None:
@@ -167,4 +167,5 @@ def test_there_is_none(known: dict[str, Any]) -> None:
     ],
 )
 def test_for_how_long_stage_compares(wanted: dict[str, Any], compare_ms: int | None) -> None:
-    assert history_for_candidate(replayed(spec=spec(**wanted)), candidate("a")).compare_ms == compare_ms
+    ctx = replayed(spec=spec(**wanted))
+    assert history_for_candidate(ctx.status, ctx.attempt, ctx.spec, candidate("a")).compare_ms == compare_ms

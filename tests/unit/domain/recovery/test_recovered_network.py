@@ -346,7 +346,7 @@ def test_after_a_winner_that_fails_with_a_snapshot_candidates_start_without(
     assert past(ctx) is AttemptResult.SUPERSEDED
     if since is not None:
         ctx.status.history.insert(0, AttemptSummary(number=2, result=since, ended_at=at(0)))
-    planned = [history_for_candidate(ctx, one) for one in begin_attempt(ctx).candidates]
+    planned = [history_for_candidate(ctx.status, ctx.attempt, ctx.spec, one) for one in begin_attempt(ctx).candidates]
     assert {one.least_snapshot is None for one in planned} == {replays}
 
 
@@ -369,7 +369,7 @@ def test_after_an_attempt_was_aborted_whose_joiners_got_no_snapshot_candidates_s
     ctx.status.join_failures = JoinFailures(count=1, last_at=at(failed_at), no_snapshot=no_snapshot)
     abandon_attempt(ctx, "a person says so")
     ctx.status.quorum.since = at(lost_since)
-    planned = [history_for_candidate(ctx, one) for one in begin_attempt(ctx).candidates]
+    planned = [history_for_candidate(ctx.status, ctx.attempt, ctx.spec, one) for one in begin_attempt(ctx).candidates]
     assert {one.least_snapshot is None for one in planned} == {replays}
 
 

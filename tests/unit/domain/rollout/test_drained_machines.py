@@ -153,7 +153,7 @@ def test_a_node_that_gives_up_meanwhile_does_not_stop_it() -> None:
 
 
 def least(ctx: Draft) -> int | None:
-    return min_available(ctx, evictable_nodes(ctx))
+    return min_available(ctx.status, ctx.spec, evictable_nodes(ctx))
 
 
 def test_one_may_be_evicted_while_no_machine_is_seen_to_be_drained_unless_the_spec_says_otherwise() -> None:

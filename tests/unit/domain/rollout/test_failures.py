@@ -35,10 +35,8 @@ def test_new_nodes_that_cannot_join_stop_a_rollout(known: JoinFailures | None, f
 
 
 def test_members_must_allow_new_code() -> None:
-    assert awaits_permission(
-        context(status(join_failures=failures(1, refused=RefusedAttestation.MEASUREMENT)), spec=NEW)
-    )
-    assert not awaits_permission(context(status(join_failures=failures(1, said="InvalidQuote")), spec=NEW))
+    assert awaits_permission(failures(1, refused=RefusedAttestation.MEASUREMENT), NEW)
+    assert not awaits_permission(failures(1, said="InvalidQuote"), NEW)
 
 
 def crashed(code: int = 134, after: float = 9, **fields: Any) -> NodeRecord:

@@ -24,7 +24,7 @@ def found(known: NetworkStatus, image: str = "ccf:8", **observed: Any) -> Fallba
     ctx = context(known, spec=spec(image=image, ccfVersion=None), **observed)
     before = ctx.status.active_fallback
     ctx.status.fallback = find_fallback(ctx)
-    ctx.add(*fallback_events(ctx, before))
+    ctx.add(*fallback_events(ctx.status, before))
     assert (ctx.node_spec.image != image) is (ctx.status.fallback is not None and ctx.status.fallback.is_used)
     return ctx.status.fallback
 

@@ -42,7 +42,7 @@ def refused(why: str, output: ProbeOutput | None, after: float = 0) -> Draft:
     rollout = RolloutStatus(previous=made, to=made, total=3, phase=RolloutPhase.WAITING, started_at=START)
     ended = end().model_copy(update={"exit_code": 134, "message": said})
     joiner = record("n", ended=ended, stop=StopReason.NOT_JOINED, spec_digest=pod_spec_digest(wanted))
-    failures = count_failure(context(status()), joiner, "it ended")
+    failures = count_failure(None, joiner, "it ended", START)
     known = status(record("a"), joiner, configuration=configuration("a"), join_failures=failures, rollout=rollout)
     pods, probes = {"n": pod("n", ccf=ended_container(134, message=said))}, {"uid-n": output} if output else {}
     return context(known, spec=wanted, pods=pods, probes=probes, after=after)

@@ -222,8 +222,8 @@ def test_what_is_left_to_replace_for_another_reason_is_a_rollout_of_its_own() ->
 
 def test_a_recovery_comes_first() -> None:
     ctx = context(status(record("a"), rollout=rollout()))
-    ctx.status.rollout = suspended_rollout(ctx)
+    ctx.status.rollout = suspended_rollout(ctx.status)
     assert phase_of(ctx) is RolloutPhase.WAITING
     ctx = context(status(record("a"), rollout=rollout(phase="Complete")))
-    ctx.status.rollout = suspended_rollout(ctx)
+    ctx.status.rollout = suspended_rollout(ctx.status)
     assert phase_of(ctx) is RolloutPhase.COMPLETE

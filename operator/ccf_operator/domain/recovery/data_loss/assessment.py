@@ -14,6 +14,7 @@ from itertools import accumulate
 
 from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult, Opening, Survey
 from ccf_operator.api.node_status import EndEvidence
+from ccf_operator.api.spec import Recovery
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.quorum.quorum_loss import NodeIds, deciding_minority
@@ -40,13 +41,13 @@ from ccf_operator.domain.recovery.next_attempt import volumes_of, wrote_last
 from ccf_operator.domain.recovery.ranking import best_candidate, ledger_end, recovered_candidates, surpassed_candidates
 
 
-def assess_data_loss(context: ReadOnlyContext) -> LossAssessment:
+def assess_data_loss(status: NetworkStatus, attempt: Attempt, recovery_spec: Recovery) -> LossAssessment:
     """What may be missing from the best candidate's ledger."""
-    attempt = context.attempt
-    status = context.status
     doubtful = status.prior_network(Opening.DOUBTFUL)
     ledgers = assess_ledgers(
-        attempt, lambda node: doubt_about_disk(context, node), doubtful.public_key if doubtful is not None else None
+        attempt,
+        lambda node: doubt_about_disk(status, recovery_spec, node),
+        doubtful.public_key if doubtful is not None else None,
     )
     findings = list(ledgers.findings)
     if status.adopted is not None:
@@ -119,13 +120,13 @@ def tolerated_volume_losses(context: ReadOnlyContext) -> int | None:
 def _volumes_by_machine(context: ReadOnlyContext, nodes: Sequence[str]) -> list[int]:
     """For each machine, how many volumes of these nodes it has that a recovery could count on."""
     found = Counter[str]()
-    incomplete = incomplete_volumes(context)
+    incomplete = incomplete_volumes(context.status)
     for node, volume in volumes_of(context, set(nodes)).items():
         record = context.status.by_node_id(node)
         # One whose node is not on record takes a person's word in a recovery: nobody knows how that ended.
         if record is None or context.claim(volume) is None or volume in incomplete:
             continue
-        if record.ended is None or doubt_about_disk(context, node) is None:
+        if record.ended is None or doubt_about_disk(context.status, context.spec.recovery, node) is None:
             found[record.machine.name if record.machine is not None else volume] += 1
     return list(found.values())
 
@@ -136,19 +137,19 @@ def _spare_machines(volumes: Sequence[int], need: int) -> int:
     return spare if spare < 0 else sum(lost <= spare for lost in accumulate(sorted(volumes, reverse=True)))
 
 
-def incomplete_volumes(context: ReadOnlyContext) -> set[str]:
+def incomplete_volumes(status: NetworkStatus) -> set[str]:
     """The volumes whose ledger lacks its beginning: that of a node which was not backfilled yet, and no later one."""
-    lacking = (record for record in context.status.nodes if record.backfill is not None)
-    return {record.volume for record in lacking if wrote_last(context, record.volume, record.generation)}
+    lacking = (record for record in status.nodes if record.backfill is not None)
+    return {record.volume for record in lacking if wrote_last(status, record.volume, record.generation)}
 
 
-def doubt_about_disk(context: ReadOnlyContext, node_id: str) -> DiskDoubt | None:
+def doubt_about_disk(status: NetworkStatus, recovery_spec: Recovery, node_id: str) -> DiskDoubt | None:
     """Why it is not known that all that a node's process had written is on its volume; None: it is."""
-    if context.spec.recovery.trust_machine_disks:
+    if recovery_spec.trust_machine_disks:
         return None
-    if context.status.adopted is not None and node_id in context.status.adopted.disks_kept:
+    if status.adopted is not None and node_id in status.adopted.disks_kept:
         return None
-    record = context.status.by_node_id(node_id)
+    record = status.by_node_id(node_id)
     if record is None or record.ended is None:
         return DiskDoubt.END_NOT_SEEN
     match record.ended.evidence:

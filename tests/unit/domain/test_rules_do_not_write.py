@@ -56,3 +56,21 @@ def test_no_rule_writes_to_what_it_was_given():
 )
 def test_a_write_is_found(body):
     assert list(foreign_writes(f"def rule(context, record):\n    {body}"))
+
+
+def ignored_results(sources):
+    """Yield each statement that calls a function which returns effects or events, and discards them."""
+    nodes = [node for source in sources for node in ast.walk(ast.parse(source))]
+    functions = (node for node in nodes if isinstance(node, ast.FunctionDef) and node.returns)
+    deciders = {it.name for it in functions if re.search(r"\b(Effect|Event)\b", ast.unparse(it.returns))}
+    for call in (node.value for node in nodes if isinstance(node, ast.Expr) and isinstance(node.value, ast.Call)):
+        if ast.unparse(call.func).rpartition(".")[2] in deciders:
+            yield ast.unparse(call)
+
+
+def test_no_step_ignores_the_effects_or_events_of_a_rule():
+    assert list(ignored_results(path.read_text() for path in Path(domain.__path__[0]).rglob("*.py"))) == []
+
+
+def test_an_ignored_result_is_found():
+    assert list(ignored_results(["def rule() -> list[Event]: ...", "rules.rule()"])) == ["rules.rule()"]

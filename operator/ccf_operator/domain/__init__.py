@@ -1,1 +1,1 @@
-"""Pure decisions: from an observation to a status and effects. Start reading at `decide.py`."""
+"""Pure decision logic that turns an observation into a status and effects. Start reading at `decide.py`."""

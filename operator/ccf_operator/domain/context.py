@@ -1,4 +1,4 @@
-"""The read-only view for rules that combine many sources: the observation, the status so far, and queries on both.
+"""Gives rules a read-only view of the observation and of the status so far, with queries that combine both.
 
 A rule returns a value and never changes what it is given. Only steps change the status, through `draft.Draft`.
 A rule that needs only a few values, such as the attempt or the time, takes those instead of the context.
@@ -35,7 +35,10 @@ class ReadOnlyContext:
     _computed: dict[tuple[Any, ...], Any] = field(default_factory=dict, init=False, repr=False, compare=False)
 
     def compute_once(self, function: Callable[[Observation, *_Given], _Result], *given: *_Given) -> _Result:
-        """What a pure function makes of the observation and the (hashable) arguments; it is called once in a pass."""
+        """Return `function(observation, *given)`, cached for this reconcile.
+
+        The function must be pure, and the arguments must be hashable.
+        """
         key = (function, *given)
         if key not in self._computed:
             self._computed[key] = function(self.observation, *given)
@@ -44,21 +47,21 @@ class ReadOnlyContext:
 
     @property
     def spec(self) -> CCFNetworkSpec:
-        """What the user asks for."""
+        """The spec of the CCFNetwork."""
         return self.observation.spec
 
     @property
     def revision(self) -> str:
-        """Digest of what the spec wants nodes to be made of, for which those that run are replaced."""
+        """The digest of the spec fields whose change replaces running nodes."""
         return self.compute_once(_revision)
 
     @property
     def node_spec(self) -> CCFNetworkSpec:
-        """What new nodes are made of, but for those that a rollout tries: what the spec says.
+        """The spec for new nodes, except for those that a rollout creates to try a new revision.
 
-        With an image and a command that the network has run, while nobody has seen the spec's run: neither a recovery
-        nor what replaces a node that has ended may depend on these. With all else of before, too, after a failed
-        rollout or where the spec's settings do not fit that image.
+        Until the spec's image and command are known to work, this uses an image and a command that the network has
+        already run. Recoveries and replacements of failed nodes must not depend on an untested image. It also uses the
+        other previous settings after a failed rollout, or if the new settings do not fit that image.
         """
         fallback = self.status.active_fallback
         if fallback is None:
@@ -67,22 +70,22 @@ class ReadOnlyContext:
 
     @property
     def name(self) -> str:
-        """Name of the network object."""
+        """The name of the CCFNetwork."""
         return self.observation.name
 
     @property
     def namespace(self) -> str:
-        """Namespace of the network object."""
+        """The namespace of the CCFNetwork."""
         return self.observation.namespace
 
     @property
     def uid(self) -> str:
-        """UID of the network object."""
+        """The UID of the CCFNetwork."""
         return self.observation.uid
 
     @property
     def generation(self) -> int:
-        """Generation of the spec."""
+        """The `metadata.generation` of the CCFNetwork."""
         return self.observation.generation
 
     @property
@@ -92,32 +95,32 @@ class ReadOnlyContext:
 
     @property
     def attempt(self) -> Attempt:
-        """The recovery attempt in progress, for steps that are taken only while there is one."""
+        """The recovery attempt in progress. Use this only while there is one."""
         assert self.status.attempt is not None
         return self.status.attempt
 
     @property
     def winner(self) -> Winner:
-        """The chosen candidate of the attempt in progress, for steps that are taken only once it is chosen."""
+        """The winner of the attempt in progress. Use this only after the winner is chosen."""
         assert self.attempt.winner is not None
         return self.attempt.winner
 
     def pod(self, record: NodeRecord) -> PodView | None:
-        """The pod of a node: the very one that was recorded, not another of its name."""
+        """Return a node's pod. A pod with the same name but another owner or UID does not count."""
         pod = self.observation.pods.get(record.name)
         if pod is None or pod.owner_uid != self.uid or (record.pod_uid is not None and pod.uid != record.pod_uid):
             return None
         return pod
 
     def claim(self, volume: str) -> ClaimView | None:
-        """The claim of a volume: the very one that was recorded, not another of its name."""
+        """Return a volume's PVC. A PVC with the same name but another UID does not count."""
         claim, record = self.observation.claims.get(volume), self.status.volume(volume)
         if claim is None or (record is not None and record.uid is not None and claim.uid != record.uid):
             return None
         return claim
 
     def answers(self, record: NodeRecord) -> NodeAnswers | None:
-        """What a node that has not ended said, if it was reached."""
+        """Return a node's answers, or None if it has terminated or did not respond."""
         if record.ended is not None:
             return None
         answers = self.observation.answers.get(record.name)
@@ -129,23 +132,26 @@ class ReadOnlyContext:
         return answers.startup_state(record.command) if answers is not None else None
 
     def image_of(self, record: NodeRecord) -> str | None:
-        """The image of a node; of one that an earlier operator has planned, its pod tells."""
+        """Return a node's image. Read it from the pod if a previous operator release did not record it."""
         if record.image:
             return record.image
         pod = self.pod(record)
         return pod.images.get(CCF) if pod is not None else None
 
     def newest_with_version(self) -> dict[str, NodeRecord]:
-        """By image, the newest node that has told its version: a tag may have been moved since the others were made."""
+        """Return, for each image, the newest node that has reported its CCF version.
+
+        Older nodes may run another version, because the image tag may have moved.
+        """
         with_version = (record for record in self.status.nodes if version_or_none(record.ccf_version) is not None)
         return {image: record for record in with_version if (image := self.image_of(record)) is not None}
 
     def version_of(self, spec: CCFNetworkSpec) -> CCFVersion | None:
-        """The version by which a spec's image is judged, and for which its nodes are made; None if nobody knows it.
+        """Return the CCF version to assume for a spec's image, or None if it is unknown.
 
-        What a node of it has said counts before the spec: a word there that nobody has kept right stops no recovery.
-        What a moved tag has answered counts before both, but not in a recovery: the machines of the volumes may well
-        have the image of before.
+        A version that a node reported overrides `spec.ccfVersion`, so an outdated value there cannot block a recovery.
+        If the image tag has moved and the spec sets no version, the newly probed version applies. A recovery is the
+        exception, because the Kubernetes nodes that hold the volumes may still have the previous image.
         """
         node = self.newest_with_version().get(spec.image)
         known = next((one for one in self.status.images if one.image == spec.image), None)

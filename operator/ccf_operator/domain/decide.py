@@ -1,4 +1,4 @@
-"""The decision of one reconcile: from an observation to the next status and the effects that follow from it.
+"""Makes the decision of one reconcile, which turns an observation into the next status and its effects.
 
 `decide` lists the steps in order. Each step changes the same draft of the status, so it sees the results of the steps
 before it. The comments explain why the order matters.

@@ -1,4 +1,4 @@
-"""The draft of the next status, which is the only thing that a decision changes.
+"""Defines the draft of the next status, which is the only thing that a decision changes.
 
 `decide` makes one draft for each reconcile. The functions in `steps/` assign to `draft.status` and add effects and
 events. They pass the draft to rules, which take it as a `ReadOnlyContext` and only return values.

@@ -1,4 +1,4 @@
-"""The actions that a reconcile can request. Each effect is plain data, and running it twice has the same result.
+"""Defines the actions that a reconcile can request. Each effect is plain data and is idempotent.
 
 The operator runs no effect before it has written the status that justifies it. An effect describes itself: the object
 that it concerns, when it runs, and how a failed attempt is recognized. `controller/execute/executor.py` carries it out.
@@ -237,7 +237,7 @@ class BackfillVolume(_NodeEffect):
 
 @dataclass(frozen=True)
 class CompareLedger(_NodeEffect):
-    """Create the pod that compares the files of a candidate that its init container had no time for."""
+    """Create the pod that compares the ledger files that a candidate's init container had no time to compare."""
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""Which version of CCF the spec's image holds, as far as that is on record."""
+"""Looks up the CCF version of an image in the spec and the status, and applies the limits of that version."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
 
 
 def record_of(images: Iterable[ImageRecord], image: str) -> ImageRecord | None:
-    """What is on record of an image: under its name, or under another name of the same digest."""
+    """Return the record of an image, matched by its name or else by its digest."""
     known = list(images)
     digest = image.partition("@")[2]
     by_digest = (one for one in known if digest and one.digest == digest and one.version is not None)
@@ -20,7 +20,7 @@ def record_of(images: Iterable[ImageRecord], image: str) -> ImageRecord | None:
 
 
 def version_of_image(spec: CCFNetworkSpec, images: Iterable[ImageRecord]) -> CCFVersion | None:
-    """The version that nodes of this spec are made for: what the spec says counts before what was found out."""
+    """Return the CCF version of the spec's image. `spec.ccfVersion` overrides the detected version."""
     if spec.ccf_version is not None:
         return CCFVersion.parse(spec.ccf_version)
     known = record_of(images, spec.image)
@@ -28,8 +28,10 @@ def version_of_image(spec: CCFNetworkSpec, images: Iterable[ImageRecord]) -> CCF
 
 
 def refused_return(status: NetworkStatus, image: str) -> Refused | None:
-    """Why nodes of an image that the network has run cannot go on after those that came later; None if they can, as far
-    as is known."""
+    """Return why the network cannot go back to an earlier image after newer nodes have run, or None if it can.
+
+    The result is also None if either version is unknown.
+    """
     known, written = record_of(status.images, image), status.service.versions
     version = version_or_none(known.version) if known is not None else None
     newest = version_or_none(written.newest) if written is not None else None
@@ -37,9 +39,10 @@ def refused_return(status: NetworkStatus, image: str) -> Refused | None:
 
 
 def least_snapshot_of_joiners(spec: CCFNetworkSpec, status: NetworkStatus) -> int:
-    """The least seqno of a snapshot that joiners of the spec's image may start from; 0: they may copy the ledger.
+    """Return the lowest snapshot seqno that joiners with the spec's image may start from.
 
-    Those of a recovering network copy it, for that makes no snapshots.
+    Zero means that they may copy the entire ledger. Joiners of a recovering network always copy it, because that
+    network creates no snapshots.
     """
     image, written = version_of_image(spec, status.images), status.service.versions
     if image is None or written is None or status.attempt is not None:

@@ -1,7 +1,7 @@
-"""Taking a network down: its pods end, its volumes stay.
+"""Removes the pods of a deleted network and keeps its volumes.
 
-Pods on machines that work are waited for, so that their end is seen; pods on others are let go at once, since nothing
-of this network will ever start on their volumes unless their end is proven anew.
+The operator waits for pods on healthy Kubernetes nodes, so that it observes their termination. It releases other pods
+immediately. That is safe because no node starts on their volumes without new proof of their termination.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from ccf_operator.model.labels import POD_FINALIZER
 
 
 def termination_changes(context: ReadOnlyContext) -> Iterator[Effect]:
-    """The end of every pod of the network, and the network's own once none is held by us."""
+    """Yield the effects that delete all pods, and then remove the finalizer of the CCFNetwork."""
     kept = pods_holding_claims(context.observation)
     held = [
         p for p in context.observation.pods.values() if p.owner_uid == context.uid and POD_FINALIZER in p.finalizers
@@ -35,10 +35,13 @@ def termination_changes(context: ReadOnlyContext) -> Iterator[Effect]:
 
 
 def may_release(pod: PodView, machines: Mapping[str, MachineView] | None, now: datetime) -> bool:
-    """Whether a pod that is to end is not waited for any longer; `machines` is None where they could not be read."""
+    """Return whether the operator can stop waiting for a deleted pod.
+
+    `machines` is None if the Kubernetes nodes could not be read.
+    """
     if pod.machine is None or machines is None or prove_pod_termination(None, pod, machines, now) is not None:
         return True
     if pod.phase in FINAL_PHASES and not pod.ccf.running and not pod.stage.running:
-        return True  # rejected: its kubelet has said its last word of it
+        return True  # The kubelet rejected the pod and will report nothing more about it.
     machine = machines.get(pod.machine)
     return machine is None or not machine.ready

@@ -1,4 +1,7 @@
-"""What a pass has seen of the cluster and the CCF nodes: plain, frozen data, the only input of every decision."""
+"""Defines what one reconcile observes in the cluster and on the CCF nodes.
+
+This immutable data is the only input of a decision.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +34,7 @@ FINAL_PHASES = frozenset({"Failed", "Succeeded"})
 
 @dataclass(frozen=True)
 class Terminated:
-    """The kubelet's report that a container has ended."""
+    """The kubelet's report that a container has terminated."""
 
     exit_code: int
     reason: str = ""
@@ -41,11 +44,11 @@ class Terminated:
 
 @dataclass(frozen=True)
 class ContainerView:
-    """State of one container of a pod; all unset: the kubelet has not reported it."""
+    """The state of one container. If no field is set, the kubelet has not reported the container."""
 
     running: bool = False
     ready: bool = False
-    """What comes after it in its pod need not wait for it; nothing is said of one that has ended."""
+    """Whether later containers of the pod can start. This has no meaning for a terminated container."""
     started_at: datetime | None = None
     terminated: Terminated | None = None
     waiting_reason: str | None = None
@@ -54,18 +57,18 @@ class ContainerView:
 
 @dataclass(frozen=True)
 class ReadProgress:
-    """What a `stage` that runs says of its progress: bytes read, of how many, and the file it reads."""
+    """The progress of a running `stage` container: bytes read, total bytes, and the current file."""
 
     done: int
     total: int
     file: str = ""
     awaits_history: bool = False
-    """Whether it waits for what its volume lacks of the ledger, or receives that."""
+    """Whether the container is waiting for or receiving ledger files that its volume lacks."""
 
 
 @dataclass(frozen=True)
 class ProbeOutput:
-    """The beginning of what a pod has printed, such as an image's version, or why that could not be read."""
+    """The start of a pod's log, such as an image's version, or the reason why the log could not be read."""
 
     text: str | None = None
     problem: str = ""
@@ -73,7 +76,7 @@ class ProbeOutput:
 
 @dataclass(frozen=True)
 class NotReady:
-    """Why a pod is not Ready, in the kubelet's words, and since when."""
+    """The kubelet's explanation of why a pod is not Ready, and when that began."""
 
     reason: str
     message: str
@@ -84,8 +87,8 @@ class NotReady:
 class PodView:
     """One pod of the network.
 
-    `stage` is the init container, `ccf` the CCF process; a container the kubelet has not reported, or that the pod does
-    not have, is an empty view.
+    `stage` is the init container, and `ccf` runs CCF. A container has an empty view if the pod does not have it or the
+    kubelet has not reported it.
     """
 
     name: str
@@ -99,67 +102,72 @@ class PodView:
     ip: str | None
     machine: str | None
     owner_uid: str | None
-    """UID of the network object it belongs to: of its controller, or the one it was made for where it has none."""
+    """The UID of the owning CCFNetwork. Without a controller reference, this is the network that created the pod."""
     stage: ContainerView
     ccf: ContainerView
     unschedulable: str | None = None
-    """The scheduler's message, if it could not place the pod."""
+    """The scheduler's message, if it could not schedule the pod."""
     scanner: ContainerView = ContainerView()
-    """Of a pod that reads a volume: its one container."""
+    """The only container of a helper pod that reads a volume."""
     reason: str = ""
-    """Why it is in its phase, in the kubelet's or a controller's word (`NodeAffinity`, `Evicted`); mostly empty."""
+    """The pod's `status.reason`, such as `NodeAffinity` or `Evicted`. It is usually empty."""
     message: str = ""
-    """The same in their sentence."""
+    """The pod's `status.message`."""
     disruption: str | None = None
-    """Why Kubernetes is about to end it: the reason of its condition `DisruptionTarget`, such as
-    `PreemptionByScheduler`. It proves no end: the pod may run on, and the condition may be taken back."""
+    """The reason of the pod's `DisruptionTarget` condition, such as `PreemptionByScheduler`.
+
+    It does not prove termination. The pod may keep running, and Kubernetes may remove the condition.
+    """
     images: Mapping[str, str] = field(default_factory=dict)
-    """Image of each container, init containers too, by the containers' names."""
+    """The image of each container and init container, by container name."""
     spec_digest: str | None = None
-    """Digest of what it is made of, as it was noted when it was created (`domain.spec_digests`)."""
+    """The digest of the pod's inputs, recorded when it was created (`domain.spec_digests`)."""
     revision: Revision | None = None
-    """Of a node: what it is replaced for when the spec wants another, as it was noted when it was created."""
+    """The revision of a node, recorded when its pod was created. A rollout replaces nodes of other revisions."""
     join_target: str | None = None
-    """Of a joiner: the node it joins through, as it was noted when it was created."""
+    """The node that a joiner joins through, recorded when its pod was created."""
     join_port: int | None = None
-    """Port of its node's interface for joiners, if it has one."""
+    """The port of the node's interface for joiners, if it has one."""
     others: Mapping[str, ContainerView] = field(default_factory=dict)
-    """Containers that others have put into the pod."""
+    """The containers that other software has injected into the pod."""
     has_controller: bool = True
-    """Whether an owner reference says whose it is; a restore may have taken that off."""
+    """Whether the pod has a controller owner reference. A cluster restore may have removed it."""
     not_ready: NotReady | None = None
-    """Set where the kubelet says that the pod is not Ready, and why."""
+    """The kubelet's explanation, if it reports that the pod is not Ready."""
     claim: str | None = None
-    """Name of the claim that it mounts, by its spec."""
+    """The name of the PVC that the pod spec mounts."""
     generation: int | None = None
-    """Of a node: the generation of its volume that it writes, by its spec; None: none is mounted to be written."""
+    """The volume generation that a node's pod mounts for writing, or None if it mounts none."""
     image_digest: str | None = None
-    """Digest of the image that `ccf` runs, `sha256:…`, where its kubelet has reported it."""
+    """The digest (`sha256:…`) of the `ccf` container's image, if the kubelet has reported it."""
     run_as_user: int | None = None
-    """The user that its containers run as."""
+    """The user ID that the containers run as."""
 
     @property
     def volume(self) -> str | None:
-        """Name of the volume that it mounts; its label says so, too, but anybody can change or remove that."""
+        """The name of the mounted volume. The pod spec takes priority over the label, which anyone can edit."""
         return self.claim or self.labels.get(VOLUME)
 
     @property
     def is_held_by_others(self) -> bool:
-        """Whether a container that others have put before ours runs, and ours wait for it."""
+        """Whether an injected container is running and keeps the operator's containers from starting."""
         begun = any(one.running or one.terminated is not None for one in (self.stage, self.ccf, self.scanner))
         return not begun and any(one.running and not one.ready for one in self.others.values())
 
     @property
     def every_container(self) -> Mapping[str, ContainerView]:
-        """All its containers by name, those of others included."""
+        """All containers by name, including injected ones."""
         ours = {"stage": self.stage, "ccf": self.ccf, "scanner": self.scanner}
         return {**{name: view for name, view in ours.items() if view != ContainerView()}, **self.others}
 
 
 @dataclass(frozen=True)
 class VolumeSnapshotView:
-    """A VolumeSnapshot. `taken`: what is written to the volume from now on is not in it; `ready`: volumes can be made
-    of it, of `restore_size` at least; `error`: what the last try of the driver or its controller came to."""
+    """One VolumeSnapshot.
+
+    `taken` means that later writes to the volume are not included. `ready` means that volumes of at least
+    `restore_size` can be created from it. `error` is the last error from the storage driver or the snapshot controller.
+    """
 
     name: str
     uid: str
@@ -168,19 +176,19 @@ class VolumeSnapshotView:
     error: str | None = None
     restore_size: str | None = None
     backup_uid: str | None = None
-    """UID of the CCFBackup that it was made for."""
+    """The UID of the CCFBackup that the VolumeSnapshot belongs to."""
 
 
 @dataclass(frozen=True)
 class EventView:
-    """A Kubernetes Event about one object: who writes it repeats it, so that it has a first and a last time."""
+    """A Kubernetes event about one object. Events can repeat, so it has a first and a last time."""
 
     reason: str
     message: str
     first_at: datetime
     last_at: datetime
     awaits_authorizer: bool = False
-    """Whether a kubelet has failed only because it knew of the pod before the API server's node authorizer did."""
+    """Whether a kubelet failed only because it saw the pod before the API server's node authorizer did."""
 
 
 @dataclass(frozen=True)
@@ -196,13 +204,13 @@ class ClaimView:
     deleting: bool = False
     reclaim_policy: str | None = None
     version: str | None = None
-    """Kubernetes' resourceVersion."""
+    """The `resourceVersion` of the PVC."""
     requested: str = ""
-    """The size it asks for, a quantity."""
+    """The requested size, as a Kubernetes quantity."""
     capacity: str = ""
-    """The size that its volume has, as far as Kubernetes says."""
+    """The actual size of the volume, as Kubernetes reports it."""
     expansion_problem: str | None = None
-    """Why its volume does not grow, in the words of the storage driver or a kubelet."""
+    """The message from the storage driver or a kubelet that explains why the volume is not expanding."""
     storage_class: str | None = None
 
 
@@ -210,8 +218,8 @@ class ClaimView:
 class PersistentVolumeView:
     """One PersistentVolume.
 
-    `claim` is namespace and name of the claim it is for and `claim_uid` that claim's UID, None where it is for none, or
-    for whichever bears the name; `capacity` is a Kubernetes quantity.
+    `claim` is the namespace and name of its PVC. `claim_uid` is None if the volume has no PVC, or is reserved for any
+    PVC with that name. `capacity` is a Kubernetes quantity.
     """
 
     name: str
@@ -234,16 +242,16 @@ class MachineView:
     ready: bool
     boot_id: str | None
     out_of_service: bool
-    """It carries the taint `node.kubernetes.io/out-of-service`: a person's word that it is down."""
+    """Whether it has the taint `node.kubernetes.io/out-of-service`, which declares that it is shut down."""
     cordoned: bool = False
-    """No pod is placed on it any more: a person, or who drains it, has said so."""
+    """Whether it is marked unschedulable, for example during a drain."""
     deleting: bool = False
-    """Its Node object is being deleted; something waits for what runs there."""
+    """Whether the Node object is being deleted but still has a finalizer."""
 
 
 @dataclass(frozen=True)
 class MemberFiles:
-    """A member of the consortium with its files resolved."""
+    """A consortium member, with the contents of the files that the spec refers to."""
 
     name: str
     certificate: str
@@ -254,7 +262,7 @@ class MemberFiles:
 
 @dataclass(frozen=True)
 class SpecReferences:
-    """What the spec refers to, resolved; `problems` says what is missing or does not parse."""
+    """The contents of the files that the spec refers to. `problems` lists those that are missing or invalid."""
 
     constitution: tuple[tuple[str, str], ...] = ()
     members: tuple[MemberFiles, ...] = ()
@@ -266,7 +274,7 @@ class SpecReferences:
 
 @dataclass(frozen=True)
 class DecisionView:
-    """A CCFRecoveryDecision about this network; `state` and `message` are of its status, None until that is written."""
+    """A CCFRecoveryDecision for this network. `state` and `message` come from its status and are empty until then."""
 
     name: str
     uid: str
@@ -279,10 +287,10 @@ class DecisionView:
 
 @dataclass(frozen=True)
 class ShareReport:
-    """A member's word, as its plugin gives it, that CCF has taken its recovery share.
+    """A report from a member's kubectl plugin that CCF accepted the member's recovery share.
 
-    `service`: key of the service that took it; `member`: id; `submitted` of `threshold` shares were in then; `at`: when
-    the API server was told.
+    `service` is the service key, and `member` is the member ID. At that time, CCF had `submitted` of `threshold`
+    shares. `at` is when the API server received the report.
     """
 
     service: str
@@ -294,10 +302,10 @@ class ShareReport:
 
 @dataclass(frozen=True)
 class OperatorMemberView:
-    """The member whose key the operator may use, as its Secret shows it; never the key.
+    """The operator member as its Secret describes it. This never contains the private key.
 
-    `problem` and `detail` say why it cannot be used as far as the Secret tells. `refused` has CCF's words by the token
-    of what was signed, as far as this life of the operator knows.
+    `problem` and `detail` explain why the Secret is unusable. `refused` maps the token of each signed message to CCF's
+    refusal, for the lifetime of this operator process.
     """
 
     secret: str
@@ -309,11 +317,11 @@ class OperatorMemberView:
 
 @dataclass(frozen=True)
 class OperatorView:
-    """The operator that observes, and how far it reaches.
+    """The operator's own location and its connectivity to CCF nodes.
 
-    `pods` of the `networks` that it watches are ready by the word of their kubelets; `unreached_since`: since when it
-    has heard no node at all, None while it hears one or none is ready. `pod`, `namespace` and `machine` are its own,
-    empty where it was not told.
+    `pods` and `networks` count the Ready pods that the operator watches and their networks. `unreached_since` is the
+    time since which it has reached no node. It is None if any node responds or no pod is Ready. `pod`, `namespace` and
+    `machine` locate the operator, and are empty if unknown.
     """
 
     pod: str = ""
@@ -325,7 +333,7 @@ class OperatorView:
 
 
 class Resolution(StrEnum):
-    """What the operator's resolver says of the name of a node."""
+    """The result of the operator's DNS lookup of a node's name."""
 
     ADDRESS = "Address"
     NO_IPV4 = "NoIPv4"
@@ -335,9 +343,9 @@ class Resolution(StrEnum):
 
 @dataclass(frozen=True)
 class NamesView:
-    """What is known of names: `of` maps those that were asked for to what the resolver said.
+    """The results of the operator's DNS lookups. `of` maps each queried name to its result.
 
-    `search_domain`: the cluster's domain by the operator's own resolver configuration; None where that has none.
+    `search_domain` is the cluster domain in the operator's resolver configuration, or None if there is none.
     """
 
     of: Mapping[str, Resolution] = field(default_factory=dict)
@@ -346,11 +354,11 @@ class NamesView:
 
 @dataclass(frozen=True)
 class RefusedEffect:
-    """An effect that is asked for, and that was refused when it was tried last.
+    """A requested effect whose last try was refused.
 
-    `about` is the object, as `Kind name`; `since` when it was refused first. One that is `passing` may well be done at
-    the next try, and nobody needs to hear of it unless it stays. `made_otherwise`: an object of ours bears the name
-    already, and is made of something else.
+    `about` is the object as `Kind name`, and `since` is the time of the first refusal. A `passing` refusal is probably
+    transient, and is reported only if it persists. `made_otherwise` means that the network already has an object with
+    this name, created from different inputs.
     """
 
     effect: Effect
@@ -373,10 +381,10 @@ class RequestFailure:
 
 @dataclass(frozen=True)
 class Observation:
-    """What one pass has observed of one network.
+    """Everything that one reconcile has observed about one network.
 
-    Lists are fresh reads, not caches. `answers` holds what each live pod's node said, by pod name; `machines` is None
-    where Kubernetes Nodes could not be read.
+    Lists come from fresh reads and not from caches. `answers` holds the answers of each running node by pod name.
+    `machines` is None if the Kubernetes nodes could not be read.
     """
 
     now: datetime
@@ -386,62 +394,67 @@ class Observation:
     generation: int
     deleting: bool
     spec: CCFNetworkSpec
-    """As pods are made of it (`domain.membership.volume_user`)."""
+    """The spec with the effective user ID for pods filled in (`domain.membership.volume_user`)."""
     status: NetworkStatus
     inputs: SpecReferences
     pods: Mapping[str, PodView]
     claims: Mapping[str, ClaimView]
     config_maps: frozenset[str]
-    """Names of the nodes' ConfigMaps."""
+    """The names of the nodes' ConfigMaps."""
     machines: Mapping[str, MachineView] | None
     answers: Mapping[str, NodeAnswers]
     persistent_volumes: Mapping[str, PersistentVolumeView | None] = field(default_factory=dict)
-    """Those of the claims, now or earlier, by name; None: it does not exist. One that is not here could not be read."""
+    """The current and former PersistentVolumes of the PVCs, by name.
+
+    A value of None means that the volume does not exist. A missing key means that it could not be read.
+    """
     volume_snapshots: Mapping[str, VolumeSnapshotView] = field(default_factory=dict)
-    """Those that candidates wait for, by name, as far as they exist and could be read."""
+    """The VolumeSnapshots that candidates wait for, by name, if they exist and could be read."""
     namespace_terminating: bool = False
-    """The namespace is being deleted: nothing can be made in it any more, and all in it goes."""
+    """Whether the namespace is being deleted, so that no object can be created in it."""
     identity: IdentityView | None = None
-    """What clients are told; None while they are told nothing."""
+    """The service identity that is published for clients, or None if none is published."""
     requested_user: int | None = None
-    """What the network object says of `spec.pods.runAsUser`; None where that was not looked at."""
+    """The value of `spec.pods.runAsUser` in the CCFNetwork itself, or None if it was not read."""
     cluster_domain: str = "cluster.local"
     stage_image: str = ""
-    """The image of `stage` that new pods get; empty where it is not known."""
+    """The `stage` image for new pods. It is empty if unknown."""
     name_taken: tuple[str, ...] = field(default=())
-    """Objects that bear one of our names but belong to someone else."""
+    """The objects that have a name that this network needs, but another owner."""
     config_map_digests: Mapping[str, str] = field(default_factory=dict)
-    """What the nodes' ConfigMaps are made of (`domain.spec_digests`), by their names, where that was noted."""
+    """The recorded input digest of each node ConfigMap that has one, by name (`domain.spec_digests`)."""
     ownerless_config_maps: Mapping[str, str] = field(default_factory=dict)
-    """UIDs, by their names, of the nodes' ConfigMaps that were made for this network and have no controller."""
+    """The UIDs of this network's node ConfigMaps that have no controller reference, by name."""
     decisions: tuple[DecisionView, ...] = ()
-    """What people have decided about this network, the oldest first."""
+    """The CCFRecoveryDecisions for this network, oldest first."""
     share_reports: tuple[ShareReport, ...] = ()
-    """Reports of recovery shares that the API server remembers; read only while shares are awaited."""
+    """The recovery share reports that the API server still has. They are read only while shares are needed."""
     published: frozenset[PublishEvent] = frozenset()
-    """Events that this operator knows to have been published, or refused for good."""
+    """The events that this operator process has published, or that were permanently refused."""
     refusals: tuple[RefusedEffect, ...] = ()
-    """Effects that this operator was refused when it last tried them, as far as they were still asked for."""
+    """The effects that are still requested and were refused on their last try."""
     request_failures: Mapping[NodeRequest, RequestFailure | None] = field(default_factory=dict)
     """The outcome of the last request of each kind. None means success. A kind is absent until it is first sent."""
     events: Mapping[str, tuple[EventView, ...]] = field(default_factory=dict)
-    """What Events say of pods and claims that have not come further for a while, by the UIDs of these."""
+    """The Kubernetes events of pods and PVCs that have made no progress for a while, by object UID."""
     governance: GovernanceState | None = None
-    """What the primary that its nodes agree on said of the members and their proposals: of the open service, of one not
-    yet open, or of the recovering network of an attempt. None where it was not asked: no primary is known, or nothing
-    that rests on it is awaited."""
+    """The members and proposals that the agreed primary reported.
+
+    The primary can belong to an open, an opening or a recovering service. The value is None if there is no known
+    primary, or if nothing depends on this information.
+    """
     read: Mapping[str, ReadProgress] = field(default_factory=dict)
-    """What each `stage` that runs said of its progress, by pod name, where it was heard."""
+    """The progress that each running `stage` container reported, by pod name."""
     probes: Mapping[str, ProbeOutput] = field(default_factory=dict)
-    """What pods that have ended have printed, by their UIDs: those that asked an image, and refused joiners."""
+    """The logs of terminated image probe pods and refused joiners, by pod UID."""
     committed: HighWaterMark | None = None
-    """The greatest TxID that nodes have said to be committed between two passes, if they were asked then."""
+    """The greatest committed TxID that nodes reported between reconciles, if they were polled."""
     operator: OperatorView = OperatorView()
     names: NamesView = NamesView()
     watched_since: datetime | None = None
-    """Since when this operator has looked at the network without a gap; None where that is not known."""
+    """The time since which this operator has watched the network continuously, or None if unknown."""
     operator_member: OperatorMemberView | None = None
-    """The member of `spec.governance.operatorMember`; None where the spec names none."""
+    """The member in `spec.governance.operatorMember`, or None if the spec sets none."""
 
     def refusal(self, *kinds: type[Effect], of: str) -> RefusedEffect | None:
         """Return a refused effect of one of these kinds for the node, pod or volume with this name."""
@@ -456,25 +469,28 @@ class Observation:
 
 
 _read_annotation = lru_cache(maxsize=64)(read_annotation)
-"""A pass asks some six times what each claim says."""
+"""This is cached because a reconcile reads the annotation of each PVC about six times."""
 
 
 def annotation_on(claim: ClaimView) -> VolumeAnnotation | None:
-    """What a claim says of the ledger on its volume. It is shared: copy what is to be changed, or kept in a status."""
+    """Return the parsed ledger annotation of a PVC.
+
+    The result is cached and shared. Copy it before you change it or store it in a status.
+    """
     return _read_annotation(claim.annotations.get(VOLUME_ANNOTATION))
 
 
 def scanner_name(observation: Observation, claim_uid: str) -> str:
-    """Name of the pod that scans a claim's volume. One that an earlier operator has made serves while it is there."""
+    """Return the name of the pod that scans a PVC. Reuse the pod of a previous operator release if it exists."""
     earlier = earlier_volume_scanner(observation.name, claim_uid)
     return earlier if earlier in observation.pods else volume_scanner(observation.name, claim_uid)
 
 
 def is_refused_for_its_code(pod: PodView) -> bool:
-    """Whether a pod's node has ended because the service does not allow what it attests."""
+    """Return whether a pod's node exited because the service rejected its attestation."""
     return pod.ccf.terminated is not None and refused_attestation(pod.ccf.terminated.message) is not None
 
 
 def only_reads(pod: PodView) -> bool:
-    """Whether a pod is no node, and writes no ledger."""
+    """Return whether a pod is a helper pod that writes no ledger."""
     return pod.labels.get(ROLE) in READERS

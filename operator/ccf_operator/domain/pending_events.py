@@ -1,6 +1,6 @@
-"""Events are decided on with the status, and kept in it until they are published.
+"""Keeps events in the status until they are published.
 
-An operator that is killed in between leaves them to the next one, which publishes them under the same names.
+If the operator restarts before it publishes an event, the next process publishes it under the same name.
 """
 
 from __future__ import annotations
@@ -14,18 +14,18 @@ from ccf_operator.api.status import PendingEvent
 from ccf_operator.domain.effects import PublishEvent
 
 KEPT = 50
-"""Events that are kept at most, the newest: where none can be published the status must not grow for ever."""
+"""The maximum number of pending events. Older ones are dropped, so the status stays small if publishing fails."""
 FORGOTTEN_AFTER = timedelta(hours=1)
-"""How old an event is published at most: Kubernetes itself forgets events after an hour."""
+"""The age at which an unpublished event is dropped. Kubernetes also deletes events after an hour."""
 LONGEST_MESSAGE = 1000
-"""Characters of an event's note; the API takes 1 KiB."""
+"""The maximum number of characters in an event's message. The API accepts 1 KiB."""
 
 _STEP = timedelta(milliseconds=1)
 
 
 @dataclass(frozen=True)
 class Event:
-    """What people are told of the network, once."""
+    """An event to publish once on the CCFNetwork."""
 
     reason: EventReason
     message: str
@@ -33,8 +33,8 @@ class Event:
 
 
 def pending_event(pending: Iterable[PendingEvent], event: Event, now: datetime) -> PendingEvent:
-    """The event, later than all that are pending, so that those of one pass keep their order where they are shown."""
-    at = now - timedelta(microseconds=now.microsecond % 1000)  # to the precision that the API server stores
+    """Return the status entry for an event. Its time follows all pending events, so that they display in order."""
+    at = now - timedelta(microseconds=now.microsecond % 1000)  # The API server stores this precision.
     latest = max((event.at for event in pending), default=at - _STEP)
     return PendingEvent(
         reason=event.reason.value,
@@ -45,14 +45,14 @@ def pending_event(pending: Iterable[PendingEvent], event: Event, now: datetime) 
 
 
 def publication(event: PendingEvent) -> PublishEvent:
-    """The effect that publishes an event."""
+    """Return the effect that publishes an event."""
     return PublishEvent(reason=event.reason, message=event.message, at=event.at, warning=event.warning)
 
 
 def still_pending(
     events: Iterable[PendingEvent], published: frozenset[PublishEvent], now: datetime
 ) -> list[PendingEvent]:
-    """Events that are yet to be published."""
+    """Return the events that still need to be published."""
     return [event for event in events if publication(event) not in published and now - event.at < FORGOTTEN_AFTER][
         -KEPT:
     ]

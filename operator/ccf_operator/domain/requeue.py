@@ -1,4 +1,7 @@
-"""When the next pass is due, where no event comes first: the sooner, the sooner something may change without one."""
+"""Decides when to reconcile again if no watch event arrives.
+
+The delay is shorter when a change without a watch event is more likely.
+"""
 
 from __future__ import annotations
 
@@ -12,19 +15,23 @@ from ccf_operator.domain.membership.backfill import receiving_pod
 from ccf_operator.domain.observation import Observation
 
 PATIENT, STEADY, WAITING, BUSY, EAGER = 30.0, 5.0, 2.0, 0.5, 0.1
-"""Seconds between passes: where a network has long been unable to start, where nothing is going on, where people or
-doubts are waited for, where work is under way, and where a node that has just started may be ready any moment."""
+"""The delays between reconciles, in seconds.
+
+`PATIENT` is for a network that has long been unable to start, and `STEADY` is for an idle one. `WAITING` applies while
+the operator waits for users or for evidence. `BUSY` applies while work is in progress, and `EAGER` while a node that
+has just started may become ready.
+"""
 
 JUST_STARTED = timedelta(seconds=10)
-"""How long a node's first words are waited for eagerly; one that needs longer has much to read, and makes no haste."""
+"""How long a new node is polled at the shortest interval. A slower node is replaying a long ledger."""
 
 
 SIGNED = timedelta(seconds=10)
-"""How long the effect of what the operator's member has signed is looked for."""
+"""How long the operator reconciles frequently after its member has signed a message, to see the result."""
 
 
 def requeue_after(context: ReadOnlyContext) -> float:
-    """Seconds until the next pass."""
+    """Return the number of seconds until the next reconcile."""
     status = context.status
     if any(_may_be_ready_soon(context, record) for record in status.live_nodes()):
         return EAGER
@@ -47,19 +54,19 @@ def requeue_after(context: ReadOnlyContext) -> float:
 
 
 def _awaits_sender(observation: Observation, record: NodeRecord) -> bool:
-    """Whether the pod of a backfill runs and has received nothing: that it listens shows only by asking it."""
+    """Return whether a backfill pod is running but has received nothing. Only polling shows when it is listening."""
     pod, read = receiving_pod(observation, record), record.backfill.read if record.backfill is not None else None
     return pod is not None and pod.scanner.running and (read is None or read.done == 0)
 
 
 def _is_rolling_out(status: NetworkStatus) -> bool:
-    """Whether nodes are being replaced, and nobody is waited for."""
+    """Return whether a rollout is progressing and requires no manual action."""
     rollout = status.rollout
     return rollout is not None and rollout.is_progressing and status.required_action is None
 
 
 def _is_blocked_on_input(context: ReadOnlyContext) -> bool:
-    """Whether the network cannot start before a person has done something, which is noticed when it happens."""
+    """Return whether the network cannot start without a user action, which the operator notices when it happens."""
     status, observation = context.status, context.observation
     if status.service.public_key is not None or status.attempt is not None or any(status.live_nodes()):
         return False
@@ -68,7 +75,7 @@ def _is_blocked_on_input(context: ReadOnlyContext) -> bool:
 
 
 def _blocked_interval(status: NetworkStatus, now: datetime) -> float:
-    """The longer it has been so, the more."""
+    """Return a delay that grows with the time that the network has been blocked."""
     since = status.phase_since or now
     return min(PATIENT, max(WAITING, (now - since).total_seconds() / 10))
 

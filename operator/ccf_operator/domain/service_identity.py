@@ -1,4 +1,4 @@
-"""What clients are told of the service, as the ConfigMap that they mount has it."""
+"""Describes the service identity that the operator publishes in a ConfigMap for clients."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True)
 class IdentityView:
-    """`fingerprint`: the service's public key; `recovery_count`: CCF's count of recoveries of it."""
+    """The published identity. `fingerprint` identifies the service's public key, and CCF reports `recovery_count`."""
 
     fingerprint: str | None
     recovery_count: int

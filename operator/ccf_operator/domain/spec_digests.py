@@ -1,6 +1,7 @@
-"""Digests of what the objects of a node are made of, to tell whether the spec has been corrected since.
+"""Computes digests of the inputs of a node's Kubernetes objects, to detect changes to the spec.
 
-What is left at its default does not count: an operator that knows more fields, or other defaults, corrects nothing.
+Fields with default values are left out. An operator release with new fields or new defaults therefore computes the same
+digests.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.domain.observation import SpecReferences
 from ccf_operator.model.digests import digest
 
-_NOT_OF_PODS = {
+_NON_POD_FIELDS = {
     "restore",
     "nodes",
     "members",
@@ -31,19 +32,19 @@ _NOT_OF_PODS = {
     "cose_signatures",
     "service_configuration",
 }
-"""Fields of a spec that make no difference to the pod of a node that joins or recovers."""
+"""The spec fields that do not affect the pod of a joining or recovering node."""
 
-_KEPT_BY_NODES = {"image_pull_policy", "image_pull_secrets", "certificates", "ccf_version", "service_data"}
-"""Fields that make a difference to the pods of new nodes only: nothing of those that run would be another."""
+_NEW_POD_FIELDS = {"image_pull_policy", "image_pull_secrets", "certificates", "ccf_version", "service_data"}
+"""The spec fields that affect only new pods. Changing them does not replace running nodes."""
 
-_OF_CLAIMS = {"size", "storage_class_name", "access_mode"}
-"""Fields of a spec's storage that claims are made of."""
+_PVC_FIELDS = {"size", "storage_class_name", "access_mode"}
+"""The fields of `spec.storage` that affect PVCs."""
 
 _FOR_THE_OPERATOR = {"snapshots": {"keep", "time_interval"}, "storage": {"scrub_interval", "retention"}}
-"""Parts of fields that only the operator goes by, or that no node is planned anew for."""
+"""The nested fields that only the operator uses, or whose change replaces no node."""
 
 _FOR_THE_SCHEDULER = {"pods": {"host_spread", "zone_spread", "topology_spread_constraints", "priority_class_name"}}
-"""Parts of fields by which pods are placed, and that change nothing of one that has its place."""
+"""The nested fields that affect only scheduling, and so do not affect a scheduled pod."""
 
 _PLANNED = {
     "planned_at",
@@ -61,41 +62,41 @@ _PLANNED = {
     "snapshot_interval_ms",
     "least_ledger_bytes",
 }
-"""Fields of a node's record that are set when it is planned and never after, and that its ConfigMap is made of."""
+"""The fields of a node record that are fixed when the node is planned, and that determine its ConfigMap."""
 
 
 def pod_spec_digest(spec: CCFNetworkSpec) -> str:
-    """Digest of all of a spec that pods are made of."""
-    return digest(_made_of(spec, _NOT_OF_PODS))
+    """Return the digest of all spec fields that affect pods."""
+    return digest(_node_fields(spec, _NON_POD_FIELDS))
 
 
 def revision_digest(spec: CCFNetworkSpec) -> str:
-    """Digest of all of a spec for which nodes that run are replaced when it changes.
+    """Return the digest of all spec fields whose change replaces running nodes.
 
-    Records hold it for as long as a node lives: to compute it otherwise replaces every node of every network.
+    Node records store this digest. Any change to how it is computed would replace every node of every network.
     """
     return digest(_revision_fields(spec))
 
 
 def _revision_fields(spec: CCFNetworkSpec) -> dict[str, Any]:
-    return _without_parts(_made_of(spec, _NOT_OF_PODS | _KEPT_BY_NODES), _FOR_THE_SCHEDULER)
+    return _without_parts(_node_fields(spec, _NON_POD_FIELDS | _NEW_POD_FIELDS), _FOR_THE_SCHEDULER)
 
 
 def revision_settings(spec: CCFNetworkSpec) -> str:
-    """All that `revision_digest` is of, as JSON."""
+    """Return the input of `revision_digest` as JSON."""
     return json.dumps(_revision_fields(spec), sort_keys=True, separators=(",", ":"))
 
 
 def with_settings(spec: CCFNetworkSpec, settings: str | None) -> CCFNetworkSpec:
-    """The spec with the `revision_settings` of an earlier one; as it is where there are none, or they do not read."""
+    """Return the spec with earlier `revision_settings` applied. Return it unchanged if they are missing or invalid."""
     if settings is None:
         return spec
     fields = spec.model_dump(mode="json", exclude_defaults=True)
     divided = {*_FOR_THE_OPERATOR, *_FOR_THE_SCHEDULER}
     for name, value in _revision_fields(spec).items():
-        whole = fields.pop(name)
+        all_parts = fields.pop(name)
         if name in divided:
-            fields[name] = {part: kept for part, kept in whole.items() if part not in value}
+            fields[name] = {part: kept for part, kept in all_parts.items() if part not in value}
     try:
         for name, value in dict(json.loads(settings)).items():
             fields[name] = {**fields.get(name, {}), **value} if name in divided else value
@@ -107,69 +108,69 @@ def with_settings(spec: CCFNetworkSpec, settings: str | None) -> CCFNetworkSpec:
 
 
 def first_node_digest(spec: CCFNetworkSpec, inputs: SpecReferences) -> str:
-    """Digest of all that a first node is made of; how many follow it and how they are recovered does not matter."""
-    fields = _made_of(spec, {"nodes", "recovery", "governance", "network_policy", "restore", "rollout"})
+    """Return the digest of all inputs of a first node. The node count and the recovery settings do not count."""
+    fields = _node_fields(spec, {"nodes", "recovery", "governance", "network_policy", "restore", "rollout"})
     inputs = inputs.as_written or inputs  # released operators recorded digests of the files as they were written
     members = [[m.name, m.certificate, m.encryption_public_key, m.data, m.recovery_role] for m in inputs.members]
     return digest([fields, inputs.constitution, members])
 
 
-def _made_of(spec: CCFNetworkSpec, without: Set[str]) -> dict[str, Any]:
-    """What the spec says, without these fields and without what no object of a node is made of."""
-    said = spec.model_dump(mode="json", exclude=set(without), exclude_defaults=True)
-    return _without_parts(said, _FOR_THE_OPERATOR)
+def _node_fields(spec: CCFNetworkSpec, without: Set[str]) -> dict[str, Any]:
+    """Return the spec's non-default fields, except for `without` and the fields that affect no node."""
+    values = spec.model_dump(mode="json", exclude=set(without), exclude_defaults=True)
+    return _without_parts(values, _FOR_THE_OPERATOR)
 
 
-def _without_parts(said: dict[str, Any], left_out: Mapping[str, Set[str]]) -> dict[str, Any]:
-    """Fields without these parts of them, and without those of which nothing is left."""
+def _without_parts(values: dict[str, Any], left_out: Mapping[str, Set[str]]) -> dict[str, Any]:
+    """Remove the nested fields in `left_out`, and then any field that is empty."""
     for field, parts in left_out.items():
-        if field in said:
-            said[field] = {name: value for name, value in said[field].items() if name not in parts}
-    return {name: value for name, value in said.items() if value != {}}
+        if field in values:
+            values[field] = {name: value for name, value in values[field].items() if name not in parts}
+    return {name: value for name, value in values.items() if value != {}}
 
 
 def with_image(spec: CCFNetworkSpec, image: str, command: list[str]) -> CCFNetworkSpec:
-    """The spec with another image and command; what it says of the version is about its own image alone."""
+    """Return the spec with another image and command. `ccf_version` is kept only if the image is the same."""
     version = spec.ccf_version if image == spec.image else None
     return spec.model_copy(update={"image": image, "command": command, "ccf_version": version})
 
 
 def node_digest(record: NodeRecord) -> str:
-    """Digest of all that a node was planned with: no other node has the same, be it of the same name."""
+    """Return the digest of a node's plan. It differs even between two nodes with the same name."""
     return digest(record.model_dump(mode="json", include=_PLANNED, exclude_none=True))
 
 
 def spec_of_node(
     spec: CCFNetworkSpec, inputs: SpecReferences, record: NodeRecord, current: CurrentRevision | None = None
 ) -> CCFNetworkSpec | None:
-    """The spec that a node was planned from: the one of now, with the image and the command that its record holds, and
-    with the settings of the `current` revision if it is of that.
+    """Reconstruct the spec that a node was planned from.
 
-    None if anything else that the node is made of has been corrected since: of that the record holds no more than
-    digests. A record of an operator that did not pin these takes the spec as it is.
+    This is the current spec with the image and command from the node's record. If the node has the `current` revision,
+    that revision's settings apply too. Return None if any other input has changed, because the record holds only
+    digests of those. A record without an image, from a previous operator release, uses the spec unchanged.
     """
     if record.image is None:
         return spec
     if current is not None and record.revision == current.digest != revision_digest(spec):
         spec = with_settings(spec, current.settings)
-    for version in (spec.ccf_version, None):  # what the spec says of it is about the image of now
+    for version in (spec.ccf_version, None):  # `ccf_version` describes only the spec's current image.
         made_of = {"image": record.image, "command": record.entrypoint, "ccf_version": version}
         planned = spec.model_copy(update=made_of)
-        files_too = record.started_from in (None, first_node_digest(planned, inputs))
-        if files_too and record.spec_digest == pod_spec_digest(planned):
+        files_match = record.started_from in (None, first_node_digest(planned, inputs))
+        if files_match and record.spec_digest == pod_spec_digest(planned):
             return planned
     return None
 
 
 def scanner_digest(spec: CCFNetworkSpec, image: str) -> str:
-    """Digest of all that a pod is made of that reads a volume; `image` is that of `stage`."""
+    """Return the digest of all inputs of a pod that reads a volume. `image` is the `stage` image."""
     return digest([spec.pods.model_dump(mode="json", exclude_defaults=True), image, _secrets(spec)])
 
 
 def probe_digest(spec: CCFNetworkSpec) -> str:
-    """Digest of all that the pod is made of that asks the image for its version."""
-    asked = [spec.image, spec.command, spec.image_pull_policy]
-    return digest([*asked, spec.pods.model_dump(mode="json", exclude_defaults=True), _secrets(spec)])
+    """Return the digest of all inputs of the pod that detects the image's CCF version."""
+    probe_inputs = [spec.image, spec.command, spec.image_pull_policy]
+    return digest([*probe_inputs, spec.pods.model_dump(mode="json", exclude_defaults=True), _secrets(spec)])
 
 
 def _secrets(spec: CCFNetworkSpec) -> list[str]:
@@ -177,5 +178,5 @@ def _secrets(spec: CCFNetworkSpec) -> list[str]:
 
 
 def storage_digest(spec: CCFNetworkSpec) -> str:
-    """Digest of what claims are made of."""
-    return digest(spec.storage.model_dump(mode="json", include=_OF_CLAIMS, exclude_defaults=True))
+    """Return the digest of the storage settings that affect PVCs."""
+    return digest(spec.storage.model_dump(mode="json", include=_PVC_FIELDS, exclude_defaults=True))

@@ -1,7 +1,8 @@
-"""When nothing that is awaited comes without a sign, so that the next pass may be long in coming.
+"""Decides when a network is idle, so that the operator can stop reconciling it periodically.
 
-The signs are events of the API server's watches, and that a node says anything else than in this pass
-(`controller.networks.node_monitor`). Neither is ever acted on: a pass follows that reads all anew before it acts.
+A network is idle if every relevant change would cause a notification. That is either a watch event or a changed answer
+from a node (`controller.networks.node_monitor`). A notification only triggers a reconcile, which reads everything again
+before it acts.
 """
 
 from __future__ import annotations
@@ -24,14 +25,14 @@ from ccf_operator.domain.requeue import STEADY, requeue_after
 IDLE_CHECK_INTERVAL = timedelta(minutes=15)
 """How often an idle network is checked for work that is due by time alone. Such work is late by at most this much."""
 SHORT_SCRUB_INTERVAL = timedelta(minutes=5)
-"""A network whose volumes are to be scrubbed more often than this is never let be."""
+"""A network with a shorter scrub interval than this never counts as idle."""
 RESYNC = timedelta(hours=1)
-"""After how long a pass is made, though nothing has shown a change: none shows of the member's Secret."""
+"""The longest time between reconciles of an idle network. Nothing notifies of changes to the member's Secret."""
 
 
 @dataclass(frozen=True)
 class SteadyNode:
-    """A node that is well: where it is, and what it says of its quorum."""
+    """A healthy node, with its address and the consensus state that it reported."""
 
     host: str
     node_id: str
@@ -40,19 +41,19 @@ class SteadyNode:
 
 @dataclass(frozen=True)
 class SteadyNetwork:
-    """A network of which nothing is awaited."""
+    """An idle network, with the state that the node monitor compares new answers with."""
 
     nodes: tuple[SteadyNode, ...]
     mark: HighWaterMark
 
 
 def opinion(consensus: ConsensusDetails) -> ConsensusDetails:
-    """What a node says of its quorum, without what changes all the time."""
+    """Return a node's consensus state without the acknowledgements, which change constantly."""
     return replace(consensus, acks={})
 
 
 def steady_network(context: ReadOnlyContext) -> SteadyNetwork | None:
-    """The network, if nothing is awaited of it but what shows by a sign; `context` has the status that was decided."""
+    """Return the network if it is idle, and None otherwise. `context` must hold the newly decided status."""
     status, observation = context.status, context.observation
     if requeue_after(context) != STEADY or observation.deleting or status.high_water_mark is None:
         return None
@@ -66,8 +67,8 @@ def steady_network(context: ReadOnlyContext) -> SteadyNetwork | None:
     if len(records) != context.spec.nodes or _is_due_soon(context):
         return None
     nodes = [_steady_node(context, record) for record in records]
-    # A pod of another kind is at work, or waits to be; a row of another node waits to be removed.
-    if set(observation.pods) != {record.name for record in records} or _knows_others(context, records):
+    # The network is not idle while it has a helper pod, or while CCF lists a node that must be removed.
+    if set(observation.pods) != {record.name for record in records} or _lists_other_nodes(context, records):
         return None
     steady = tuple(node for node in nodes if node is not None)
     return SteadyNetwork(steady, status.high_water_mark) if steady and len(steady) == len(nodes) else None
@@ -82,11 +83,11 @@ class LastReconcile:
     """The reconcile that found a network steady. It left the observed status unchanged and planned `effects`."""
 
     def __init__(self, observation: Observation, effects: tuple[Effect, ...]) -> None:
-        # A fraction of the memory, and nothing to collect garbage in.
+        # Compressed bytes need much less memory, and the garbage collector does not scan them.
         self._packed = zlib.compress(pickle.dumps((observation, effects)), 1)
 
     def stays_steady(self, now: datetime) -> bool:
-        """Whether the time since has made nothing due, so that no pass is needed."""
+        """Return whether the network is still idle at `now`, because no work has become due."""
         observation, effects = pickle.loads(zlib.decompress(self._packed))
         if now - observation.now >= RESYNC:
             return False
@@ -98,22 +99,23 @@ class LastReconcile:
 
 
 def _may_have_to_propose(context: ReadOnlyContext) -> bool:
-    """Whether the operator's member has something to do, or to wait for.
+    """Return whether the operator member has work to do or is waiting for a result.
 
-    What other members begin shows once they have written something: the high-water mark brings a pass then.
+    Actions of other members need no polling. They write to the ledger, and the new high-water mark triggers a
+    reconcile.
     """
     if context.spec.governance.operator_member is None:
         return False
-    own, said = context.status.operator_member, context.observation.governance
+    own, reported = context.status.operator_member, context.observation.governance
     if own is None or not own.usable or own.proposal is not None:
         return True
-    return said is None or bool(said.problem or said.proposals)
+    return reported is None or bool(reported.problem or reported.proposals)
 
 
 def _keeps_snapshot_interval(context: ReadOnlyContext) -> bool:
-    """Whether snapshots by time are left to the operator, and it can have them made: by its member, or by asking.
+    """Return whether the operator must trigger periodic snapshots, through its member or a direct request.
 
-    Neither that the time is over nor that more is committed shows by a sign.
+    No notification shows that such a snapshot is due.
     """
     interval = context.spec.snapshots.time_interval
     if not interval:
@@ -124,7 +126,7 @@ def _keeps_snapshot_interval(context: ReadOnlyContext) -> bool:
 
 
 def _is_due_soon(context: ReadOnlyContext) -> bool:
-    """Whether the spec wants something done by the clock before the next pass might come."""
+    """Return whether timed work may become due before the next check of an idle network."""
     scrubbed_every, service = context.spec.storage.scrub_interval, context.status.service
     if scrubbed_every and scrubbed_every < SHORT_SCRUB_INTERVAL:
         return True
@@ -145,7 +147,7 @@ def _steady_node(context: ReadOnlyContext, record: NodeRecord) -> SteadyNode | N
     return SteadyNode(pod.ip, record.node_id, opinion(answers.consensus))
 
 
-def _knows_others(context: ReadOnlyContext, records: list[NodeRecord]) -> bool:
+def _lists_other_nodes(context: ReadOnlyContext, records: list[NodeRecord]) -> bool:
     known = {record.node_id for record in records}
     answers = (context.answers(record) for record in records)
-    return any(row.node_id not in known for said in answers if said is not None for row in said.nodes)
+    return any(row.node_id not in known for reported in answers if reported is not None for row in reported.nodes)

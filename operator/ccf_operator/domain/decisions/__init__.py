@@ -1,1 +1,1 @@
-"""What people decide by a CCFRecoveryDecision, and what becomes of it."""
+"""Rules that accept or refuse each CCFRecoveryDecision, and the rulings that result."""

@@ -1,4 +1,7 @@
-"""Judges people's decisions about the attempt in progress: approve, exclude, pin, abort, and resume afterwards."""
+"""Judges the decisions about a recovery attempt: approve, exclude, pin, abort and resume.
+
+Each handler returns a ruling and the answer for the administrator, or raises RefusedDecision.
+"""
 
 from __future__ import annotations
 
@@ -33,25 +36,35 @@ from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.domain.recovery.recovered_network import may_have_been_accepted, were_members_asked
 from ccf_operator.domain.recovery.tokens import attempt_token, names_attempt, pause_token
 from ccf_operator.domain.recovery.two_services import may_choose
+from ccf_operator.domain.sentences import join_sentences
 
 
 def approve(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str]:
-    """The approval of what the status shows now; the choice is made on the strength of it."""
+    """Approve the choice and the possible data loss that the status currently shows."""
     attempt = _attempt(context, decision)
     if attempt.winner is not None and may_choose(attempt, decision.spec.token):
-        given_up = "; ".join(attempt.possible_loss)
         ruling = GiveUpOldService(_approval(context.attempt, decision, attempt.winner, context.now))
-        return ruling, f"the recovered service goes on; the other is ended, giving up: {given_up}"
-    _before_the_choice(attempt)
+        return ruling, join_sentences(
+            "The operator keeps the recovered service and stops the old one.", *_accepted_loss(attempt)
+        )
+    _require_no_winner(attempt)
     if attempt.phase is not AttemptPhase.AWAITING_APPROVAL:
-        raise RefusedDecision(f"attempt {attempt.number} does not wait for approval (it is {attempt.phase.value})")
+        raise RefusedDecision(
+            f"Attempt {attempt.number} is not waiting for approval. Its phase is {attempt.phase.value}."
+        )
     if attempt.token == attempt_token(context.uid, attempt):
-        raise RefusedDecision(f"there is nothing to approve: {attempt.message}")
+        raise RefusedDecision(join_sentences("There is nothing to approve.", attempt.message))
     if decision.spec.token != attempt.token:
-        raise RefusedDecision(f"what may be missing is no longer what this token stands for; it is now {attempt.token}")
+        raise RefusedDecision(
+            "The token does not match the current choice and its possible data loss. Review them again. The current "
+            f"token is {attempt.token}."
+        )
     approval = _approval(context.attempt, decision, best_candidate(attempt), context.now)
-    accepted = f", accepting: {'; '.join(attempt.possible_loss)}" if attempt.possible_loss else ""
-    return Approve(approval), f"attempt {attempt.number} goes on{accepted}"
+    return Approve(approval), join_sentences(f"Attempt {attempt.number} continues.", *_accepted_loss(attempt))
+
+
+def _accepted_loss(attempt: Attempt) -> list[str]:
+    return ["You accepted the following possible data loss.", *attempt.possible_loss] if attempt.possible_loss else []
 
 
 def _approval(attempt: Attempt, decision: DecisionView, best: Candidate | Winner | None, now: datetime) -> Approval:
@@ -68,43 +81,48 @@ def _approval(attempt: Attempt, decision: DecisionView, best: Candidate | Winner
 
 
 def exclude(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling | None, str]:
-    """Leave a volume out of the attempt; what was started on it is stopped."""
+    """Exclude a volume from the attempt and stop its candidate."""
     attempt = _attempt(context, decision)
-    _before_the_choice(attempt)
+    _require_no_winner(attempt)
     candidate = _candidate(attempt, decision)
     if candidate.result is CandidateResult.EXCLUDED:
-        return None, f"{candidate.volume} is excluded already"
-    ruling = Exclude(candidate, f"left out by {decision.name}")
-    return ruling, f"{candidate.volume} takes no part in attempt {attempt.number}"
+        return None, f"Volume {candidate.volume} is already excluded."
+    ruling = Exclude(candidate, f"Decision {decision.name} excluded the volume.")
+    return ruling, f"Volume {candidate.volume} is now excluded from attempt {attempt.number}."
 
 
 def pin(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str]:
-    """Have a volume's ledger chosen, if it recovers and what may be missing from it is nothing or approved."""
+    """Allow only this volume to win. Its ledger must still recover, and any possible data loss requires approval."""
     attempt = _attempt(context, decision)
-    _before_the_choice(attempt)
+    _require_no_winner(attempt)
     candidate = _candidate(attempt, decision)
     if candidate.result is CandidateResult.EXCLUDED:
         raise RefusedDecision(
-            f"{candidate.volume} is excluded from attempt {attempt.number}; abort it and resume to undo that"
+            f"Volume {candidate.volume} is excluded from attempt {attempt.number}. To undo that, abort the attempt "
+            "and then resume recovery."
         )
-    return Pin(candidate.volume), f"attempt {attempt.number} chooses {candidate.volume} or nothing"
+    return Pin(candidate.volume), f"Attempt {attempt.number} can now choose only volume {candidate.volume}."
 
 
 def abort(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str]:
-    """End the attempt, have all that it made removed, and let no other begin before a person resumes."""
+    """Abort the attempt, stop its nodes, and pause recovery until an administrator resumes it."""
     if context.status.start is not None:
-        return _call_off(context.status.start, decision)
+        return _cancel_start(context.status.start, decision)
     attempt = _attempt(context, decision)
     if attempt.winner is None and may_choose(attempt, decision.spec.token):
-        what = f"what the network of attempt {attempt.base_attempt} has committed is given up"
-        return GiveUpRecoveredService(f"{what}, as {decision.name} says"), f"{what}; the service before it is recovered"
-    why = f"ended by {decision.name}" + (f": {decision.spec.reason}" if decision.spec.reason else "")
+        what = (
+            f"Decision {decision.name} discarded the service of attempt {attempt.base_attempt} and everything that it "
+            "committed."
+        )
+        return GiveUpRecoveredService(what), f"{what} The operator recovers the previous service instead."
+    reason = f": {decision.spec.reason}" if decision.spec.reason else "."
+    why = f"Decision {decision.name} aborted the attempt{reason}"
     opening = None
     if attempt.winner is not None and not may_choose(attempt, decision.spec.token):
         if may_have_been_accepted(context):
             raise RefusedDecision(
-                f"the members may have accepted the service that attempt {attempt.number} has recovered: "
-                "ending it now could destroy a service that is open"
+                f"The members may already have accepted the service that attempt {attempt.number} recovered. Aborting "
+                "now could destroy an open service."
             )
         asked = were_members_asked(attempt) and attempt.network is not None
         opening = Opening.POSSIBLE if asked else Opening.DOUBTFUL
@@ -115,52 +133,60 @@ def abort(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str
         at=context.now,
         reason=decision.spec.reason or "",
     )
-    return Abort(why, paused, opening), f"attempt {attempt.number} has ended; no other begins before a Resume"
+    return Abort(
+        why, paused, opening
+    ), f"Attempt {attempt.number} is aborted. Recovery is paused until you create a Resume decision."
 
 
-def _call_off(start: Start, decision: DecisionView) -> tuple[Ruling, str]:
+def _cancel_start(start: Start, decision: DecisionView) -> tuple[Ruling, str]:
     if decision.spec.token != start.token:
         raise RefusedDecision(
-            f"this token does not stand for the recovery that {start.decision} has started: {start.token}"
+            f"The token does not match the recovery that decision {start.decision} started. The current token is "
+            f"{start.token}."
         )
     if start.ending_since is not None:
         raise RefusedDecision(
-            "the nodes are being ended, which Kubernetes cannot take back: "
-            f"attempt {start.attempt} begins once their ends are proven, and can be aborted then"
+            f"The pods are already being deleted, and Kubernetes cannot undo that. Attempt {start.attempt} begins "
+            "when the nodes have terminated. You can abort it then."
         )
-    ruling = CallOff(start, f"called off by {decision.name}; no node was ended")
-    return ruling, f"the recovery that {start.decision} has started is called off; no node was ended"
+    ruling = CallOff(start, f"Decision {decision.name} cancelled this recovery. No node was stopped.")
+    return ruling, f"The recovery that decision {start.decision} started is cancelled. No node was stopped."
 
 
 def resume(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str]:
-    """Let attempts begin again."""
+    """Allow recovery attempts to begin again after an abort."""
     paused = context.status.paused
     if paused is None:
-        raise RefusedDecision("recovery is not paused")
+        raise RefusedDecision("Recovery is not paused.")
     if decision.spec.token != paused.token:
         raise RefusedDecision(
-            f"this token does not stand for the pause after attempt {paused.attempt}; that is {paused.token}"
+            f"The token does not match the pause after attempt {paused.attempt}. The current token is {paused.token}."
         )
-    return Resume(), "recovery goes on"
+    return Resume(), "Recovery is resumed."
 
 
 def _attempt(context: ReadOnlyContext, decision: DecisionView) -> Attempt:
     attempt = context.status.attempt
     if attempt is None:
-        raise RefusedDecision("no attempt is in progress")
+        raise RefusedDecision("No recovery attempt is in progress.")
     if not names_attempt(decision.spec.token, attempt, context.uid):
-        raise RefusedDecision(f"this token does not stand for attempt {attempt.number}; that is {attempt.token}")
+        raise RefusedDecision(
+            f"The token does not match attempt {attempt.number}. The current token is {attempt.token}."
+        )
     return attempt
 
 
-def _before_the_choice(attempt: Attempt) -> None:
+def _require_no_winner(attempt: Attempt) -> None:
     if attempt.winner is not None:
-        raise RefusedDecision(f"attempt {attempt.number} has chosen {attempt.winner.volume} already")
+        raise RefusedDecision(f"Attempt {attempt.number} has already chosen volume {attempt.winner.volume}.")
 
 
 def _candidate(attempt: Attempt, decision: DecisionView) -> Candidate:
     found = next((c for c in attempt.candidates if c.volume == decision.spec.volume), None)
     if found is None:
-        there = ", ".join(c.volume for c in attempt.candidates)
-        raise RefusedDecision(f"{decision.spec.volume} is no candidate of attempt {attempt.number}; there are: {there}")
+        volumes = ", ".join(c.volume for c in attempt.candidates)
+        raise RefusedDecision(
+            f"Volume {decision.spec.volume} is not a candidate of attempt {attempt.number}. The candidates are: "
+            f"{volumes}."
+        )
     return found

@@ -17,6 +17,7 @@ from ccf_operator.domain.decisions.rulings import (
 )
 from ccf_operator.domain.decisions.start_recovery import start
 from ccf_operator.domain.observation import DecisionView
+from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.status_repair.stale_status import describe_evidence
 
 KEPT = 20
@@ -64,7 +65,9 @@ def refuse_from_outdated_status(status: NetworkStatus, decision: DecisionView) -
     outdated = status.outdated
     if outdated is not None and decision.spec.action not in (Action.ADOPT, Action.IGNORE):
         raise RefusedDecision(
-            f"the status is out of date ({describe_evidence(outdated.evidence)}); no node was touched"
+            join_sentences(
+                "The operator changed no node, because the status is outdated.", describe_evidence(outdated.evidence)
+            )
         )
 
 
@@ -74,12 +77,12 @@ def needed_decisions(context: ReadOnlyContext) -> list[DecisionRecord]:
     Without its record, an unanswered decision would be judged again. The record of a manual start permits stopping the
     nodes until its attempt begins.
     """
-    there = {decision.uid: decision for decision in context.observation.decisions}
+    existing = {decision.uid: decision for decision in context.observation.decisions}
     started = context.status.start.decision if context.status.start is not None else None
     return [
         record
         for number, record in enumerate(context.status.decisions)
         if number < KEPT
         or record.name == started
-        or ((decision := there.get(record.uid)) is not None and not is_answered(decision, record))
+        or ((decision := existing.get(record.uid)) is not None and not is_answered(decision, record))
     ]

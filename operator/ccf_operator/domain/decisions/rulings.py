@@ -1,7 +1,7 @@
-"""What is to be done about a decision that is not refused.
+"""Defines the rulings, which describe what to do about an accepted decision.
 
-Whoever judges a decision only reads, and returns one of these with the answer to its author: so a decision that is
-refused has changed nothing. `steps/decisions.py` carries them out.
+A handler only reads the status and returns a ruling, so a refused decision changes nothing. `steps/decisions.py`
+carries out the rulings.
 """
 
 from __future__ import annotations
@@ -14,28 +14,28 @@ from ccf_operator.domain.adoption.orphaned_volumes import AdoptVolumes, IgnoreVo
 
 @dataclass(frozen=True)
 class Approve:
-    """The attempt may choose what the status shows."""
+    """Let the attempt make the choice that the status shows."""
 
     approval: Approval
 
 
 @dataclass(frozen=True)
 class GiveUpOldService:
-    """Of two services the recovered one goes on."""
+    """Keep the recovered service and stop the old service, which has returned."""
 
     approval: Approval
 
 
 @dataclass(frozen=True)
 class GiveUpRecoveredService:
-    """Of two services that were both lost the one before is recovered."""
+    """Discard the recovered service and recover the old one, after both have lost their quorum."""
 
     why: str
 
 
 @dataclass(frozen=True)
 class Exclude:
-    """A candidate takes no part in the attempt."""
+    """Exclude a candidate from the attempt."""
 
     candidate: Candidate
     why: str
@@ -43,14 +43,14 @@ class Exclude:
 
 @dataclass(frozen=True)
 class Pin:
-    """The attempt chooses this volume or nothing."""
+    """Allow the attempt to choose only this volume."""
 
     volume: str
 
 
 @dataclass(frozen=True)
 class Abort:
-    """The attempt ends, and recovery is paused. `opening`: how surely its network was opened, if it has one."""
+    """Abort the attempt and pause recovery. `opening` states how likely it is that its network was opened."""
 
     why: str
     paused: Paused
@@ -59,19 +59,19 @@ class Abort:
 
 @dataclass(frozen=True)
 class Resume:
-    """Attempts may begin again."""
+    """Allow recovery attempts to begin again."""
 
 
 @dataclass(frozen=True)
 class StartRecovery:
-    """The service is recovered, whether it has its quorum or not; that takes the next number of attempts."""
+    """Recover the service, even if it has a quorum. This reserves the next attempt number."""
 
     start: Start
 
 
 @dataclass(frozen=True)
 class CallOff:
-    """Nothing comes of a recovery that a person has started."""
+    """Cancel a manually started recovery before any node is stopped."""
 
     start: Start
     why: str

@@ -1,7 +1,8 @@
-"""A recovery that a person starts: at once where the loss is proven, else by ending all nodes of the service first.
+"""Rules for a recovery that an administrator starts manually.
 
-Ending nodes of a service that has its quorum, or may have it, is licensed by that person's one decision and by nothing
-else. What follows is the ordinary attempt: it begins when the ends of these nodes have proven the loss.
+If the quorum loss is proven, the attempt begins immediately. Otherwise, the operator first stops all nodes, and an
+ordinary attempt begins when their termination proves the loss. Only this decision lets the operator stop a service that
+may still have a quorum.
 """
 
 from __future__ import annotations
@@ -18,23 +19,26 @@ from ccf_operator.domain.quorum.service import view_recorded_service
 from ccf_operator.domain.quorum.verdict import judge_service_loss
 from ccf_operator.domain.recovery.next_attempt import volumes_of
 from ccf_operator.domain.recovery.tokens import numbered_token, recovery_token
+from ccf_operator.domain.sentences import join_sentences
 
 
 def start(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str]:
-    """A person wants the service recovered now; its nodes, if any run, are ended from the next pass on."""
+    """Accept a request to recover the service now. Any running nodes are stopped from the next reconcile on."""
     status = context.status
     if status.attempt is not None:
-        raise RefusedDecision(f"attempt {status.attempt.number} is in progress")
+        raise RefusedDecision(f"Recovery attempt {status.attempt.number} is already in progress.")
     if status.start is not None:
-        raise RefusedDecision(f"{status.start.decision} has started attempt {status.start.attempt} already")
+        raise RefusedDecision(f"Decision {status.start.decision} has already started attempt {status.start.attempt}.")
     token = _token(status, context.uid)
     if token is None or status.service.public_key is None:
-        raise RefusedDecision("the service has never been open: there is nothing to recover")
+        raise RefusedDecision("The service has never been open, so there is nothing to recover.")
     if decision.spec.token != token:
-        raise RefusedDecision(f"this token does not stand for the next recovery of this service; that is {token}")
+        raise RefusedDecision(
+            f"The token does not match the next recovery of this service. The current token is {token}."
+        )
     lost = judge_service_loss(context, view_recorded_service(context)).permits_fencing
     if not lost and (problem := obstacle(context)):
-        raise RefusedDecision(f"{problem}; no node was ended")
+        raise RefusedDecision(f"{problem} No node was stopped.")
     number = status.counters.next_attempt
     begun = Start(
         token=numbered_token(context.uid, number, status.service.public_key),
@@ -44,50 +48,61 @@ def start(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str
         reason=decision.spec.reason or "",
     )
     if lost:
-        return StartRecovery(begun), f"attempt {number} begins"
-    asks = "" if _disks_will_be_proof(context) else "; it will ask for approval, for too few disks prove what they hold"
-    against = _against(context)
+        return StartRecovery(begun), f"Recovery attempt {number} begins."
+    approval_notice = (
+        ""
+        if _can_rule_out_loss(context)
+        else "The attempt will require approval, because too few volumes can be proven to hold all writes."
+    )
     return StartRecovery(begun), (
-        f"all nodes of the service are ended; attempt {number} begins when that has proven the loss of quorum{asks}"
-        f"{against}"
+        join_sentences(
+            f"The operator stops all nodes of the service. Recovery attempt {number} begins when their termination "
+            "proves the quorum loss.",
+            approval_notice,
+            _warn_of_running_nodes(context),
+        )
     )
 
 
-def _against(context: ReadOnlyContext) -> str:
-    """What speaks against it where nodes run that the operator does not hear; it is done all the same."""
-    unheard = [
+def _warn_of_running_nodes(context: ReadOnlyContext) -> str:
+    """Return a warning if nodes are running that the operator cannot reach. The recovery starts regardless."""
+    unreachable = [
         r for r in context.status.service_nodes() if is_reported_running(context, r) and context.answers(r) is None
     ]
-    return f". Against it speaks that {evidence_of_life(context, unheard)}" if unheard else ""
+    return f"The service may still be working: {evidence_of_life(context, unreachable)}" if unreachable else ""
 
 
 def obstacle(context: ReadOnlyContext) -> str | None:
-    """Why a service whose nodes were ended could not be recovered for sure, as far as can be known; None: nothing."""
+    """Return why the service might not be recoverable after its nodes are stopped, or None if no reason is known."""
     status, observation = context.status, context.observation
     known = status.configuration
     if observation.name_taken:
-        return f"objects of its names belong to someone else: {', '.join(observation.name_taken)}"
+        return (
+            f"These objects have names that the network needs, but another owner: {', '.join(observation.name_taken)}."
+        )
     if known is None or known.service != status.service.public_key:
-        return "the committed configuration of the service is not known"
+        return "The operator does not know the committed configuration of the service."
     unbound = sorted(
         volume.name for volume in status.volumes if (c := context.claim(volume.name)) is not None and c.phase != "Bound"
     )
     if unbound:
-        return f"{', '.join(unbound)} are not bound"
-    return next((short for nodes in (known.nodes, *known.pending) if (short := _too_few(context, nodes))), None)
+        return f"These PVCs are not bound: {', '.join(unbound)}."
+    return next(
+        (short for nodes in (known.nodes, *known.pending) if (short := _describe_missing_volumes(context, nodes))), None
+    )
 
 
-def _too_few(context: ReadOnlyContext, nodes: list[str]) -> str | None:
+def _describe_missing_volumes(context: ReadOnlyContext, nodes: list[str]) -> str | None:
     volumes = volumes_of(context, set(nodes)).values()
-    there = [name for name in volumes if (claim := context.claim(name)) is not None and not claim.deleting]
+    available = [name for name in volumes if (claim := context.claim(name)) is not None and not claim.deleting]
     need = majority(len(nodes))
-    if len(there) >= need:
+    if len(available) >= need:
         return None
-    return f"{len(there)} of the {len(nodes)} nodes' volumes are there, and {need} are needed"
+    return f"The volumes of only {len(available)} of {len(nodes)} nodes are available, and the recovery needs {need}."
 
 
-def _disks_will_be_proof(context: ReadOnlyContext) -> bool:
-    """Whether the ends of the nodes can show that all they wrote is on so many volumes that nothing can be missing."""
+def _can_rule_out_loss(context: ReadOnlyContext) -> bool:
+    """Return whether enough nodes can stop with all writes provably on their volumes to rule out data loss."""
     if context.spec.recovery.trust_machine_disks or context.status.configuration is None:
         return True
     nodes = context.status.configuration.nodes
@@ -97,7 +112,7 @@ def _disks_will_be_proof(context: ReadOnlyContext) -> bool:
 
 
 def next_recovery_token(status: NetworkStatus, network_uid: str) -> str | None:
-    """What a decision must name that starts a recovery now; None where none can be started."""
+    """Return the token that starts a recovery now, or None if no recovery can be started."""
     idle = status.attempt is None and status.start is None
     return _token(status, network_uid) if idle else None
 
@@ -110,7 +125,7 @@ def _token(status: NetworkStatus, network_uid: str) -> str | None:
 
 
 def may_end_nodes(context: ReadOnlyContext) -> bool:
-    """Whether the start was on record before this pass, and no node gets new clients any more."""
+    """Return whether the manual start was stored before this reconcile, and no node receives new clients."""
     pods = (context.pod(record) for record in context.status.service_nodes() if record.ended is None)
     have_clients = any(pod is not None and is_selected_by_service(pod) for pod in pods)
     return context.observation.status.start is not None and not have_clients

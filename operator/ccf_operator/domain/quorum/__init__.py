@@ -1,1 +1,1 @@
-"""What nodes say together: who leads the service, and whether its quorum is lost for good."""
+"""Combines the nodes' answers to find the primary and to decide whether the quorum is permanently lost."""

@@ -1,6 +1,6 @@
 """Decides from the survivors' answers whether a service can ever commit again.
 
-`loss` counts terminated nodes in every configuration that may be in force. That count proves nothing during a
+`quorum_loss` counts terminated nodes in every configuration that may be active. That count proves nothing during a
 reconfiguration in which only one of the configurations has lost its majority. Such a configuration is called dead here.
 The service is deadlocked if no survivor can ever get past a dead configuration. docs/explanation/recovery.md has the
 full argument, and CCF's side of it is in src/consensus/aft/raft.h.

@@ -1,7 +1,8 @@
-"""Which pods a drained machine may take away: what the disruption budgets are to say.
+"""Computes the PodDisruptionBudgets that limit which pods a drain may evict.
 
-A pod stays under the budget of the trusted nodes until it is deleted. Kubernetes' disruption controller (1.34) does not
-count anew when a pod loses the label that a budget selects by: the budget would go on allowing an eviction for it.
+A pod stays in the PodDisruptionBudget of the trusted nodes until it is deleted. The Kubernetes disruption controller
+(1.34) does not recount when a pod loses the selected label, so it would keep allowing an eviction on behalf of that
+pod.
 """
 
 from __future__ import annotations
@@ -18,9 +19,9 @@ from ccf_operator.model import labels
 
 
 def budget_changes(context: ReadOnlyContext, evictable: int) -> Iterator[Effect]:
-    """The budgets that hold now, and the end of the one that does not hold any more.
+    """Yield the effects that apply the current PodDisruptionBudgets and remove an obsolete one.
 
-    `evictable`: how many nodes may be evicted while all are well.
+    `evictable` is the number of nodes that may be evicted while all nodes are healthy.
     """
     least = min_available(context.status, context.spec, evictable)
     if least is not None:
@@ -29,9 +30,10 @@ def budget_changes(context: ReadOnlyContext, evictable: int) -> Iterator[Effect]
 
 
 def _leaving(context: ReadOnlyContext) -> int:
-    """How many nodes run under the budget that are in the configuration no more.
+    """Return how many running pods the PodDisruptionBudget selects although their nodes have left the configuration.
 
-    They make up for no other. Nor may they go yet: a primary that is retired hands over first (CCF facts §7.2).
+    They cannot stand in for a trusted node. They must not be evicted yet either, because a retired primary first hands
+    over its role (CCF facts §7.2).
     """
     trusted = trusted_node_ids(context.status)
     pods = (context.pod(record) for record in context.status.live_nodes() if record.node_id not in trusted)
@@ -42,11 +44,13 @@ def _leaving(context: ReadOnlyContext) -> int:
 
 
 def min_available(status: NetworkStatus, spec: CCFNetworkSpec, evictable: int) -> int | None:
-    """How many of the trusted nodes under the budget must stay, or None while no configuration is known.
+    """Return how many trusted nodes must stay available, or None if no configuration is known.
 
-    All but `evictable`, and a majority in any case; but never all that the spec wants where one may go, for no machine
-    with a node could then ever be drained. In a recovery, and before a service is open, nothing replaces a node that is
-    evicted: a majority stays, but never all. The winner of a recovery counts, and is under a budget of its own.
+    Normally, this is all nodes except `evictable`, and at least a majority. The majority is capped at `spec.nodes - 1`,
+    because otherwise no Kubernetes node that hosts a CCF node could be drained.
+
+    During a recovery, and before the service is open, nothing replaces an evicted node. A majority must stay then, but
+    never all nodes. The winner of a recovery counts toward that majority and has its own PodDisruptionBudget.
     """
     configuration, attempt = current_configuration(status), status.attempt
     if configuration is None:

@@ -1,7 +1,7 @@
-"""What the observations prove about quorum.
+"""Decides whether the observations prove that a service has lost its quorum.
 
-A majority of a configuration can never form again once so many of its nodes have provably ended that the rest are
-fewer than a majority; a CCF process never comes back (CCF facts §0.1). Silence proves nothing.
+A terminated CCF node never returns (CCF facts §0.1). A configuration has therefore lost its quorum permanently once
+fewer than a majority of its nodes remain. An unresponsive node does not count as terminated.
 """
 
 from __future__ import annotations
@@ -14,28 +14,28 @@ NodeIds = frozenset[str]
 
 
 def majority(size: int) -> int:
-    """The number of nodes that makes a quorum of a configuration of `size` nodes (CCF facts §9)."""
+    """Return the quorum size of a configuration with `size` nodes (CCF facts §9)."""
     return size // 2 + 1
 
 
 def deciding_minority(size: int) -> int:
-    """The least number of nodes of which every quorum holds at least one: N - majority(N) + 1."""
+    """Return the smallest number of nodes that overlaps every possible quorum: N - majority(N) + 1."""
     return size - majority(size) + 1
 
 
 def cannot_form_again(configuration: Set[str], ended: Set[str]) -> bool:
-    """Whether so many nodes of this configuration have ended that no majority of it can ever form again."""
+    """Return whether so many nodes of a configuration have terminated that it can never form a majority again."""
     return len(configuration & ended) >= deciding_minority(len(configuration))
 
 
 def possible_configurations(
     committed: Set[str], pending: Iterable[Set[str]], maybe_trusted: Set[str]
 ) -> frozenset[NodeIds]:
-    """Every configuration that may be in force now, as far as it matters to whether a majority can form.
+    """Return every configuration that may be active and that affects whether a majority can form.
 
-    The last one known to be committed, those that were known to be under way, and each of them with the living joiners
-    that members may have trusted since the last pass: all of them together, for that is the case in which most could
-    still vote.
+    These are the last committed configuration and the pending ones. Each is also extended by the running joiners that
+    the members may have trusted since the last reconcile. All such joiners are added together, because that case leaves
+    the most voters.
     """
     known = [frozenset(committed), *(frozenset(p) for p in pending)]
     return frozenset([*known, *(base | maybe_trusted for base in known)])
@@ -43,7 +43,7 @@ def possible_configurations(
 
 @dataclass(frozen=True)
 class Testimony:
-    """What a node that still answers says: the configurations it knows to be active, and who leads."""
+    """The active configurations and the primary that a responding node reports."""
 
     node_id: str
     configurations: tuple[NodeIds, ...]
@@ -56,7 +56,7 @@ class Deadlock(Enum):
 
     NOT_SHOWN = auto()
     EXPECTED = auto()
-    """They do, but a node has only just terminated or is being fenced. The operator does not act on this."""
+    """The answers show a deadlock, but a node has just terminated or is being fenced. The operator does not act yet."""
     CONFIRMED = auto()
 
 
@@ -78,41 +78,46 @@ class QuorumLoss:
 
 
 def judge_loss(possible: Iterable[NodeIds], ended: Set[str], testimonies: Iterable[Testimony]) -> QuorumLoss:
-    """Decide whether quorum is provably lost.
+    """Decide whether the quorum is provably lost.
 
-    Proven when in every configuration that may be in force no majority can form again, and no survivor contradicts:
-    by a configuration that could still form a majority, or by a primary that is neither itself nor known to have
-    ended. A survivor that still leads a configuration which can never form a majority again is merely late
-    (CheckQuorum lets it lead for one election timeout, CCF facts §9).
+    The loss is proven if no possibly active configuration can form a majority, and no survivor contradicts that. A
+    survivor contradicts it by reporting a configuration that can still form a majority, or another node as primary that
+    is not known to have terminated. A survivor that still reports itself as primary is only late: CheckQuorum lets it
+    keep that role for one election timeout (CCF facts §9).
     """
     configurations = list(possible)
     if not configurations or not all(configurations):
-        return QuorumLoss(False, "no committed configuration is known")
+        return QuorumLoss(False, "The operator knows of no committed configuration.")
     for configuration in configurations:
         if not cannot_form_again(configuration, ended):
             gone = len(configuration & ended)
             need = deciding_minority(len(configuration))
             return QuorumLoss(
                 False,
-                f"{gone} of {len(configuration)} nodes have provably ended; {need} would prove the loss of quorum",
+                f"Termination is confirmed for {gone} of {len(configuration)} nodes. Proving quorum loss requires "
+                f"{need}.",
             )
     for testimony in testimonies:
         for configuration in testimony.configurations:
             if configuration and not cannot_form_again(configuration, ended):
                 return QuorumLoss(
-                    False, f"node {testimony.node_id[:8]} reports a configuration that can still form a majority"
+                    False, f"Node {testimony.node_id[:8]} reports a configuration that can still form a majority."
                 )
         if testimony.primary and testimony.primary != testimony.node_id and testimony.primary not in ended:
-            return QuorumLoss(False, f"node {testimony.node_id[:8]} reports the living primary {testimony.primary[:8]}")
-    return QuorumLoss(True, "in every configuration that may be in force, no majority can ever form again")
+            return QuorumLoss(
+                False,
+                f"Node {testimony.node_id[:8]} reports node {testimony.primary[:8]} as its primary, and that node may "
+                "still be running.",
+            )
+    return QuorumLoss(True, "Too many nodes have terminated for the service to form a majority again.")
 
 
 def agreed_primary(
     configurations: Iterable[NodeIds], opinions: Mapping[str, tuple[str | None, int | None]]
 ) -> str | None:
-    """The primary that a majority of every active configuration agrees on, in the same view, itself included.
+    """Return the primary that a majority of every active configuration reports in the same view, or None.
 
-    `opinions` maps each node that answered to (primary id, view). None: no such primary (CCF facts §9).
+    The primary must also report itself (CCF facts §9). `opinions` maps each responding node to its (primary ID, view).
     """
     leaders = {primary: view for node, (primary, view) in opinions.items() if primary == node}
     for primary, view in sorted(leaders.items(), key=lambda item: -(item[1] or 0)):

@@ -1,7 +1,7 @@
-"""What is known of the open service, kept while it is healthy: certificate, configuration, high-water mark.
+"""Tracks the certificate, configuration and high-water mark of the open service from its nodes' answers.
 
-Only nodes that show the known service key are believed, never candidates (CCF facts §0.4, §8.8): the service a
-recovery makes has another key until the attempt has succeeded.
+Only nodes that present the recorded service key count (CCF facts §0.4, §8.8). Candidates never count, because a
+recovered service has a different key, which is recorded only when the attempt succeeds.
 """
 
 from __future__ import annotations
@@ -25,15 +25,15 @@ from ccf_operator.domain.quorum.quorum_loss import NodeIds, Testimony, agreed_pr
 from ccf_operator.model.txid import TxID
 
 MARK_INTERVAL = timedelta(seconds=5)
-"""Least time between two writes of the high-water mark of a service that is well: a busy one commits all the time."""
+"""The minimum time between updates of a healthy service's high-water mark. A busy service commits constantly."""
 
 
 @dataclass(frozen=True)
 class ServiceView:
-    """What the nodes of one service (by its key) say together.
+    """The combined answers of the nodes that present one service key.
 
-    `answers` maps the names of its nodes that answered to their answers; `primary` is the name of the node that a
-    majority of every active configuration agrees on, None if there is none.
+    `answers` holds the answers by node name. `primary` is the name of the node that a majority of every active
+    configuration reports as primary, or None.
     """
 
     key: str
@@ -43,16 +43,16 @@ class ServiceView:
 
     @property
     def trusted(self) -> frozenset[str]:
-        """CCF ids of the nodes of the newest configuration, which need not be committed; none where none is seen."""
+        """The node IDs in the newest configuration, which may be uncommitted. It is empty if none is known."""
         return self.configs[-1].nodes if self.configs else frozenset()
 
     @property
     def leader(self) -> NodeAnswers | None:
-        """What the agreed primary said."""
+        """The answers of the agreed primary."""
         return self.answers.get(self.primary) if self.primary is not None else None
 
     def testimonies(self) -> tuple[Testimony, ...]:
-        """What each of its nodes can say for or against a loss of quorum."""
+        """Return each node's evidence for or against a quorum loss."""
         return tuple(
             Testimony(
                 node_id=a.node_id,
@@ -65,13 +65,13 @@ class ServiceView:
         )
 
     def commit(self) -> TxID | None:
-        """The greatest committed TxID that one of its nodes knows."""
+        """Return the greatest committed TxID that any node reports."""
         return max((a.commit for a in self.answers.values() if a.commit is not None), default=None)
 
     def is_open(self) -> bool:
-        """Open on a quorum of every active configuration: the application answers, and the service says so.
+        """Return whether a quorum of every active configuration reports an open service and a ready application.
 
-        `service_status` alone is a local, uncommitted read (CCF facts §8.8).
+        `service_status` alone is not enough, because it is a local, uncommitted read (CCF facts §8.8).
         """
         if self.primary is None or not self.configs:
             return False
@@ -84,10 +84,10 @@ class ServiceView:
 
 
 def view_service(context: ReadOnlyContext, key: str | None, records: Iterable[NodeRecord]) -> ServiceView:
-    """The service with this key, as the given nodes show it.
+    """Return the view of the service with this key from the answers of the given nodes.
 
-    It is made anew in a pass only where another key or other nodes are meant by then: the status that says so is
-    corrected, nodes turn out to have ended, and people decide.
+    Within a reconcile, the view is recomputed only if the key or the nodes change. That happens when the status is
+    corrected, a termination is recorded, or a decision is applied.
     """
     answered = []
     for record in records:
@@ -98,7 +98,7 @@ def view_service(context: ReadOnlyContext, key: str | None, records: Iterable[No
 
 
 def _view(observation: Observation, key: str, nodes: tuple[str, ...]) -> ServiceView:
-    """`nodes` are the names of those of the service that have answered."""
+    """Build the view from `nodes`, the names of the service's nodes that responded."""
     answered = {name: observation.answers[name] for name in nodes}
     opinions = {
         a.node_id: (a.consensus.primary_id, a.consensus.view)
@@ -115,12 +115,12 @@ def _view(observation: Observation, key: str, nodes: tuple[str, ...]) -> Service
 
 
 def view_recorded_service(context: ReadOnlyContext) -> ServiceView:
-    """The service on record, as its own nodes show it."""
+    """Return the view of the service in the status from the answers of its own nodes."""
     return view_service(context, context.status.service.public_key, context.status.service_nodes())
 
 
 def updated_service(context: ReadOnlyContext, observed: ServiceView) -> ServiceStatus:
-    """What is known of the service, with what it shows: its certificate after a renewal, its status, its opening."""
+    """Return the service record with the certificate, status, versions and opening that the primary reports."""
     service, leader = context.status.service, observed.leader
     if leader is None or leader.network is None:
         return service
@@ -143,30 +143,30 @@ def updated_service(context: ReadOnlyContext, observed: ServiceView) -> ServiceS
 
 
 def _trusted_versions(nodes: list[NodeRecord], observed: ServiceView) -> set[CCFVersion]:
-    """The versions of the nodes of every active configuration, as far as these have ever told them."""
+    """Return the known CCF versions of the nodes in all active configurations."""
     trusted = frozenset[str]().union(*(config.nodes for config in observed.configs))
     versions = (version_or_none(record.ccf_version) for record in nodes if record.node_id in trusted)
     return {version for version in versions if version is not None}
 
 
 def updated_configuration(current: Configuration | None, observed: ServiceView, now: datetime) -> Configuration | None:
-    """The last committed configuration, and those that may have replaced it.
+    """Return the last committed configuration, with the pending ones that may have replaced it.
 
-    An agreed primary knows both; without one, whatever any node has heard of is added, and nothing forgotten.
+    An agreed primary reports both. Without one, add every configuration that any node reports, and remove none.
     """
     known = current if current is not None and current.service == observed.key else None
     if observed.primary is not None and observed.configs:
         return _as_configuration(known, observed.configs, observed.key, now)
     if known is None:
         return current
-    heard = {
+    reported = {
         (config.seqno, tuple(sorted(config.nodes)))
         for answers in observed.answers.values()
         if answers.consensus is not None
         for config in answers.consensus.configs
     }
     pending = [list(p) for p in known.pending]
-    for seqno, nodes in sorted(heard):
+    for seqno, nodes in sorted(reported):
         if seqno > known.seqno and list(nodes) != known.nodes and list(nodes) not in pending:
             pending.append(list(nodes))
     return known.model_copy(update={"pending": pending})
@@ -189,8 +189,10 @@ def _as_configuration(
 
 
 def updated_high_water_mark(context: ReadOnlyContext, observed: ServiceView) -> HighWaterMark | None:
-    """The greatest TxID that was seen committed, once the service has been seen open; of a healthy one not at every
-    pass."""
+    """Return the greatest TxID that was seen committed since the service opened.
+
+    For a healthy service, the mark advances at most once per `MARK_INTERVAL`.
+    """
     mark, commit = context.status.high_water_mark, observed.commit()
     if mark is not None and commit is not None and mark.service == context.status.service.public_key:
         healthy = observed.primary is not None and mark.tx_id.view == commit.view
@@ -200,7 +202,10 @@ def updated_high_water_mark(context: ReadOnlyContext, observed: ServiceView) -> 
 
 
 def raised_high_water_mark(context: ReadOnlyContext, observed: ServiceView) -> HighWaterMark | None:
-    """The same, with what is seen committed now, and what was since the last pass: its witnesses may have ended."""
+    """Return the high-water mark, raised immediately to the latest observed commit.
+
+    Commits seen between reconciles count too, because the nodes that reported them may have terminated since.
+    """
     service, mark = context.status.service, context.status.high_water_mark
     commits = (observed.commit(), committed_before(context))
     commit = max((tx_id for tx_id in commits if tx_id is not None), default=None)
@@ -212,16 +217,16 @@ def raised_high_water_mark(context: ReadOnlyContext, observed: ServiceView) -> H
 
 
 def committed_before(context: ReadOnlyContext) -> TxID | None:
-    """The greatest TxID that nodes of the service have said to be committed between this pass and the last."""
-    heard = context.observation.committed
-    return heard.tx_id if heard is not None and heard.service == context.status.service.public_key else None
+    """Return the greatest committed TxID that the service's nodes reported since the previous reconcile."""
+    reported = context.observation.committed
+    return reported.tx_id if reported is not None and reported.service == context.status.service.public_key else None
 
 
 def updated_volumes(status: NetworkStatus) -> list[VolumeRecord]:
-    """The volumes, with the generations that hold the ledger: of a node that is part of the open service, or may be.
+    """Return the volume records, updated with the generations that hold the open service's ledger.
 
-    The generation a joiner writes is a whole copy; a winner's is whole only with its ancestors. What a node of a
-    configuration that is under way has acknowledged may be committed by that.
+    A joiner's generation is a complete copy. A winner's generation is complete only with the generations before it.
+    Nodes of pending configurations count too, because their acknowledgements may have committed transactions.
     """
     service, known = status.service, status.configuration
     if service.opened_at is None or known is None:
@@ -243,24 +248,24 @@ def _with_ledger(status: NetworkStatus, volume: VolumeRecord, trusted: Set[str])
 
 
 def id_or_name(record: NodeRecord) -> str:
-    """What stands for a node in a set of node ids: its name until its id is known. No name is an id, which is hex."""
+    """Return a node's ID, or its name until the ID is known. A name never equals an ID, which is hexadecimal."""
     return record.node_id or record.name
 
 
 def possibly_trusted(
     context: ReadOnlyContext, observed: ServiceView, known: Set[str], joiners: Iterable[NodeRecord]
 ) -> NodeIds:
-    """Living joiners that may be part of a configuration that nobody has told of yet.
+    """Return the running joiners that may belong to a configuration that no node has reported yet.
 
-    `known` are the nodes of the configurations that were told of. One that was not told of is in force only if a
-    majority of it has it in its ledger, and then one that lives does, as long as a majority of it could still form. So
-    where all of them that live answer, in this very pass, and none names a joiner, no joiner is part of any.
+    `known` holds the nodes of the reported configurations. An unreported configuration is active only if a majority has
+    it in its ledger. If a majority can still form, at least one running node then knows of it. So no joiner is trusted
+    if all running nodes answer in this reconcile and none of them lists a joiner.
     """
     living = [r for r in joiners if may_be_running(r) and r.node_id not in known and may_have_run(r, context.pod(r))]
     ids = frozenset(id_or_name(r) for r in living)
     named = any(ids & nodes for testimony in observed.testimonies() for nodes in testimony.configurations)
-    all_testified = all(_has_testified(context.status, observed, node) for node in known)
-    all_answer = all_testified and all(is_pending(context, r) for r in living)
+    all_accounted_for = all(_has_answered_or_terminated(context.status, observed, node) for node in known)
+    all_answer = all_accounted_for and all(is_pending(context, r) for r in living)
     return frozenset() if all_answer and not named else ids
 
 
@@ -269,7 +274,7 @@ def may_have_run(record: NodeRecord, pod: PodView | None) -> bool:
     return record.pod_uid is not None and (pod is None or pod.machine is not None)
 
 
-def _has_testified(status: NetworkStatus, observed: ServiceView, node: str) -> bool:
+def _has_answered_or_terminated(status: NetworkStatus, observed: ServiceView, node: str) -> bool:
     record = status.by_node_id(node) or status.node(node)
     if record is None or record.ended is not None:
         return record is not None
@@ -278,10 +283,10 @@ def _has_testified(status: NetworkStatus, observed: ServiceView, node: str) -> b
 
 
 def is_pending(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Whether a joiner says in this pass that it still waits to be let in."""
+    """Return whether a joiner reports in this reconcile that it is still waiting to be trusted."""
     return context.startup_state(record) == StartupState.PENDING
 
 
 def terminated_nodes(nodes: list[NodeRecord]) -> NodeIds:
-    """Ids of the nodes that have provably ended."""
+    """Return the IDs of the nodes that have provably terminated."""
     return frozenset(id_or_name(record) for record in nodes if not may_be_running(record))

@@ -1,6 +1,6 @@
-"""Nodes that answer the operator, and that the primary of their service does not hear, or that do not follow it.
+"""Finds nodes that respond to the operator but have lost contact with their primary.
 
-What the operator reaches is not what they reach: traffic between nodes has a port of its own, and names.
+Node-to-node traffic uses its own port and DNS names, so it can fail while the operator still reaches every node.
 """
 
 from __future__ import annotations
@@ -16,11 +16,11 @@ from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.model import names
 
 UNHEARD_MS = 30_000
-"""How long a primary may have heard nothing of a node; it hears of each several times a second (CCF facts §9)."""
+"""How long without a message means lost contact. A primary normally gets several per second (CCF facts §9)."""
 
 
 def is_unheard_by_primary(observed: ServiceView, record: NodeRecord, answers: NodeAnswers | None) -> bool:
-    """Whether a part of the service answers the operator while its primary, by its own word, hears nothing of it."""
+    """Return whether a trusted node responds to the operator while the primary reports no messages from it."""
     leader = observed.leader
     if leader is None or leader.consensus is None or record.node_id is None or answers is None:
         return False
@@ -32,7 +32,7 @@ def is_unheard_by_primary(observed: ServiceView, record: NodeRecord, answers: No
 def nodes_unheard_by_primary(
     context: ReadOnlyContext, observed: ServiceView, records: Iterable[NodeRecord]
 ) -> list[NodeRecord]:
-    """Those of the nodes that are."""
+    """Return the given nodes that respond to the operator but do not reach the primary."""
     return [
         record
         for record in records
@@ -41,10 +41,10 @@ def nodes_unheard_by_primary(
 
 
 def nodes_without_primary(status: NetworkStatus, observed: ServiceView, now: datetime) -> list[NodeRecord]:
-    """Those that have seen no primary for as long, though one leads and may even hear them.
+    """Return the nodes that have reported no primary for `UNHEARD_MS`, although the service has one.
 
-    CCF 7.0.0-dev6 to dev8 can leave a backup so for ever, after it was cut off: it refuses what the primary sends, and
-    the primary never goes back far enough (microsoft/CCF #7618).
+    CCF 7.0.0-dev6 to dev8 can leave a backup in this state permanently after a network partition. The backup rejects
+    the primary's entries, and the primary never resends from an early enough point (microsoft/CCF #7618).
     """
     since = {evidence.node: evidence.at for evidence in status.quorum.evidence}
     return [
@@ -52,17 +52,17 @@ def nodes_without_primary(status: NetworkStatus, observed: ServiceView, now: dat
         for record in status.service_nodes()
         if record.ended is None
         and observed.leader is not None
-        and (said := observed.answers.get(record.name)) is not None
-        and said.consensus is not None
-        and said.consensus.primary_id is None
+        and (answers := observed.answers.get(record.name)) is not None
+        and answers.consensus is not None
+        and answers.consensus.primary_id is None
         and record.name in since
         and now - since[record.name] >= timedelta(milliseconds=UNHEARD_MS)
     ]
 
 
 def describe_unheard(observed: ServiceView) -> str:
-    """`answers the operator, and bank-0 has heard nothing of it for half a minute (port 8081)`."""
+    """Return a verb phrase, to follow a node's name, which explains that the node does not reach the primary."""
     return (
-        f"answers the operator, and {observed.primary} has heard nothing of it for half a minute "
-        f"(traffic between nodes, port {names.NODE_PORT})"
+        f"responds to the operator, but the primary {observed.primary} has received no node-to-node traffic from it "
+        f"on port {names.NODE_PORT} for {UNHEARD_MS // 1000} seconds"
     )

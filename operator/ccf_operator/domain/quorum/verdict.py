@@ -1,4 +1,4 @@
-"""The verdict about quorum, with its evidence."""
+"""Computes `status.quorum`: the verdict on the service's quorum, and the evidence from each node."""
 
 from __future__ import annotations
 
@@ -15,29 +15,33 @@ from ccf_operator.domain.nodes.termination import describe_termination
 from ccf_operator.domain.nodes.unreported import unreported_state
 from ccf_operator.domain.nodes.unresponsive import (
     describe_all_unresponsive,
-    describe_silence,
+    describe_unresponsive,
     is_unresponsive,
     unresponsive_nodes,
 )
 from ccf_operator.domain.pending_events import Event
+from ccf_operator.domain.quorum.legacy_evidence import is_same_participation
 from ccf_operator.domain.quorum.quorum_loss import Deadlock, QuorumLoss, judge_loss, possible_configurations
 from ccf_operator.domain.quorum.service import ServiceView, possibly_trusted, terminated_nodes
 from ccf_operator.domain.quorum.survivors import judge_deadlock
 from ccf_operator.domain.quorum.unheard_by_primary import describe_unheard, is_unheard_by_primary
+from ccf_operator.domain.sentences import join_sentences
+
+_NO_QUORUM = "The operator sees no quorum."
 
 
 def judge_service_loss(context: ReadOnlyContext, observed: ServiceView) -> QuorumLoss:
-    """Whether the open service has provably lost its quorum, in this pass alone."""
+    """Return whether this reconcile alone proves that the open service has lost its quorum."""
     configuration = context.status.configuration
     if observed.primary is not None:
-        return QuorumLoss(False, f"{observed.primary} leads with a majority")
+        return QuorumLoss(False, f"Node {observed.primary} is the primary and has a quorum.")
     adopted = context.status.adopted
     if adopted is not None:
         return QuorumLoss(
-            True, f"a person has given up the earlier network and adopted its volumes ({adopted.decision})"
+            True, f"Decision {adopted.decision} declared the earlier network lost and adopted its volumes."
         )
     if configuration is None:
-        return QuorumLoss(False, "no committed configuration is known")
+        return QuorumLoss(False, "The operator knows of no committed configuration.")
     known = set(configuration.nodes).union(*configuration.pending)
     joiners = [r for r in context.status.service_nodes() if r.command is Command.JOIN]
     possible = possible_configurations(
@@ -48,25 +52,32 @@ def judge_service_loss(context: ReadOnlyContext, observed: ServiceView) -> Quoru
     loss = judge_loss(possible, terminated_nodes(context.status.nodes), observed.testimonies())
     if loss.proven or (deadlock := judge_deadlock(context)) is Deadlock.NOT_SHOWN:
         return loss
-    why = "the surviving nodes are still running, but they wait for a majority of nodes that have terminated"
+    why = "The surviving nodes are still running, but they cannot form a majority without nodes that have terminated."
     return QuorumLoss(False, why, deadlock)
 
 
 def judge_quorum(context: ReadOnlyContext, observed: ServiceView, loss: QuorumLoss) -> QuorumStatus:
-    """The verdict. Silence alone changes it, and only after the quorum-loss window; a proven end does at once."""
+    """Return the quorum verdict with its evidence.
+
+    A proven termination changes the verdict immediately. Unresponsive nodes change it only after the quorum loss
+    window.
+    """
     before = context.status.quorum
-    evidence = _with_earlier_times(before.evidence, _evidence(context, observed))
+    evidence = _with_earlier_times(context.status, before.evidence, _evidence(context, observed))
     unseen_since = None if observed.primary is not None else before.unseen_since or context.now
     if unseen_since is None:
         missing = [one.node for one in evidence if _is_missing(context.spec.recovery, observed, one, context.now)]
         verdict = Verdict.DEGRADED if missing else Verdict.HEALTHY
-        message = f"{observed.primary} leads" + (f", without {', '.join(missing)}{_silent(context)}" if missing else "")
+        message = f"Node {observed.primary} is the primary."
+        if missing:
+            absent = f"These nodes are not participating: {', '.join(missing)}."
+            message = join_sentences(message, absent, _describe_unresponsive(context))
     elif loss.permits_fencing or (loss.deadlock is Deadlock.EXPECTED and before.verdict is Verdict.LOST):
         verdict, message = Verdict.LOST, loss.why
     elif context.now - unseen_since < context.spec.recovery.quorum_loss_window:
-        verdict, message = before.verdict, f"no quorum seen; {loss.why}"
+        verdict, message = before.verdict, join_sentences(_NO_QUORUM, loss.why)
     else:
-        verdict, message = Verdict.SUSPECTED, f"no quorum seen; {loss.why}{_silent(context)}"
+        verdict, message = Verdict.SUSPECTED, join_sentences(_NO_QUORUM, loss.why, _describe_unresponsive(context))
     return QuorumStatus(
         verdict=verdict,
         since=before.since if before.verdict is verdict else context.now,
@@ -77,20 +88,19 @@ def judge_quorum(context: ReadOnlyContext, observed: ServiceView, loss: QuorumLo
 
 
 def verdict_events(before: QuorumStatus, quorum: QuorumStatus) -> Iterator[Event]:
-    """That the verdict is another than before; that all is well only where something was known before."""
+    """Yield an event if the verdict has changed, except from `Unknown` to `Healthy`."""
     if quorum.verdict is before.verdict or (before.verdict, quorum.verdict) == (Verdict.UNKNOWN, Verdict.HEALTHY):
         return
     yield Event(EventReason(f"Quorum{quorum.verdict}"), quorum.message, warning=quorum.verdict is not Verdict.HEALTHY)
 
 
-def _silent(context: ReadOnlyContext) -> str:
-    """Which nodes of the service run and do not answer, and why."""
-    said = describe_all_unresponsive(unresponsive_nodes(context.status.service_nodes(), context.now))
-    return f"; {said}" if said else ""
+def _describe_unresponsive(context: ReadOnlyContext) -> str:
+    """Describe the service's nodes that are running but do not respond. The text is empty if there are none."""
+    return describe_all_unresponsive(unresponsive_nodes(context.status.service_nodes(), context.now))
 
 
 def _is_missing(recovery_spec: Recovery, observed: ServiceView, node: QuorumEvidence, now: datetime) -> bool:
-    """Whether a node of the configuration has ended, or has taken no part under the present primary for a window."""
+    """Return whether a node has terminated, or has not followed the current primary for the quorum loss window."""
     if observed.leader is not None and node.primary == observed.leader.node_id:
         return False
     return node.state is Participation.ENDED or now - node.at >= recovery_spec.quorum_loss_window
@@ -98,12 +108,12 @@ def _is_missing(recovery_spec: Recovery, observed: ServiceView, node: QuorumEvid
 
 def _evidence(context: ReadOnlyContext, observed: ServiceView) -> Iterator[QuorumEvidence]:
     for node in context.status.configuration.nodes if context.status.configuration else ():
-        state, words = _participation(context, observed, node)
+        state, description = _participation(context, observed, node)
         yield QuorumEvidence(
             node=context.status.node_title(node),
             state=state,
             primary=_primary_of(context.status, observed, node),
-            observation=words,
+            observation=description,
             at=context.now,
             detail=_detail(context, observed, node),
         )
@@ -114,8 +124,9 @@ def _detail(context: ReadOnlyContext, observed: ServiceView, node: str) -> str:
     if record is None:
         return ""
     if is_unresponsive(record, context.now):
-        return describe_silence(record)
-    return describe_unheard(observed) if is_unheard_by_primary(observed, record, context.answers(record)) else ""
+        return join_sentences(describe_unresponsive(record))
+    is_unheard = is_unheard_by_primary(observed, record, context.answers(record))
+    return f"The node {describe_unheard(observed)}." if is_unheard else ""
 
 
 def _primary_of(status: NetworkStatus, observed: ServiceView, node: str) -> str | None:
@@ -125,39 +136,40 @@ def _primary_of(status: NetworkStatus, observed: ServiceView, node: str) -> str 
 
 
 def _participation(context: ReadOnlyContext, observed: ServiceView, node: str) -> tuple[Participation, str]:
-    """How a node takes part, and the same in words."""
+    """Return how a node participates in consensus, and a description of that for users."""
     record = context.status.by_node_id(node)
     if record is None:
-        return Participation.NO_RECORD, "not known to the operator"
+        return Participation.NO_RECORD, "The operator has no record of this node."
     if record.ended is not None:
-        return Participation.ENDED, f"ended: {describe_termination(record.ended)}"
+        return Participation.ENDED, f"The node has terminated ({describe_termination(record.ended)})."
     answers = observed.answers.get(record.name)
     if answers is None or answers.consensus is None:
         if context.answers(record) is not None:
-            return Participation.NOT_JOINED, "answers, takes no part yet"
+            return Participation.NOT_JOINED, "The node responds but has not joined yet."
         unreported = unreported_state(record, context.pod(record))
         if unreported is not None:
-            return Participation.NOT_REPORTED, f"no answer; {unreported}"
+            return Participation.NOT_REPORTED, join_sentences("The node does not respond.", unreported)
+        # The kubectl plugin of release 7e05a18 compares this text, so it must not change.
         return Participation.SILENT, "no answer"
     primary = answers.consensus.primary_id
     if primary is None:
-        return Participation.NO_PRIMARY, "answers, sees no primary"
+        return Participation.NO_PRIMARY, "The node responds but sees no primary."
     if primary == node:
-        return Participation.PRIMARY, "answers, leads"
-    return Participation.BACKUP, f"answers, follows {context.status.node_title(primary)}"
+        return Participation.PRIMARY, "The node is the primary."
+    return Participation.BACKUP, f"The node is a backup of {context.status.node_title(primary)}."
 
 
-def _with_earlier_times(before: Iterable[QuorumEvidence], after: Iterable[QuorumEvidence]) -> list[QuorumEvidence]:
-    """The evidence `after`, with the time since when each node has taken part, or not, in the same way."""
-    known = [one for one in before if one.state is not None]
-    since: dict[object, datetime] = {(one.node, one.state, one.primary): one.at for one in known}
-    # An earlier version of the operator has only words for it.
-    said = {(one.node, one.observation): one.at for one in before if one.state is None}
-    return [
-        one.model_copy(
-            update={
-                "at": since.get((one.node, one.state, one.primary)) or said.get((one.node, one.observation), one.at)
-            }
-        )
-        for one in after
-    ]
+def _with_earlier_times(
+    status: NetworkStatus, before: list[QuorumEvidence], after: Iterable[QuorumEvidence]
+) -> list[QuorumEvidence]:
+    """Return the evidence `after`. A node whose participation has not changed keeps its time from `before`."""
+
+    def is_unchanged(old: QuorumEvidence, new: QuorumEvidence) -> bool:
+        if old.state is None:
+            return is_same_participation(status, old.observation, new)
+        return (old.state, old.primary) == (new.state, new.primary)
+
+    def since(new: QuorumEvidence) -> datetime:
+        return next((old.at for old in before if old.node == new.node and is_unchanged(old, new)), new.at)
+
+    return [one.model_copy(update={"at": since(one)}) for one in after]

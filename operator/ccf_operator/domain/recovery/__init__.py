@@ -1,1 +1,1 @@
-"""One disaster recovery: fence, recover on every volume, select the winner, join nodes, open again."""
+"""Rules for disaster recovery: fence the volumes, recover each ledger, select the winner, and reopen the service."""

@@ -1,8 +1,8 @@
-"""When a recovery requires an administrator's approval.
+"""Decides when a recovery requires an administrator's approval.
 
 After all candidates have a result, the operator selects the best one automatically, except in these cases:
 
-1. Committed transactions may be missing from the best ledger. `data_loss.py` assesses that.
+1. Committed transactions may be missing from the best ledger. `data_loss/assessment.py` assesses that.
 2. `spec.recovery.mode` is `Manual`.
 3. A volume was written by a later release of the operator, and no decision has excluded it.
 4. The attempt recovers the network of an earlier attempt, no ledger shows that the members opened that network, and
@@ -26,6 +26,7 @@ from ccf_operator.domain.recovery.data_loss.assessment import assess_data_loss, 
 from ccf_operator.domain.recovery.data_loss.findings import LossAssessment
 from ccf_operator.domain.recovery.tokens import choice_token, earlier_choice_token
 from ccf_operator.domain.recovery.transitions import AttemptState
+from ccf_operator.domain.sentences import join_sentences
 
 
 def is_required_to_select(context: ReadOnlyContext, assessment: LossAssessment) -> bool:
@@ -49,7 +50,7 @@ def current_approval(uid: str, attempt: Attempt, assessment: LossAssessment) -> 
     """Return the attempt's approval if it covers this exact choice. Tokens of earlier releases also count."""
     if attempt.approval is None:
         return None
-    tokens = choice_token(uid, attempt, assessment), earlier_choice_token(uid, attempt)
+    tokens = choice_token(uid, attempt, assessment), earlier_choice_token(uid, attempt, assessment)
     return attempt.approval if attempt.approval.token in tokens else None
 
 
@@ -57,19 +58,23 @@ def request_to_select(context: ReadOnlyContext, best: Candidate, assessment: Los
     """Return the state that shows what would be recovered, and exactly what may be missing."""
     attempt = context.attempt
     two_services = attempt.base_attempt is not None and committed_beside(context.status)
-    parts = [f"ready to recover {best.tx_id} from {best.volume}", *attempt.possible_loss, *_newer_volumes(context)]
+    parts = [
+        f"The operator is ready to recover transaction {best.tx_id} from volume {best.volume}.",
+        *attempt.possible_loss,
+        *_newer_volumes(context),
+    ]
     if assessment.loss_possible and not two_services:
         parts += _advice_on_trusted_disks(attempt)
     if attempt.approval is not None:
-        parts.append(f"{attempt.approval.decision} has approved something else")
+        parts.append(f"Decision {attempt.approval.decision} approved a different choice and no longer applies.")
     reason = Reason.TWO_SERVICES if two_services else Reason.APPROVAL_REQUIRED
     token = choice_token(context.uid, attempt, assessment)
-    return AttemptState(AttemptPhase.AWAITING_APPROVAL, reason, "; ".join(parts), token)
+    return AttemptState(AttemptPhase.AWAITING_APPROVAL, reason, join_sentences(*parts), token)
 
 
 def request_to_discard(uid: str, attempt: Attempt, assessment: LossAssessment) -> AttemptState:
     """Return the state that shows what may be lost with the prior network."""
-    message, token = "; ".join(attempt.possible_loss), choice_token(uid, attempt, assessment)
+    message, token = join_sentences(*attempt.possible_loss), choice_token(uid, attempt, assessment)
     return AttemptState(AttemptPhase.AWAITING_APPROVAL, Reason.MAY_HAVE_OPENED, message, token)
 
 
@@ -79,7 +84,7 @@ def _newer_volumes(context: ReadOnlyContext) -> list[str]:
     The operator cannot tell whether such a volume holds a later service, whatever the other ledgers prove.
     """
     excluded = {one.volume for one in context.attempt.candidates if one.result is CandidateResult.EXCLUDED}
-    return [f"{name}: {message}" for name, message in newer_formats(context).items() if name not in excluded]
+    return [f"Volume {name}: {message}" for name, message in newer_formats(context).items() if name not in excluded]
 
 
 def _advice_on_trusted_disks(attempt: Attempt) -> list[str]:
@@ -87,6 +92,5 @@ def _advice_on_trusted_disks(attempt: Attempt) -> list[str]:
     if assess_ledgers(attempt, lambda _node: None).loss_possible:
         return []
     return [
-        "if these disks keep all they were given though their machines go down, set spec.recovery.trustMachineDisks to "
-        "true"
+        "If these disks keep all writes when their Kubernetes nodes fail, set spec.recovery.trustMachineDisks to true."
     ]

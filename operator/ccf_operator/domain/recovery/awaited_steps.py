@@ -1,8 +1,8 @@
-"""What a recovered service awaits before it is open, told by the state of its primary (CCF facts §8.2, §8.8).
+"""Determines which step a recovered service needs next before it is open (CCF facts §8.2, §8.8).
 
-A node's state and its service's status mean something only together: `WaitingForRecoveryShares` is said before the
-shares are there, while the ledger is being decrypted, and, before CCF 7.0.18, for ever by a service that can no longer
-be opened.
+The primary's node state and the service status must be read together. CCF reports `WaitingForRecoveryShares` before the
+shares arrive, and also while it decrypts the ledger. Before CCF 7.0.18, it also reports that status forever if the
+service can no longer be opened.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from ccf_operator.domain.quorum.service import ServiceView
 
 
 class AwaitedStep(StrEnum):
-    """What must come next for a recovered service to be open."""
+    """The next step that a recovered service needs before it is open."""
 
     ACCEPT_SERVICE = "AcceptService"
     RECOVERY_SHARES = "RecoveryShares"
@@ -31,14 +31,14 @@ class AwaitedStep(StrEnum):
 
 @dataclass(frozen=True)
 class DecryptionProgress:
-    """How far the node that is farthest behind has decrypted its ledger, in seqnos."""
+    """The decryption progress of the slowest node, in seqnos."""
 
     done: int
     target: int
 
 
 def awaited_step(observed: ServiceView) -> AwaitedStep | None:
-    """What the recovered service awaits; None while it has no agreed primary that says so."""
+    """Return the step that the recovered service waits for, or None if no agreed primary reports its state."""
     leader = observed.leader
     if leader is None or leader.network is None or leader.state is None:
         return None
@@ -50,7 +50,7 @@ def awaited_step(observed: ServiceView) -> AwaitedStep | None:
     if state == StartupState.PART_OF_PUBLIC_NETWORK:
         return AwaitedStep.RECOVERY_SHARES
     if state != StartupState.PART_OF_NETWORK or any(map(_may_be_decrypting, _voters(observed))):
-        # Whoever is still reading may be the primary when it is done, and opens the service then.
+        # A node that is still decrypting may be the primary when it finishes, and would then open the service.
         return AwaitedStep.DECRYPTING
     if _opens_as_successor(leader) or not _commits_in_its_own_view(leader):
         return AwaitedStep.OPENING
@@ -64,28 +64,31 @@ def _may_be_decrypting(voter: NodeAnswers) -> bool:
 
 
 def _opens_as_successor(leader: NodeAnswers) -> bool:
-    """Whether the primary itself opens a service whose opening was rolled back when it was elected."""
+    """Return whether this CCF version lets a new primary open the service after an election rolled the opening back."""
     return supports(version_or_none(leader.version) or ASSUMED, Capability.OPENING_SURVIVES_ELECTION)
 
 
 def _commits_in_its_own_view(leader: NodeAnswers) -> bool:
-    """Whether all that the primary has from before its election is committed: no earlier opening can come to light."""
+    """Return whether the primary has committed all entries from before its election.
+
+    If it has, no earlier opening can still be committed.
+    """
     return leader.consensus is not None and leader.commit is not None and leader.commit.view == leader.consensus.view
 
 
 def decryption_progress(observed: ServiceView) -> DecryptionProgress | None:
-    """How far decryption is; None where nobody is decrypting, or says how far."""
+    """Return the progress of the slowest decrypting node, or None if no node reports any."""
     found = [
-        DecryptionProgress(said.state.last_recovered_seqno, said.state.recovery_target_seqno)
-        for said in observed.answers.values()
-        if said.state is not None
-        and said.state.state == StartupState.READING_PRIVATE_LEDGER
-        and said.state.last_recovered_seqno is not None
-        and said.state.recovery_target_seqno is not None
+        DecryptionProgress(answers.state.last_recovered_seqno, answers.state.recovery_target_seqno)
+        for answers in observed.answers.values()
+        if answers.state is not None
+        and answers.state.state == StartupState.READING_PRIVATE_LEDGER
+        and answers.state.last_recovered_seqno is not None
+        and answers.state.recovery_target_seqno is not None
     ]
     return min(found, key=lambda p: (p.done, p.target), default=None)
 
 
 def _voters(observed: ServiceView) -> Iterator[NodeAnswers]:
     voters = frozenset[str]().union(*(config.nodes for config in observed.configs))
-    return (said for said in observed.answers.values() if said.node_id in voters)
+    return (answers for answers in observed.answers.values() if answers.node_id in voters)

@@ -15,10 +15,11 @@ from ccf_operator.domain.cluster.deletions import why_not_readable
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import CreateNode, DeletePod, ReleasePod
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
-from ccf_operator.domain.nodes.unresponsive import describe_silence, is_unresponsive
+from ccf_operator.domain.nodes.unresponsive import describe_unresponsive, is_unresponsive
 from ccf_operator.domain.observation import RefusedEffect
 from ccf_operator.domain.recovery.fencing import TRIES, is_spent
 from ccf_operator.domain.recovery.results import Judgement
+from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.spec_digests import pod_spec_digest
 from ccf_operator.model.backoff import Backoff
 
@@ -52,7 +53,7 @@ def with_silence(record: NodeRecord, found: Judgement | None, now: datetime) -> 
     """Add the connection failure to the timeout of a node that runs but does not respond."""
     if found is None or found.result is not CandidateResult.TIMED_OUT or not is_unresponsive(record, now):
         return found
-    return replace(found, detail=f"{found.detail}; it {describe_silence(record)}")
+    return replace(found, detail=join_sentences(found.detail, describe_unresponsive(record)))
 
 
 def refusal_of_node(context: ReadOnlyContext, record: NodeRecord) -> RefusedEffect | None:

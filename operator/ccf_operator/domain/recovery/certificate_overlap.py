@@ -1,4 +1,4 @@
-"""The certificate of before the last recovery, and how long clients are told to trust it."""
+"""Tracks the service certificate from before the last recovery, and how long clients should still trust it."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from ccf_operator.domain.quorum.service import ServiceView
 
 
 def previous_certificate(service: ServiceStatus, observed: ServiceView) -> str | None:
-    """The certificate of the service before, as the primary of the open one tells it where none is on record."""
+    """Return the previous service certificate. If none is recorded, use the one that the primary reports."""
     known, leader = service.previous_certificate, observed.leader
     if service.opened_at is None or known is not None or leader is None or leader.network is None:
         return known
@@ -18,7 +18,7 @@ def previous_certificate(service: ServiceStatus, observed: ServiceView) -> str |
 
 
 def is_overlap_over(service: ServiceStatus, service_identity_spec: ServiceIdentity, now: datetime) -> bool:
-    """Whether the overlap that the spec sets is over; without one, it lasts until the next recovery."""
+    """Return whether the configured overlap has passed. Without that setting, it lasts until the next recovery."""
     overlap = service_identity_spec.overlap
     if service.previous_certificate is None or service.opened_at is None or overlap is None:
         return False

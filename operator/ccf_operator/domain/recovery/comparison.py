@@ -1,8 +1,9 @@
-"""The comparison of a candidate's ledger with what was verified of it before, beside CCF's own replay.
+"""Compares a candidate's ledger files with their earlier verified state while CCF replays them.
 
-`stage` compares for `spec.recovery.compareBeforeStart`, and a comparer does the rest. No candidate has recovered before
-that has ended well. Whatever else becomes of a comparer, another node follows whose `stage` compares all: so only a
-survey calls a ledger damaged, and no recovery depends on a second pod.
+The `stage` init container compares files for the time set in `spec.recovery.compareBeforeStart`. A comparer pod does
+the rest, and the candidate counts as recovered only after that pod succeeds. If the comparer does not succeed, the
+candidate gets a new node whose `stage` compares all files. As a result, a comparer never marks a ledger as damaged, and
+no recovery depends on a second pod.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from ccf_operator.domain.observation import PodView
 from ccf_operator.model import names
 
 REFUSED_FOR = timedelta(seconds=10)
-"""How long the API server may refuse to create a comparer."""
+"""How long the API server may refuse to create a comparer pod before the comparison counts as failed."""
 
 _MAY_YET_RECOVER = frozenset({None, CandidateResult.TIMED_OUT, CandidateResult.UNREACHABLE})
 
@@ -43,7 +44,7 @@ def comparer_changes(context: ReadOnlyContext) -> Iterator[Effect]:
 
 @dataclass(frozen=True)
 class Comparison:
-    """The progress of a candidate's comparer, when it finished successfully, and why it cannot succeed, if so."""
+    """The state of a candidate's comparer pod: its progress, when it succeeded, or why it failed."""
 
     progress: StageProgress | None
     finished_at: datetime | None
@@ -59,29 +60,39 @@ def observe_comparison(context: ReadOnlyContext, candidate: Candidate, record: N
     if pod is None:
         refused = context.observation.refusal(CompareLedger, of=record.name)
         if refused is not None and context.now - refused.since >= REFUSED_FOR:
-            return replace(known, failure=f"its comparer is refused ({refused.reason})")
+            return replace(
+                known, failure=f"The API server refused to create the ledger comparer pod ({refused.reason})."
+            )
         return known
     outcome = classify(Kind.COMPARER, pod, context.now, recovery)
     if outcome.state is State.SUCCEEDED:
         return Comparison(None, context.now)
     if outcome.state is State.FAILED:
         return replace(known, failure=_describe_failure(outcome))
-    said = context.observation.read.get(pod.name)
-    progress = update_reader_progress(known.progress, pod, said, recovery, context.now)
-    stalled = has_stalled(progress, pod, said, recovery, context.now)
-    return replace(known, progress=progress, failure="its comparer came no further" if stalled else None)
+    reported = context.observation.read.get(pod.name)
+    progress = update_reader_progress(known.progress, pod, reported, recovery, context.now)
+    stalled = has_stalled(progress, pod, reported, recovery, context.now)
+    return replace(
+        known, progress=progress, failure="The ledger comparer pod stopped making progress." if stalled else None
+    )
 
 
 def _describe_failure(outcome: Outcome) -> str:
     if outcome.exit is not None:
-        return f"its comparer has failed: {describe_exit(outcome.exit, 200)}"
+        return f"The ledger comparer pod failed: {describe_exit(outcome.exit, 200)}"
     if outcome.cause is Cause.UNSCHEDULABLE:
-        return "its comparer finds no room on its machine"
-    return "its comparer did not start" if outcome.missed_deadline else "its comparer was rejected, evicted or deleted"
+        return "The ledger comparer pod cannot be scheduled on the candidate's Kubernetes node."
+    if outcome.missed_deadline:
+        return "The ledger comparer pod did not start."
+    return "The ledger comparer pod was rejected, evicted or deleted."
 
 
 def _needs_pod(candidate: Candidate, record: NodeRecord, pod: PodView | None) -> bool:
-    """Not before the `stage` of this very node has ended: until then the survey on record is that of an earlier one."""
+    """Return whether a candidate needs a comparer pod.
+
+    The `stage` container of its current node must have finished. Until then, the recorded survey is from an earlier
+    node.
+    """
     is_staged = pod is not None and pod.stage.terminated is not None and pod.stage.terminated.exit_code == 0
-    lives = record.ended is None and record.stop is None and record.machine is not None
-    return is_staged and lives and candidate.awaits_comparison and candidate.result in _MAY_YET_RECOVER
+    is_live = record.ended is None and record.stop is None and record.machine is not None
+    return is_staged and is_live and candidate.awaits_comparison and candidate.result in _MAY_YET_RECOVER

@@ -1,7 +1,8 @@
-"""Fencing: a candidate starts on a volume only when every node that ever used it has provably ended.
+"""Rules for fencing. A candidate starts on a volume only after every node that used it has provably terminated.
 
-A node of the old service is stopped only after it has had its chance to contradict the loss: it has reported its
-consensus state, or that it is still waiting to join. An unresponsive node keeps running, and its volume is skipped.
+The operator stops a node of the old service only after that node had a chance to disprove the quorum loss. The node
+must have reported its consensus state, or that it is still waiting to join. An unresponsive node keeps running, and its
+volume is skipped.
 """
 
 from __future__ import annotations
@@ -22,20 +23,21 @@ from ccf_operator.domain.nodes.unreported import unreported_state
 from ccf_operator.domain.observation import MachineView, Observation, only_reads
 from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.quorum.survivors import read_survivor
+from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model.durations import milliseconds
 
 STOPPING = timedelta(seconds=60)
-"""How long a node that was told to stop is waited for beyond the quorum-loss window; its grace period is 30 s."""
+"""How long to wait for a stopping node in addition to the quorum loss window. Its grace period is 30 seconds."""
 
 REPORTED_WITHIN = timedelta(seconds=2)
-"""How long the report of an end may be under way: a kubelet looks at its containers once a second."""
+"""How long a termination can take to be reported. A kubelet checks its containers once a second."""
 
 TRIES = 4
-"""Nodes of one candidate that the others wait for, where something else than its ledger ends them."""
+"""How many tries of one candidate the others wait for, if it fails for reasons other than its ledger."""
 
 
 def candidates_to_fence(attempt: Attempt, now: datetime) -> list[Candidate]:
-    """Those that have no node, are not excluded, and whose next try is due."""
+    """Return the candidates that have no node, are not excluded, and are due for their next try."""
     return [
         candidate
         for candidate in attempt.candidates
@@ -77,11 +79,11 @@ def why_fencing_failed(context: ReadOnlyContext, candidate: Candidate, loss: Quo
     """
     foreign = _foreign_pods(context, candidate.volume)
     if foreign and _waited(context.attempt, context.now) > context.spec.recovery.quorum_loss_window + STOPPING:
-        return f"pods that are not on record may write to it: {', '.join(foreign)}"
+        return f"Pods that are not in the status may be writing to the volume: {', '.join(foreign)}."
     running = _running_nodes(context.status, candidate)
     if loss.proven and (hopeless := [r for r in running if is_hopeless(context, candidate, r)]):
-        state = unreported_state(hopeless[0], context.pod(hopeless[0])) or "its end is not proven"
-        return f"{hopeless[0].name} may still run: {state}"
+        state = unreported_state(hopeless[0], context.pod(hopeless[0])) or "There is no proof that it has terminated."
+        return join_sentences(f"Node {hopeless[0].name} may still be running.", state)
     return None
 
 
@@ -90,7 +92,7 @@ def _running_nodes(status: NetworkStatus, candidate: Candidate) -> list[NodeReco
 
 
 def revocably_fenced(context: ReadOnlyContext) -> Iterator[NodeRecord]:
-    """Nodes that are to be fenced, and whose end Kubernetes was not asked for yet: they can still be spared."""
+    """Yield the nodes that are marked for fencing but whose pods are not being deleted yet. They can keep running."""
     for record in context.status.live_nodes():
         pod = context.pod(record)
         if record.attempt is None and record.stop is StopReason.FENCED and pod is not None and not pod.deleting:
@@ -106,43 +108,46 @@ def why_never_free(context: ReadOnlyContext, candidate: Candidate) -> str | None
     if not running or any(may_yet_testify(context.observation, record) for record in running):
         return None
     if all(record.stop is None for record in running):
-        return f"{running[0].name} is silent"
+        return f"Node {running[0].name} is unresponsive."
     stuck = all(record.stop is None or _cannot_be_stopped(context.observation, record) for record in running)
-    return f"{running[0].name} cannot be ended" if stuck else None
+    return f"Node {running[0].name} cannot be stopped." if stuck else None
 
 
 def may_yet_testify(observation: Observation, record: NodeRecord) -> bool:
-    """Whether a node whose end is not proven is being asked, and may yet contradict a loss: however slow, it is heard.
+    """Return whether a query to a node is still in progress and its answer could disprove the quorum loss.
 
-    One that has had its full time and said nothing is silent, and is waited for by nobody.
+    The operator waits for a slow node. It does not wait for a node that has terminated or whose query has timed out.
     """
     answers = observation.answers.get(record.name)
     return record.ended is None and answers is not None and answers.may_yet_testify
 
 
 def is_spent(candidate: Candidate) -> bool:
-    """Whether so many nodes of a candidate were ended that what follows is decided without the next."""
+    """Return whether a candidate has failed so often that the attempt no longer waits for its next try."""
     return candidate.tries >= TRIES
 
 
 def is_next_node_awaited(candidate: Candidate) -> bool:
-    """Whether the others wait for a candidate once more: not after a node that never started, nor once it is spent."""
+    """Return whether the other candidates wait for this candidate's next try.
+
+    They do not wait if one of its nodes never started, or if it has used up its tries.
+    """
     return candidate.unstarted == 0 and not is_spent(candidate)
 
 
 def not_its_claim(context: ReadOnlyContext, candidate: Candidate) -> str | None:
-    """Why a candidate's claim is not the one whose ledger was to be recovered; None: it is."""
+    """Return why the PVC that holds a candidate's ledger is missing or was replaced, or None if it exists."""
     claim = context.observation.claims.get(candidate.volume)
     if claim is None:
-        return "its claim is not there"
+        return "The PVC does not exist."
     if claim.uid == candidate.claim_uid:
         return None
     volume = context.status.volume(candidate.volume)
-    return (volume.note if volume is not None else None) or "another claim of its name is there"
+    return (volume.note if volume is not None else None) or "The PVC was replaced by another PVC with the same name."
 
 
 def _foreign_pods(context: ReadOnlyContext, volume: str) -> list[str]:
-    """Pods of this volume that the status knows nothing of and whose end is not proven."""
+    """Return the pods that may write to this volume, are not in the status, and have not provably terminated."""
     known = {record.name for record in context.status.nodes}
     return sorted(
         pod.name
@@ -157,7 +162,10 @@ def _foreign_pods(context: ReadOnlyContext, volume: str) -> list[str]:
 def history_for_candidate(
     status: NetworkStatus, attempt: Attempt, spec: CCFNetworkSpec, candidate: Candidate
 ) -> LedgerHistory:
-    """What is planned for the next node of a candidate: no snapshot, once it or a winner has failed with one."""
+    """Return what a candidate's next node starts from.
+
+    The node uses no snapshot if this candidate or an earlier winner has failed with one.
+    """
     compare_ms = _time_to_compare(spec, candidate)
     if candidate.failed_snapshot is not None:
         return LedgerHistory(compare_ms=compare_ms)
@@ -167,28 +175,32 @@ def history_for_candidate(
 
 
 def _time_to_compare(spec: CCFNetworkSpec, candidate: Candidate) -> int | None:
-    """Milliseconds for which `stage` compares; None: to the end, for no pod beside it is to be relied on."""
+    """Return how many milliseconds `stage` may compare files.
+
+    None means that it compares all files, because a comparer pod has failed or cannot mount the volume.
+    """
     if candidate.compares_first or spec.storage.access_mode is AccessMode.READ_WRITE_ONCE_POD:
         return None
     return milliseconds(spec.recovery.compare_before_start)
 
 
 def is_hopeless(context: ReadOnlyContext, candidate: Candidate, record: NodeRecord) -> bool:
-    """Whether a node's end is not waited for any longer; should it come, its volume is fenced after all.
+    """Return whether the attempt stops waiting for a node to terminate.
 
-    One of this attempt, in whose place another is to come, was told to stop when that was decided, and not before.
+    If the node terminates later, its volume is still fenced. For a node of this attempt that is being replaced, the
+    wait starts when the replacement is due.
     """
     if _machine_is_down(context.observation.machines, record):
         return True
-    patience = context.spec.recovery.quorum_loss_window + (STOPPING if record.stop is not None else timedelta())
+    time_limit = context.spec.recovery.quorum_loss_window + (STOPPING if record.stop is not None else timedelta())
     waited = _waited(context.attempt, context.now)
     if record.attempt == context.attempt.number and candidate.retry_at is not None:
         waited = min(waited, context.now - candidate.retry_at)
-    return waited > patience and not _cannot_be_stopped(context.observation, record)
+    return waited > time_limit and not _cannot_be_stopped(context.observation, record)
 
 
 def _cannot_be_stopped(observation: Observation, record: NodeRecord) -> bool:
-    """Whether the API server refuses to end its pod: then it has not been told to stop."""
+    """Return whether the API server refuses to delete a node's pod, so that the node got no signal to stop."""
     return record.stop is not None and observation.refusal(DeletePod, of=record.name) is not None
 
 
@@ -204,7 +216,7 @@ def _machine_is_down(machines: Mapping[str, MachineView] | None, record: NodeRec
 
 
 def bystanders(context: ReadOnlyContext) -> Iterator[NodeRecord]:
-    """Joiners of the lost service, on volumes that hold none of its ledger: they only keep machines from others."""
+    """Yield the joiners of the lost service whose volumes hold no ledger of it. They only occupy Kubernetes nodes."""
     volumes = {candidate.volume for candidate in context.attempt.candidates}
     for record in context.status.live_nodes():
         if record.attempt is None and record.volume not in volumes and context.answers(record) is not None:

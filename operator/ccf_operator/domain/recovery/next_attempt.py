@@ -1,4 +1,4 @@
-"""When an attempt begins, and what it starts from: the service last known to be open, and all that is known of it."""
+"""Decides when a recovery attempt begins and which service it recovers."""
 
 from __future__ import annotations
 
@@ -34,7 +34,11 @@ ATTEMPT_BACKOFF = Backoff(timedelta(seconds=10), timedelta(minutes=5))
 
 
 def may_begin_attempt(context: ReadOnlyContext, loss: QuorumLoss) -> bool:
-    """Whether an attempt begins now: a proven loss of a service that was open, and a person or a spec that wants it."""
+    """Return whether an attempt begins now.
+
+    The service must have been open, its quorum loss must be proven, and the spec or an administrator must request the
+    recovery.
+    """
     status = context.status
     return (
         loss.permits_fencing
@@ -42,7 +46,7 @@ def may_begin_attempt(context: ReadOnlyContext, loss: QuorumLoss) -> bool:
         and status.service.opened_at is not None
         and status.service.certificate is not None
         and not any(may_yet_testify(context.observation, record) for record in status.service_nodes())
-        and (status.start is not None or _begins_by_itself(context))
+        and (status.start is not None or _begins_automatically(context))
         and deletion_blocking_recovery(context, _volumes_with_a_ledger(status)) is None
     )
 
@@ -52,39 +56,46 @@ def _volumes_with_a_ledger(status: NetworkStatus) -> list[str]:
     return list(prior.lineages) if prior is not None else [v.name for v in status.volumes if v.lineage]
 
 
-def _begins_by_itself(context: ReadOnlyContext) -> bool:
+def _begins_automatically(context: ReadOnlyContext) -> bool:
     wanted = context.spec.recovery.mode is not RecoveryMode.DISABLED or unfinished_start(context.status) is not None
     return context.status.paused is None and wanted and context.now >= next_may_begin_at(context.status, context.now)
 
 
 def next_may_begin_at(status: NetworkStatus, now: datetime) -> datetime:
-    """When the next attempt may begin: at once after one that led nowhere, later after several in a row."""
-    failed = _led_nowhere(status)
+    """Return the earliest start of the next attempt. There is a delay only after three consecutive failures."""
+    failed = _superseded_attempts(status)
     if len(failed) < 3:
         return now
     return failed[0].ended_at + ATTEMPT_BACKOFF.delay(len(failed) - 2)
 
 
-def _led_nowhere(status: NetworkStatus) -> list[AttemptSummary]:
-    """The attempts just before that were superseded, the last first."""
+def _superseded_attempts(status: NetworkStatus) -> list[AttemptSummary]:
+    """Return the most recent consecutive attempts that were superseded, newest first."""
     return list(takewhile(lambda past: past.result is AttemptResult.SUPERSEDED, status.history))
 
 
 def _failed_snapshot(status: NetworkStatus) -> int | None:
-    """A snapshot that has failed an attempt just before: one that led nowhere, or was abandoned during this loss."""
+    """Return the seqno of a snapshot that made a recent attempt fail.
+
+    An attempt counts if it was superseded, or if it was abandoned during the current quorum loss.
+    """
     since = status.quorum.since
 
     def counts(past: AttemptSummary) -> bool:
-        is_of_this_loss = since is None or since <= past.ended_at
-        return past.result is AttemptResult.SUPERSEDED or (past.result is AttemptResult.ABANDONED and is_of_this_loss)
+        is_during_this_loss = since is None or since <= past.ended_at
+        return past.result is AttemptResult.SUPERSEDED or (
+            past.result is AttemptResult.ABANDONED and is_during_this_loss
+        )
 
     before = takewhile(counts, status.history)
     return next((past.failed_snapshot for past in before if past.failed_snapshot), None)
 
 
 def unfinished_start(status: NetworkStatus) -> Start | None:
-    """The decision that began the last attempt, where that led nowhere: the next one goes on with it, if no other loss
-    has come since."""
+    """Return the manual start of the last attempt, if that attempt was superseded.
+
+    The next attempt continues under the same decision, unless another quorum loss has occurred since.
+    """
     last = status.history[0] if status.history else None
     if last is None or last.result is not AttemptResult.SUPERSEDED:
         return None
@@ -92,7 +103,7 @@ def unfinished_start(status: NetworkStatus) -> Start | None:
 
 
 def new_attempt(context: ReadOnlyContext) -> Attempt:
-    """The attempt that begins now: what is being recovered, on what proof, from which volumes."""
+    """Return a new attempt with the service to recover, the evidence of quorum loss, and the candidate volumes."""
     status = context.status
     prior = status.prior_network(Opening.POSSIBLE)
     base = _from_prior_network(status.volumes, prior) if prior is not None else _from_service(context)
@@ -101,11 +112,11 @@ def new_attempt(context: ReadOnlyContext) -> Attempt:
         phase=AttemptPhase.FENCING,
         start=status.start or unfinished_start(status),
         evidence=[e.model_copy() for e in status.quorum.evidence],
-        tried=sorted({past.winner_volume for past in _led_nowhere(status) if past.winner_volume is not None}),
+        tried=sorted({past.winner_volume for past in _superseded_attempts(status) if past.winner_volume is not None}),
         timeline=Timeline(suspected_at=status.quorum.unseen_since, proven_at=context.now),
         **dict(base),
     )
-    # All candidates, for volumes have copies of the same snapshots.
+    # This applies to all candidates, because their volumes hold copies of the same snapshots.
     failed_snapshot = _failed_snapshot(status)
     attempt.candidates = [one.model_copy(update={"failed_snapshot": failed_snapshot}) for one in attempt.candidates]
     attempt.token = attempt_token(context.uid, attempt)
@@ -113,7 +124,7 @@ def new_attempt(context: ReadOnlyContext) -> Attempt:
 
 
 def _from_service(context: ReadOnlyContext) -> RecoveryBase:
-    """The last open service."""
+    """Return the starting point for recovering the last open service."""
     status = context.status
     service, configuration, mark = status.service, status.configuration, status.high_water_mark
     assert service.public_key is not None
@@ -139,9 +150,9 @@ def _from_service(context: ReadOnlyContext) -> RecoveryBase:
 
 
 def volumes_of(context: ReadOnlyContext, node_ids: Set[str]) -> dict[str, str]:
-    """The volumes that hold the ledgers of these CCF nodes, by node id, as far as they are known.
+    """Return the known volumes that hold the ledgers of these CCF nodes, by node ID.
 
-    Of a node whose record is lost the claim of its volume tells.
+    If the record of a node is lost, the annotation on the PVC identifies its volume.
     """
     found = {
         record.node_id: record.volume
@@ -152,22 +163,22 @@ def volumes_of(context: ReadOnlyContext, node_ids: Set[str]) -> dict[str, str]:
     }
     for volume in context.status.volumes:
         claim = context.claim(volume.name)
-        said = annotation_on(claim) if claim is not None else None
-        if said is None or said.node_id is None or said.node_id not in node_ids:
+        annotation = annotation_on(claim) if claim is not None else None
+        if annotation is None or annotation.node_id is None or annotation.node_id not in node_ids:
             continue
-        if said.lineage == volume.lineage:
-            found.setdefault(said.node_id, volume.name)
+        if annotation.lineage == volume.lineage:
+            found.setdefault(annotation.node_id, volume.name)
     return found
 
 
 def wrote_last(status: NetworkStatus, volume: str, generation: int) -> bool:
-    """Whether the ledger on a volume ends in this generation."""
+    """Return whether the ledger on a volume ends in this generation."""
     record = status.volume(volume)
     return record is not None and bool(record.lineage) and record.lineage[-1] == generation
 
 
 def _from_prior_network(volumes: list[VolumeRecord], prior: PriorNetwork) -> RecoveryBase:
-    """A recovered network that was lost, and of which it is not known whether it had opened."""
+    """Return the starting point for recovering a lost recovered network that may have been opened."""
     uid_of = {volume.name: volume.uid for volume in volumes}
     return RecoveryBase(
         base_attempt=prior.attempt,

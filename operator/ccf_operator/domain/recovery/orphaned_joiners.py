@@ -1,10 +1,10 @@
-"""Joiners of a recovering service whose winner has ended before they could go on without it, as on a full disk.
+"""Detects joiners that can never elect a primary because the winner terminated too early, for example on a full disk.
 
-CCF trusts who joins a recovering service at once and sends it the ledger after that (CCF facts §7.1, §8.8). A joiner
-stands for election only with a configuration that it is part of, and needs a majority of every one that it does not
-know to be replaced. Without a primary it learns nothing more.
+A recovering service trusts a joiner immediately, and sends it the ledger afterwards (CCF facts §7.1, §8.8). A joiner
+starts an election only if its ledger has a configuration that includes it. It needs a majority of every configuration
+that it does not know to be replaced. Without a primary, it receives no more entries.
 
-What becomes of a single joiner, such as one that was rolled back, is in `membership/joiner_state.py`.
+`membership/joiner_state.py` has the rules for a single joiner, such as one that was rolled back.
 """
 
 from __future__ import annotations
@@ -25,9 +25,10 @@ _BEFORE_OPENING = frozenset({ServiceState.RECOVERING, ServiceState.WAITING_FOR_R
 
 
 def are_joiners_orphaned(context: ReadOnlyContext, network: Collection[NodeRecord]) -> bool:
-    """Whether none of the nodes that are left of a recovering network can ever lead it, and none knows of an opening.
+    """Return whether no remaining node of a recovering network can become primary or knows of an opening.
 
-    `network` are the winner and its joiners. Each that may run must say so itself in this pass; silence proves nothing.
+    `network` is the winner and its joiners. Every node that may be running must answer in this reconcile, because an
+    unresponsive node proves nothing.
     """
     left = [r for r in network if r.ended is None and may_have_started(r, context.pod(r))]
     all_answer = all(context.startup_state(record) is not None for record in left)
@@ -36,10 +37,11 @@ def are_joiners_orphaned(context: ReadOnlyContext, network: Collection[NodeRecor
 
 
 def was_never_open(context: ReadOnlyContext, network: Collection[NodeRecord]) -> bool:
-    """Whether those that are left of a network whose joiners are orphaned prove that nobody has opened it.
+    """Return whether the remaining nodes of a network with orphaned joiners prove that it was never opened.
 
-    The winner trusts every joiner, and all of them count as long as nobody else can lead. Two others that have ended
-    may have led without it, and then only those count whose configuration was committed: the rest was rolled back.
+    The winner trusts every joiner, so all joiners count if no other node can have been primary. Two other terminated
+    nodes may have formed a quorum without the winner. In that case, only the joiners in a committed configuration
+    count, because the rest may have been rolled back.
     """
     ended = [r for r in network if r.ended is not None and has_run(r)]
     others = sum(r.name != context.winner.node for r in ended)
@@ -48,16 +50,16 @@ def was_never_open(context: ReadOnlyContext, network: Collection[NodeRecord]) ->
 
 
 def is_opening_excluded(joined: int, ended: int) -> bool:
-    """Whether so many nodes that know of no opening prove that there was none.
+    """Return whether `joined` nodes that know of no opening prove that the service was never opened.
 
-    They had been trusted before the service could open, so they count in the configuration that would have committed
-    that; and those that have ended are no majority of it, even if they were all part of it.
+    These nodes were trusted before the service could open, so they belong to the configuration that would have
+    committed the opening. The `ended` terminated nodes must be too few to form a majority of that configuration.
     """
     return joined > 0 and ended <= joined
 
 
 def committed_nodes(context: ReadOnlyContext, network: Collection[NodeRecord]) -> frozenset[str]:
-    """The newest configuration of a recovering network that is known to be committed, be it to one of its nodes."""
+    """Return the newest configuration of a recovering network that the status or any node knows to be committed."""
     known, winner = context.attempt.network, context.status.node(context.winner.node)
     alone = id_or_name(winner) if winner is not None else context.winner.node
     newest = (known.seqno, frozenset(known.nodes)) if known is not None else (0, frozenset({alone}))
@@ -71,15 +73,16 @@ def committed_nodes(context: ReadOnlyContext, network: Collection[NodeRecord]) -
 
 
 def _joined(context: ReadOnlyContext, network: Collection[NodeRecord]) -> list[NodeAnswers]:
-    """What those say that have been told that they are part of it."""
-    said = [answers for record in network if (answers := context.answers(record)) is not None]
-    return [answers for answers in said if answers.state and answers.state.state != StartupState.PENDING]
+    """Return the answers of the nodes that the service has admitted."""
+    all_answers = [answers for record in network if (answers := context.answers(record)) is not None]
+    return [answers for answers in all_answers if answers.state and answers.state.state != StartupState.PENDING]
 
 
 def _can_never_lead(context: ReadOnlyContext, answers: NodeAnswers) -> bool:
-    """Whether a node that has joined says that it knows of no quorum that could elect it, and of no opening.
+    """Return whether a joined node reports no opening, and no quorum that could elect it.
 
-    It must have been trusted before any opening, too: its ledger shows that, or that it is still in the public network.
+    The node must also have been trusted before any opening. Either its ledger shows that, or it is still in the state
+    `PartOfPublicNetwork`.
     """
     state, network, consensus = answers.state, answers.network, answers.consensus
     if state is None or consensus is None:
@@ -98,6 +101,6 @@ def _can_never_lead(context: ReadOnlyContext, answers: NodeAnswers) -> bool:
 
 
 def _has_opened(winner: Winner, network: NetworkInfo | None) -> bool:
-    """Whether what a node says of its service is that the recovered one is open, or may be."""
+    """Return whether a node reports that the recovered service is open or may be open."""
     recovered = network is not None and network.service_key == winner.public_key
     return recovered and network is not None and network.service_status not in _BEFORE_OPENING

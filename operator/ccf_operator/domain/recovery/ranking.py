@@ -1,42 +1,45 @@
-"""Which candidate is the best; `data_loss` says what may be missing from its ledger.
+"""Ranks the candidates by their recovered ledgers.
 
-`winner` selects it once that is safe, or a person has approved.
-
-The greatest TxID wins, view first: after a partition a greater seqno may belong to a branch that never committed
-(CCF facts §8.3).
+The greatest TxID wins. The view is compared first, because after a network partition a greater seqno may belong to a
+branch that was never committed (CCF facts §8.3). `data_loss/` assesses what may be missing from the best ledger, and
+`winner.py` selects it when that is safe or approved.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable
 
 from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult, CandidateStage, Survey
 from ccf_operator.model.txid import TxID
 
 _WAS_READ = frozenset({CandidateStage.STAGED, CandidateStage.READING})
-"""Stages of a candidate whose present node has read its ledger: what one before it has read may have grown since."""
+"""The stages in which a candidate's current node has read the ledger. An earlier node's survey may be outdated."""
+
+_LEDGER_IN_FORK = re.compile(r"\S+ \(\d+\.\d+\)")
+"""How every operator release names a ledger in `attempt.forks`: `<volume> (<TxID>)`."""
 
 
 def recovered_candidates(candidates: Iterable[Candidate]) -> list[Candidate]:
-    """Candidates that recovered, the greatest TxID first; equal ones by name of volume.
+    """Return the recovered candidates, greatest TxID first. The volume name breaks ties.
 
-    What a candidate has started from has no say: with snapshots the same is chosen as without.
+    Whether a candidate started from a snapshot does not affect its rank.
     """
     found = [c for c in candidates if c.result is CandidateResult.RECOVERED and c.tx_id is not None]
     return sorted(found, key=lambda c: (*(-part for part in ledger_end(c)), c.volume))
 
 
 def ledger_end(recovered: Candidate) -> TxID:
-    """Up to where a candidate has recovered its ledger."""
+    """Return the last TxID that a candidate recovered."""
     assert recovered.tx_id is not None
     return recovered.tx_id
 
 
 def best_candidate(attempt: Attempt) -> Candidate | None:
-    """The candidate to choose: the pinned one, if it has recovered; else one with the greatest TxID.
+    """Return the candidate with the greatest TxID. If a volume is pinned, return its candidate or None.
 
-    Of those with the same, one that was not chosen just before in vain: its ledger may show only when it is decrypted
-    that it does not read.
+    Among equal candidates, prefer one that was not the winner of a recently failed attempt. Some ledger damage appears
+    only during decryption.
     """
     ranking = recovered_candidates(attempt.candidates)
     if attempt.pinned is not None:
@@ -46,42 +49,48 @@ def best_candidate(attempt: Attempt) -> Candidate | None:
 
 
 def surpassed_candidates(attempt: Attempt) -> list[Candidate]:
-    """Those without a result that could not be chosen any more, whatever they recover.
+    """Return the unfinished candidates that can no longer win.
 
-    `stage` has read and verified their ledgers: whole, of this service, and none goes on beyond the best one that was
-    recovered, be it in an older view.
+    `stage` has verified that their ledgers are intact and belong to this service. None of them continues past the best
+    recovered ledger, not even in an older view.
     """
     best = best_candidate(attempt)
     if best is None or attempt.pinned is not None:
         return []
     end = ledger_end(best)
-    in_vain = best.volume in attempt.tried
+    failed_before = best.volume in attempt.tried
     return [
         c
         for c in attempt.candidates
         if (c.result is CandidateResult.SURPASSED or (c.result is None and c.stage in _WAS_READ))
         and not c.awaits_comparison
         and ends_within(c.survey, attempt.base_service, end)
-        # Of equal ones it is the turn of one that was not chosen before.
-        and not (in_vain and c.volume not in attempt.tried and c.survey and c.survey.last_signed == best.tx_id)
+        # If the best candidate has failed as a winner before, an equal one that was not tried can still win.
+        and not (failed_before and c.volume not in attempt.tried and c.survey and c.survey.last_signed == best.tx_id)
     ]
 
 
 def ends_within(survey: Survey | None, service: str, end: TxID) -> bool:
-    """Whether what was read of a ledger shows that it is a part of one of the same service that ends at `end`."""
+    """Return whether a survey shows an intact ledger of this service that ends at or before `end`."""
     if survey is None or not survey.sound or survey.last_signed is None or survey.service_key != service:
         return False
     return survey.last_signed <= end and survey.last_signed.seqno <= end.seqno
 
 
 def find_forks(attempt: Attempt) -> list[str]:
-    """Ledgers that go on, in an older view, beyond where a newer view began to differ."""
+    """Describe each ledger that ends in an older view than the best ledger, but at a greater seqno."""
     if best_candidate(attempt) is None:
         return []
     best, *others = recovered_candidates(attempt.candidates)
     end = ledger_end(best)
     return [
-        f"{other.volume} ({other.tx_id}) is on another branch than {best.volume} ({end})"
+        f"The ledger on volume {other.volume} ({other.tx_id}) has forked from the ledger on volume {best.volume} "
+        f"({end})."
         for other in others
         if ledger_end(other).view < end.view and ledger_end(other).seqno > end.seqno
     ]
+
+
+def are_same_forks(first: list[str], second: list[str]) -> bool:
+    """Return whether two results of `find_forks` name the same ledgers, whichever operator release worded them."""
+    return _LEDGER_IN_FORK.findall(" ".join(first)) == _LEDGER_IN_FORK.findall(" ".join(second))

@@ -1,6 +1,7 @@
-"""What is decided after the choice: who goes, who joins, when members are asked, when the network is lost again.
+"""Rules for an attempt that has a winner.
 
-Once joiners exist the recovering network is a network of its own: the winner's death is a loss only if that network's
+They decide which nodes stop or join, when the members are asked to accept the service, and when the recovering network
+is lost. Once joiners exist, that network has its own quorum. It then survives the winner's termination unless its
 quorum is provably lost.
 """
 
@@ -31,22 +32,23 @@ from ccf_operator.domain.recovery.awaited_steps import AwaitedStep, awaited_step
 from ccf_operator.domain.recovery.orphaned_joiners import are_joiners_orphaned, committed_nodes, was_never_open
 from ccf_operator.domain.recovery.transitions import AttemptState
 from ccf_operator.domain.recovery.two_services import ask_which_goes_on, has_given_up_the_old
+from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model.txid import TxID
 
 JOINER_PATIENCE = timedelta(seconds=60)
-"""How long members are kept waiting for a joiner none of whose containers has started."""
+"""How long the attempt waits for a joiner with no running container before it asks the members to vote."""
 
 DEAD_END_PATIENCE = timedelta(seconds=10)
-"""How long the state that CCF cannot leave must have been seen: a node passes through it when it opens the service."""
+"""How long a dead end must last to be confirmed. A node shows the same state briefly while it opens the service."""
 
 
 def recovering_view(context: ReadOnlyContext) -> ServiceView:
-    """The recovering network, as the winner and its joiners show it."""
+    """Return the view of the recovering network from the answers of the winner and its joiners."""
     return view_service(context, context.winner.public_key, list(_network(context)))
 
 
 def service_status(observed: ServiceView) -> str | None:
-    """The recovering service's status as its primary says it."""
+    """Return the status of the recovering service as its primary reports it."""
     return (
         observed.leader.network.service_status
         if observed.leader is not None and observed.leader.network is not None
@@ -55,7 +57,10 @@ def service_status(observed: ServiceView) -> str | None:
 
 
 def losers(status: NetworkStatus, attempt: Attempt, winner: Winner) -> list[NodeRecord]:
-    """The candidates that were not chosen; those of earlier attempts too, which members could open as well."""
+    """Return the candidate nodes that were not chosen.
+
+    This includes those of earlier attempts, because the members could still open their services.
+    """
     return [
         r
         for r in status.nodes
@@ -67,7 +72,7 @@ def losers(status: NetworkStatus, attempt: Attempt, winner: Winner) -> list[Node
 
 
 def _was_given_up_as_lost(status: NetworkStatus, record: NodeRecord) -> bool:
-    """Whether it is the winner of an attempt whose network provably can never be opened any more."""
+    """Return whether a node is the winner of an attempt whose network provably can no longer be opened."""
     return any(
         past.number == record.attempt
         and past.result is AttemptResult.SUPERSEDED
@@ -77,7 +82,7 @@ def _was_given_up_as_lost(status: NetworkStatus, record: NodeRecord) -> bool:
 
 
 def joiners(nodes: list[NodeRecord], attempt: Attempt) -> list[NodeRecord]:
-    """The joiners of the attempt."""
+    """Return the joiners of the attempt."""
     return [r for r in nodes if r.attempt == attempt.number and r.command is Command.JOIN]
 
 
@@ -87,13 +92,13 @@ def _network(context: ReadOnlyContext) -> Iterator[NodeRecord]:
 
 
 def shows_acceptance(observed: ServiceView) -> bool:
-    """Whether a node of the recovering network says that it is beyond waiting for the members' votes."""
-    said = {a.network.service_status for a in observed.answers.values() if a.network is not None}
-    return bool(said - {ServiceState.RECOVERING})
+    """Return whether any node of the recovering network reports that the members have accepted the service."""
+    reported = {a.network.service_status for a in observed.answers.values() if a.network is not None}
+    return bool(reported - {ServiceState.RECOVERING})
 
 
 def may_have_been_accepted(context: ReadOnlyContext) -> bool:
-    """Whether the members may have accepted the recovered service; its living primary can say that they have not."""
+    """Return whether the members may have accepted the recovered service. A running primary can rule that out."""
     awaits = awaited_step(recovering_view(context))
     if context.attempt.timeline.accepted_at is not None:
         return True
@@ -104,65 +109,74 @@ def may_have_been_accepted(context: ReadOnlyContext) -> bool:
 
 @dataclass(frozen=True)
 class Hopeless:
-    """Why a recovering network can never be opened any more, and, where the members may have opened it before that, how
-    sure that is."""
+    """The reason why a recovering network can no longer be opened.
+
+    If the members may have opened it earlier, `opening` states how likely that is.
+    """
 
     why: str
     opening: Opening | None = None
 
 
 def find_hopeless(context: ReadOnlyContext, observed: ServiceView) -> Hopeless | None:
-    """What this pass alone proves about the nodes of the network."""
+    """Return why the recovering network can no longer be opened, if this reconcile alone proves that."""
     loss, network = judge_recovering_loss(context, observed), list(_network(context))
     if loss.proven:
         possible = context.attempt.network is not None and _may_have_been_opened(context.attempt, context.now)
         return Hopeless(
-            f"the recovering network is lost: {loss.why}{_who_gave_up(context)}",
+            join_sentences("The recovered service has lost its quorum.", loss.why, *_ccf_failures(context)),
             Opening.POSSIBLE if possible else Opening.DOUBTFUL,
         )
-    if _waits_for_the_dead(context, observed):
-        return Hopeless("a joiner ended once it was trusted, and no quorum can form without it")
+    if _needs_terminated_nodes(context, observed):
+        return Hopeless("A joiner terminated after it was trusted, and no quorum can form without it.")
     if observed.primary is None and are_joiners_orphaned(context, network):
         never_open = was_never_open(context, network)
         return Hopeless(
-            "too many nodes of the recovered service ended before its joiners had its ledger, and none of these can "
-            f"lead it; it {'was never' if never_open else 'may have been'} open{_who_gave_up(context)}",
+            join_sentences(
+                "Too many nodes of the recovered service terminated before the joiners received the ledger, so no "
+                "joiner can become primary.",
+                "The service was never open." if never_open else "The service may have been open.",
+                *_ccf_failures(context),
+            ),
             None if never_open else Opening.POSSIBLE,
         )
     return None
 
 
-def _who_gave_up(context: ReadOnlyContext) -> str:
-    """What its nodes said that ended by themselves, as on a ledger that cannot be decrypted (CCF facts §4.6)."""
-    said = [
-        f"{record.name} on {record.volume}: {why}"
+def _ccf_failures(context: ReadOnlyContext) -> list[str]:
+    """Describe each node of the attempt on which CCF failed, such as on an undecryptable ledger (CCF facts §4.6)."""
+    return [
+        f"Node {record.name} on volume {record.volume} failed: {why}"
         for record in context.status.nodes
         if record.attempt == context.attempt.number
         and record.ended is not None
         and (why := describe_ccf_failure(record.ended)) is not None
     ]
-    return f" ({'; '.join(said)})" if said else ""
 
 
 def were_members_asked(attempt: Attempt) -> bool:
-    """Whether the members are asked to accept the recovered service, or were before another candidate came back."""
+    """Return whether the members were asked to accept the recovered service, even if a loser has returned since."""
     return attempt.phase is AttemptPhase.AWAITING_MEMBERS or attempt.timeline.joined_at is not None
 
 
 def _may_have_been_opened(attempt: Attempt, now: datetime) -> bool:
-    """Whether members had the time: they were asked, or need not wait for it while the operator is away."""
+    """Return whether the members had an opportunity to open the service.
+
+    They may have been asked to. They may also have acted on their own while the operator was not running.
+    """
     asked = were_members_asked(attempt) or attempt.timeline.accepted_at is not None
     return asked or now - (attempt.timeline.chosen_at or now) > JOINER_PATIENCE
 
 
 def judge_recovering_loss(context: ReadOnlyContext, observed: ServiceView) -> QuorumLoss:
-    """Whether the recovering network has provably lost its quorum."""
+    """Return whether the recovering network has provably lost its quorum."""
     winner = context.winner
     record = context.status.node(winner.node)
     if observed.primary is not None:
-        return QuorumLoss(False, f"{observed.primary} leads with a majority")
+        return QuorumLoss(False, f"Node {observed.primary} is the primary and has a quorum.")
     if all(one.ended is not None for one in _network(context)):
-        return QuorumLoss(True, "all its nodes have ended")  # of some perhaps before anybody knew their ids
+        # Some nodes may have terminated before their IDs were known.
+        return QuorumLoss(True, "All nodes of the recovered service have terminated.")
     known = context.attempt.network
     alone = {id_or_name(record)} if record is not None else set()
     committed = set(known.nodes) if known is not None else alone
@@ -172,30 +186,31 @@ def judge_recovering_loss(context: ReadOnlyContext, observed: ServiceView) -> Qu
     return judge_loss(possible, terminated_nodes(context.status.nodes), observed.testimonies())
 
 
-def _waits_for_the_dead(context: ReadOnlyContext, observed: ServiceView) -> bool:
-    """Whether all that live of the network say that they wait for nodes that have ended, and that it never opened.
+def _needs_terminated_nodes(context: ReadOnlyContext, observed: ServiceView) -> bool:
+    """Return whether all running nodes report an unopened service that needs terminated nodes for a quorum.
 
-    A quorum is needed in every active configuration, and one that was set is not taken back (CCF facts §0.9). That the
-    committed one could still form a majority makes their word good: one of them would know of an opening.
+    CCF needs a quorum in every active configuration, and it does not withdraw a configuration (CCF facts §0.9). The
+    answers are reliable only while the committed configuration can still form a majority, because one of its nodes
+    would then know of an opening.
     """
     ended = terminated_nodes(context.status.nodes)
     if cannot_form_again(committed_nodes(context, list(_network(context))), ended):
         return False
     living = [r for r in _network(context) if r.ended is None and r.stop is None]
     named, first = named_nodes(context.attempt), context.winner.node
-    said = [observed.answers.get(r.name) for r in living if r.node_id in named or r.name == first]
-    return bool(said) and all(
+    reported = [observed.answers.get(r.name) for r in living if r.node_id in named or r.name == first]
+    return bool(reported) and all(
         answers is not None
         and answers.network is not None
         and answers.network.service_status == ServiceState.RECOVERING
         and answers.consensus is not None
         and any(cannot_form_again(config.nodes, ended) for config in answers.consensus.configs)
-        for answers in said
+        for answers in reported
     )
 
 
 def named_nodes(attempt: Attempt) -> set[str]:
-    """CCF ids of the nodes in any configuration on record of the recovering network."""
+    """Return the IDs of the nodes in any recorded configuration of the recovering network."""
     return set(attempt.network.nodes).union(*attempt.network.pending) if attempt.network is not None else set()
 
 
@@ -211,16 +226,15 @@ def commit_at_dead_end(observed: ServiceView) -> TxID | None:
 def confirm_dead_end(attempt: Attempt, observed: ServiceView, now: datetime) -> Hopeless | None:
     """Return the proof of a dead end, once the network has stayed in one for long enough.
 
-    One pass proves nothing: a node passes through this state when it opens the service. Two passes that see one
-    primary in one view, with all the time between them that it would have needed, and every pass between them the same,
-    do.
+    One reconcile proves nothing, because a node shows this state briefly while it opens the service. Every reconcile
+    during `DEAD_END_PATIENCE` must see this state, with the same primary in the same view.
     """
     if attempt.stuck_since is None or now - attempt.stuck_since <= DEAD_END_PATIENCE:
         return None
     return Hopeless(
-        "the shares were submitted, but whoever was to open the service ended before that was committed, and no "
-        "node of it can open it any more (CCF facts §8.8); it was never open: "
-        f"{attempt.stuck_at} to {observed.commit()} have been seen committed since"
+        "The recovery shares were submitted, but the primary terminated before the opening was committed. No other "
+        "node can open the service (CCF facts §8.8). The service was never open, although it has since committed "
+        f"transactions {attempt.stuck_at} to {observed.commit()}."
     )
 
 
@@ -228,38 +242,41 @@ def state_while_loss_is_unproven(context: ReadOnlyContext, base: ServiceView, lo
     """Return what an attempt with a winner waits for while the old service's quorum loss is not proven."""
     phase = context.attempt.phase
     if has_given_up_the_old(context.attempt, context.uid):
-        message = f"what is left of the service before it is being ended: {loss.why}"
+        message = f"The operator is stopping the remaining nodes of the old service. {loss.why}"
         return AttemptState(phase, Reason.LOSS_DOUBTED, message)
     if may_have_been_accepted(context):
         return ask_which_goes_on(context, base, loss)
-    return AttemptState(phase, Reason.LOSS_DOUBTED, f"nothing more is done while {loss.why}")
+    return AttemptState(phase, Reason.LOSS_DOUBTED, f"The recovery waits until the quorum loss is proven. {loss.why}")
 
 
 def trusted_nodes(status: NetworkStatus, attempt: Attempt, observed: ServiceView) -> list[NodeRecord]:
-    """Nodes of the attempt that answer, and are in the newest configuration of its network."""
+    """Return the attempt's nodes that respond and are in the newest configuration of its network."""
     trusted = observed.trusted
     mine = (record for record in status.live_nodes() if record.attempt == attempt.number)
     return [record for record in mine if record.name in observed.answers and record.node_id in trusted]
 
 
 def admitting_primary(status: NetworkStatus, observed: ServiceView) -> NodeRecord | None:
-    """The primary as long as the members have not voted: CCF trusts joiners at once then, and not after (CCF facts
-    §7.1)."""
+    """Return the primary if the members have not accepted the service yet.
+
+    Only until then does CCF trust joiners automatically (CCF facts §7.1).
+    """
     is_recovering = service_status(observed) == ServiceState.RECOVERING
     return status.node(observed.primary or "") if is_recovering else None
 
 
 def missing_joiners(context: ReadOnlyContext, target: NodeRecord, network: NetworkInfo) -> WantedJoiners:
-    """The joiners that the recovering network lacks; `target` is its primary, and says `network`."""
+    """Return the joiners to add to the recovering network. `target` is its primary, which reported `network`."""
     missing = context.spec.nodes - sum(r.ended is None and r.stop is None for r in _network(context))
     return WantedJoiners(missing, target, network.service_certificate, context.node_spec, context.attempt.number)
 
 
 def snapshot_that_joiners_lack(failures: JoinFailures | None, attempt: Attempt) -> int | None:
-    """Seqno of the snapshot that the winner has started from, where the last of its joiners failed for want of one.
+    """Return the seqno of the winner's snapshot if the last joiner failed because it had no snapshot.
 
-    A winner that reads the ledger from its first entry would admit it. This one lives, and its members may open it at
-    any moment, asked or not: so only a person ends the attempt for that (rules 13 and 15).
+    A winner that replays the ledger from the first entry would admit that joiner. However, the current winner is
+    running, and the members can open its service at any time. Only an administrator may therefore abort the attempt for
+    this reason (rules 13 and 15).
     """
     winner = attempt.winner
     if winner is None or failures is None or not failures.no_snapshot or failures.last_at < winner.chosen_at:
@@ -268,7 +285,7 @@ def snapshot_that_joiners_lack(failures: JoinFailures | None, attempt: Attempt) 
 
 
 def are_joiners_settled(context: ReadOnlyContext) -> bool:
-    """Whether members are kept waiting for no joiner any more, neither one that is there nor one that is missing."""
+    """Return whether the attempt has finished waiting for joiners, including those that do not exist yet."""
     living = [r for r in _network(context) if r.ended is None and r.stop is None]
     short = len(living) < context.spec.nodes
     chosen = context.attempt.timeline.chosen_at or context.now
@@ -276,7 +293,7 @@ def are_joiners_settled(context: ReadOnlyContext) -> bool:
 
 
 def awaited_joiners(context: ReadOnlyContext) -> list[NodeRecord]:
-    """The joiners that members are kept waiting for: that have not caught up, and may still do so soon."""
+    """Return the joiners that delay the members' vote, because they have not caught up but may do so soon."""
     deadline = context.spec.recovery.candidate_deadline
     return [
         r
@@ -284,11 +301,11 @@ def awaited_joiners(context: ReadOnlyContext) -> list[NodeRecord]:
         if r.ended is None
         and r.stop is None
         and r.joined_at is None
-        and context.now - r.planned_at <= (deadline if _is_at_work(context, r) else JOINER_PATIENCE)
+        and context.now - r.planned_at <= (deadline if _has_running_container(context, r) else JOINER_PATIENCE)
     ]
 
 
-def _is_at_work(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Whether a joiner runs, or its `stage` gathers what it starts from."""
+def _has_running_container(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether a joiner's CCF container or `stage` init container is running."""
     pod = context.pod(record)
     return pod is not None and (pod.ccf.running or pod.stage.running)

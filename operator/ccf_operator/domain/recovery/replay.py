@@ -1,4 +1,4 @@
-"""The time limit for a candidate whose CCF release reports no progress while it replays the public ledger.
+"""Sets the time limit for a candidate whose CCF release reports no progress while it replays the public ledger.
 
 From CCF 7.0.12, a replaying node refuses `/node/state`, and no other endpoint shows how far it is. Its log has a line
 for each entry, but only at some log levels, so no decision depends on that.
@@ -51,5 +51,5 @@ def judge_replay(
     """Return `TimedOut` if the replay has exceeded its limit."""
     limit = replay_limit(candidate, deadline)
     if unmeasured_replay_time(candidate, answers, now) > limit:
-        return Judgement(CandidateResult.TIMED_OUT, f"it did not finish replaying its ledger within {limit}")
+        return Judgement(CandidateResult.TIMED_OUT, f"The node did not finish replaying the ledger within {limit}.")
     return None

@@ -1,11 +1,12 @@
-"""What became of each candidate: the typed results of recovery nodes.
+"""Judges the result of each recovery candidate.
 
-A result counts only if it is what it seems (CCF facts §4.6, §8.8): the recovered service must be the successor of the
-service being recovered, and it must have recovered all that a reading of the files beforehand has shown to be there.
+The operator verifies what a node claims to have recovered (CCF facts §4.6, §8.8). The new service must be the successor
+of the lost one, and it must contain everything that the survey of the ledger files found.
 
-A ledger that is damaged in its middle recovers as if nothing were wrong. The number of the new chunk's file tells it,
-but no endpoint of a node does (`startup_seqno` is a snapshot's, `/node/commit` counts what was recovered). What stands
-for it is that reading: all Merkle roots and signatures hold, and the last signature is what was recovered.
+CCF recovers a ledger that is damaged in the middle without reporting an error. Only the name of the new chunk file
+reveals that: `startup_seqno` refers to a snapshot, and `/node/commit` counts only what was recovered. The operator
+therefore relies on the survey. All Merkle roots and signatures must be valid, and the last signature must be the
+recovered TxID.
 """
 
 from __future__ import annotations
@@ -27,6 +28,7 @@ from ccf_operator.domain.nodes.termination import (
     missing_bytes,
 )
 from ccf_operator.domain.observation import PodView
+from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model.txid import TxID, recovered_tx_id
 
 _STAGE_OF = {
@@ -40,7 +42,7 @@ _STAGE_OF = {
     PodState.RUNNING: CandidateStage.READING,
     PodState.ENDED: CandidateStage.READING,
 }
-"""How far a candidate has come, by the state of its node's pod; one whose pod was rejected stays where it was."""
+"""The stage of a candidate for each state of its pod. A candidate whose pod was rejected keeps its stage."""
 
 _SURVEY_LIMIT = 4
 
@@ -55,10 +57,10 @@ count. One retry is not enough, because space can be freed between an abort and 
 
 @dataclass(frozen=True)
 class Judgement:
-    """A candidate's result, and for `Recovered` what it recovered.
+    """A candidate's result. For `Recovered`, it includes the recovered TxID and the new service identity.
 
-    `again`: what happened says nothing about the ledger, so another node may do better. `aborted`: CCF aborted on a
-    ledger that may be intact, and the next node measures the volume.
+    `again` means that the failure is unrelated to the ledger, so another node may succeed. `aborted` means that CCF
+    aborted on a ledger that may be intact, so the next node checks the free disk space.
     """
 
     result: CandidateResult
@@ -75,9 +77,9 @@ class Judgement:
 
 @dataclass(frozen=True)
 class Deadlines:
-    """How long a candidate may take: to get its pod and its machine, and to make progress once its container runs.
+    """The time limits of a candidate: to get a scheduled pod, and to make progress once CCF runs.
 
-    Between the two each state of its pod has a deadline of its own (`domain.nodes.pod_progress`).
+    Each pod state between those two has its own deadline (`domain.nodes.pod_progress`).
     """
 
     start: timedelta
@@ -131,13 +133,13 @@ def judge_candidate(
     deadlines: Deadlines,
     now: datetime,
 ) -> Judgement | None:
-    """The candidate's result, or None while there is none yet. `ended` is the proof of its node's end, if there is."""
+    """Return a candidate's result, or None if it has none yet. `ended` is the proof that its node terminated."""
     if ended is not None:
-        found = _judge_end(ended)
+        found = _judge_termination(ended)
         if describe_ccf_failure(ended) is None or not _may_be_intact(candidate, attempt):
             return found
-        detail = f"{found.detail}; its next node checks that the volume has free space"
-        return replace(_tried(detail), aborted=True)
+        detail = join_sentences(found.detail, "The next try checks that the volume has free disk space.")
+        return replace(_retryable(detail), aborted=True)
     if answers is not None and answers.state is not None and answers.state.state in IN_A_SERVICE:
         recovered = judge_recovery(attempt, answers, stage_report(pod))
         if recovered is not None:
@@ -156,87 +158,110 @@ def _may_be_intact(candidate: Candidate, attempt: Attempt) -> bool:
 
 
 def blame_snapshot(candidate: Candidate, found: Judgement | None) -> Judgement | None:
-    """The result of a candidate that may owe its failure to the snapshot it started from: it is tried without."""
+    """Turn a failure into a retry without a snapshot, if the candidate's snapshot may have caused it."""
     if found is None or candidate.snapshot is None:
         return found
     if not found.aborted and found.result not in (CandidateResult.DAMAGED, CandidateResult.TIMED_OUT):
         return found
-    detail = f"{found.detail}; it had started from the snapshot at {candidate.snapshot}"
-    return replace(_tried(detail), aborted=found.aborted)
+    detail = join_sentences(found.detail, f"The node had started from the snapshot at seqno {candidate.snapshot}.")
+    return replace(_retryable(detail), aborted=found.aborted)
 
 
 def blame_uncompared_files(found: Judgement | None, candidate: Candidate, failure: str | None) -> Judgement | None:
-    """The result of a candidate whose comparer has this `failure`, or that seems damaged before all is compared: it is
-    tried again. Else `found` itself."""
+    """Turn a result into a retry if the comparer failed, or if the ledger seems damaged before it is fully compared.
+
+    `failure` is the failure of the comparer pod. In all other cases, return `found` itself.
+    """
     damage = found.detail if found is not None and (found.aborted or found.result is CandidateResult.DAMAGED) else None
     why = failure or (damage if candidate.awaits_comparison and not candidate.compares_first else None)
-    return found if why is None else _tried(f"{why}; its next node compares all files before it starts")
+    return (
+        found
+        if why is None
+        else _retryable(join_sentences(why, "The next try compares all ledger files before CCF starts."))
+    )
 
 
 def judge_recovered_since(
     candidate: Candidate, ended: Ended | None, deadlines: Deadlines, now: datetime
 ) -> Judgement | None:
-    """What has become of a candidate that had recovered: it must still answer to be chosen, and is given some time."""
+    """Return a new result for a recovered candidate that has terminated or stayed unresponsive for too long.
+
+    A candidate must still respond to be chosen.
+    """
     if ended is not None:
-        found = _judge_end(ended)
-        then = _tried(f"it had recovered {candidate.tx_id}, then {found.detail}")
+        found = _judge_termination(ended)
+        then = _retryable(f"The node recovered transaction {candidate.tx_id} and then terminated. {found.detail}")
         return replace(then, out_of_memory=found.out_of_memory)
     if candidate.silent_since is not None and now - candidate.silent_since > deadlines.progress:
-        return Judgement(CandidateResult.TIMED_OUT, f"it had recovered {candidate.tx_id}, then fell silent")
+        return Judgement(
+            CandidateResult.TIMED_OUT, f"The node recovered transaction {candidate.tx_id} and then stopped responding."
+        )
     return None
 
 
-def _judge_end(ended: Ended) -> Judgement:
-    said = describe_last_message(ended.message)
+def _judge_termination(ended: Ended) -> Judgement:
+    last_message = describe_last_message(ended.message)
     if ended.out_of_memory:
-        which = "stage" if ended.evidence is EndEvidence.NEVER_STARTED else "CCF"
-        return replace(_tried(f"{which} needed more memory than its limit ({OUT_OF_MEMORY})"), out_of_memory=True)
+        which = "The stage init container" if ended.evidence is EndEvidence.NEVER_STARTED else "CCF"
+        return replace(_retryable(f"{which} exceeded its memory limit ({OUT_OF_MEMORY})."), out_of_memory=True)
     if ended.evidence is EndEvidence.NEVER_STARTED and ended.never_ran is NeverRan.STAGE_FAILED:
         if ended.exit_code == ExitCode.EMPTY:
-            return Judgement(CandidateResult.EMPTY, "the volume holds no ledger")
+            return Judgement(CandidateResult.EMPTY, "The volume holds no ledger.")
         if found_no_room(ended):
-            return replace(_tried(f"no space is left on its volume{said}"), missing_bytes=missing_bytes(ended))
+            return replace(
+                _retryable(f"The volume has no free disk space{last_message}"), missing_bytes=missing_bytes(ended)
+            )
         if ended.exit_code == ExitCode.MISSING:
-            return Judgement(CandidateResult.DAMAGED, f"a generation of its ledger is missing{said}")
-        return _tried(f"stage gave up with exit code {ended.exit_code}{said}")
+            return Judgement(
+                CandidateResult.DAMAGED, join_sentences(f"A generation of the ledger is missing{last_message}")
+            )
+        return _retryable(f"The stage init container failed with exit code {ended.exit_code}{last_message}")
     if ended.evidence is EndEvidence.CONTAINER_TERMINATED:
         if (why := describe_ccf_failure(ended)) is not None:
             return Judgement(CandidateResult.DAMAGED, why)
-        return _tried(f"CCF was ended from outside (exit code {ended.exit_code})")
-    return _tried(f"its node ended: {ended.reason or ended.evidence.value}{said}")
+        return _retryable(f"CCF was killed or stopped externally (exit code {ended.exit_code}).")
+    return _retryable(f"The node terminated ({ended.reason or ended.evidence.value}){last_message}")
 
 
-def _tried(detail: str) -> Judgement:
-    return Judgement(CandidateResult.UNREACHABLE, detail, again=True)
+def _retryable(detail: str) -> Judgement:
+    return Judgement(CandidateResult.UNREACHABLE, join_sentences(detail), again=True)
 
 
 def judge_recovery(attempt: Attempt, answers: NodeAnswers, report: Report | None) -> Judgement | None:
-    """What a node has recovered: another service, less than its ledger, or all; None: it does not say yet."""
+    """Return whether a node recovered the entire ledger, only part of it, or another service.
+
+    Return None if its answers do not show that yet.
+    """
     network = answers.network
     if network is None or network.create_tx_id is None:
         return None
     expected = attempt.base_recovery_count + 1
     if network.recovery_count != expected:
         return Judgement(
-            CandidateResult.WRONG_SERVICE, f"its recovery count is {network.recovery_count}, not {expected}"
+            CandidateResult.WRONG_SERVICE,
+            f"The node reports recovery count {network.recovery_count} instead of {expected}.",
         )
     if answers.previous_identity_key is None:
         return None
     if answers.previous_identity_key != attempt.base_service:
-        return Judgement(CandidateResult.WRONG_SERVICE, "its ledger belongs to a service with another key")
+        return Judgement(CandidateResult.WRONG_SERVICE, "The ledger belongs to a service with a different key.")
     survey = report.survey if report is not None else None
     if survey is not None and survey.service_key not in (None, attempt.base_service):
-        return Judgement(CandidateResult.WRONG_SERVICE, "its ledger was written by a service with another key")
+        return Judgement(CandidateResult.WRONG_SERVICE, "The ledger was written by a service with a different key.")
     try:
         found = recovered_tx_id(network.create_tx_id)
     except ValueError:
-        return Judgement(CandidateResult.DAMAGED, f"it made a service at {network.create_tx_id}, as if from nothing")
+        return Judgement(
+            CandidateResult.DAMAGED,
+            f"The node created a service at transaction {network.create_tx_id}, as if the ledger were empty.",
+        )
     if report is None or survey is None:
-        return Judgement(CandidateResult.DAMAGED, "its ledger was not surveyed before it was recovered")
+        return Judgement(CandidateResult.DAMAGED, "The ledger was not verified before the node recovered it.")
     if answers.state is not None and answers.state.startup_seqno not in (0, report.snapshot):
         return Judgement(
             CandidateResult.DAMAGED,
-            f"it started from a snapshot at {answers.state.startup_seqno}, which it was not given",
+            f"The node started from a snapshot at seqno {answers.state.startup_seqno}, which the operator did not "
+            "provide.",
         )
     problem = describe_shortfall(found, survey)
     if problem is not None:
@@ -251,33 +276,39 @@ def judge_recovery(attempt: Attempt, answers: NodeAnswers, report: Report | None
 
 
 def describe_shortfall(found: TxID, survey: SurveyReport) -> str | None:
-    """Why what was recovered is not what its ledger holds; None: it is."""
+    """Return why the recovered TxID does not match an intact ledger, or None if it does."""
     if not survey.sound:
-        problems = "; ".join(_shorten(survey.problems)) or "unsound"
-        return f"it recovered {found} from a ledger that is not whole: {problems}"
+        problems = join_sentences(*_shorten(survey.problems)) or "Verification failed."
+        return f"The node recovered transaction {found} from a damaged ledger: {problems}"
     if survey.last_signed is None:
-        return f"it says that it recovered {found}, but its ledger has no signature"
+        return f"The node reports that it recovered transaction {found}, but the ledger has no signature."
     if found != survey.last_signed:
-        return f"it says that it recovered {found}; its ledger is signed up to {survey.last_signed}"
+        return (
+            f"The node reports that it recovered transaction {found}, but the last signature in the ledger is at "
+            f"{survey.last_signed}."
+        )
     if found.seqno < survey.committed_end:
-        return f"it recovered only {found} of a ledger committed up to seqno {survey.committed_end}"
+        return (
+            f"The node recovered only up to transaction {found}, but the ledger is committed up to seqno "
+            f"{survey.committed_end}."
+        )
     return None
 
 
 def judge_deadlines(
     candidate: Candidate, state: NodeState | None, deadlines: Deadlines, now: datetime
 ) -> Judgement | None:
-    """Whether a candidate without a result is given up for the time it takes."""
+    """Return the result of an unfinished candidate that has missed a deadline, or None."""
     if candidate.started_at is None:
         waits = candidate.stage in (CandidateStage.NOT_CREATED, CandidateStage.UNSCHEDULED)
         if waits and candidate.created_at is not None and now - candidate.created_at > deadlines.start:
             return Judgement(
-                CandidateResult.UNREACHABLE, f"its pod did not start within {deadlines.start} ({candidate.stage})"
+                CandidateResult.UNREACHABLE, f"The pod did not start within {deadlines.start} ({candidate.stage})."
             )
         return None
     compared_at = candidate.compared.at if candidate.compared is not None else candidate.compared_at
     since = max(at for at in (candidate.started_at, candidate.progress_at, compared_at) if at is not None)
     if now - since > deadlines.progress:
-        where = state.state if state is not None else "no answer"
-        return Judgement(CandidateResult.TIMED_OUT, f"no progress for {deadlines.progress} ({where})")
+        where = state.state if state is not None else "no response"
+        return Judgement(CandidateResult.TIMED_OUT, f"The node made no progress for {deadlines.progress} ({where}).")
     return None

@@ -1,57 +1,62 @@
-"""The tokens that decisions must name: what they can be about, in a few letters.
+"""Builds the tokens that tie a CCFRecoveryDecision to one specific situation.
 
-Each is derived from the UID of the network object, so that none is good for a network made anew under the same name.
+Every token depends on the UID of the CCFNetwork, so it is invalid for a network that is recreated with the same name.
 """
 
 from __future__ import annotations
 
 from ccf_operator.api.attempt_status import Attempt
 from ccf_operator.domain.recovery.data_loss.findings import LossAssessment
+from ccf_operator.domain.recovery.data_loss.frozen_wording import frozen_sentences
 from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.model.digests import digest
 
 
 def attempt_token(uid: str, attempt: Attempt) -> str:
-    """Stands for one attempt, whatever becomes of it: `<number>-<digest>`."""
+    """Return the token that identifies an attempt in all of its phases: `<number>-<digest>`."""
     return numbered_token(uid, attempt.number, attempt.base_service)
 
 
 def numbered_token(uid: str, number: int, service: str) -> str:
-    """Stands for one attempt to recover a service, before it has begun as well."""
+    """Return the token of the attempt with this number, which may not have begun yet."""
     return f"{number}-{_digest(uid, number, service)}"
 
 
 def recovery_token(uid: str, next_attempt: int, service: str) -> str:
-    """Stands for the next recovery of a service, and for none after it: `start-<digest>`."""
+    """Return the token that starts the next recovery of a service, and no later one: `start-<digest>`."""
     return f"start-{_digest(uid, next_attempt, service)}"
 
 
 def choice_token(uid: str, attempt: Attempt, assessment: LossAssessment) -> str:
-    """Stands for one attempt, its best candidate and exactly what may be missing from that one's ledger."""
+    """Return the token that covers an attempt, its best candidate, and the exact possible data loss."""
     best = best_candidate(attempt)
     what = [best.volume, best.tx_id] if best is not None else []
     return f"{attempt_token(uid, attempt)}-{_digest(what, assessment.canonical())}"
 
 
-def earlier_choice_token(uid: str, attempt: Attempt) -> str:
-    """What earlier versions of the operator showed for the same choice: they digested the loss as it was worded."""
+def earlier_choice_token(uid: str, attempt: Attempt, assessment: LossAssessment) -> str:
+    """Return the token that operator release 7e05a18 showed for the same choice.
+
+    That release digested the text of the possible loss. The token still counts if that release recorded the approval,
+    or if the decision was created before the upgraded operator replaced the token in the status.
+    """
     best = best_candidate(attempt)
     what = [best.volume, str(best.tx_id)] if best is not None else []
-    return f"{attempt_token(uid, attempt)}-{_digest(*what, *attempt.possible_loss)}"
+    return f"{attempt_token(uid, attempt)}-{_digest(*what, *frozen_sentences(assessment))}"
 
 
 def two_services_token(uid: str, attempt: Attempt, recovered: str) -> str:
-    """Stands for the choice between the service being recovered, which has come back, and the recovered one."""
+    """Return the token for the choice between the old service, which has returned, and the recovered service."""
     return f"{attempt_token(uid, attempt)}-{_digest('two services', recovered)}"
 
 
 def pause_token(uid: str, attempt: int) -> str:
-    """Stands for the pause that a person has made by ending this attempt."""
+    """Return the token that resumes recovery after an administrator aborted this attempt."""
     return f"paused-{_digest(uid, attempt)}"
 
 
 def names_attempt(token: str, attempt: Attempt, uid: str) -> bool:
-    """Whether a token was given by this attempt, at any time of its life."""
+    """Return whether this attempt issued the token, in any of its phases."""
     own = attempt_token(uid, attempt)
     return token == own or token.startswith(f"{own}-")
 

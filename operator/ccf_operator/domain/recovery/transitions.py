@@ -1,6 +1,6 @@
-"""The steps of a disaster recovery as one table: from where to where, when, and what a person does about it.
+"""Lists the allowed transitions of a recovery attempt, with their conditions and any manual action.
 
-Every change of an attempt's phase, and its end, passes through here: what the table does not hold cannot happen.
+Every phase change and every result of an attempt is checked against this table.
 """
 
 from __future__ import annotations
@@ -12,12 +12,16 @@ from ccf_operator.api.reasons import Reason
 
 
 class UnknownTransition(Exception):
-    """A step that the table does not hold: a mistake in the operator, which then does nothing rather than that."""
+    """A transition is not in the table. This is a bug in the operator, and the reconcile changes nothing."""
 
 
 @dataclass(frozen=True)
 class Transition:
-    """One step. `source` None: there is no attempt yet. `person`: what a person does for it to happen, if anything."""
+    """One allowed transition.
+
+    `source` is None if no attempt exists yet. `when` is the condition, and `person` is the manual action, if any. Both
+    are phrases for the generated documentation.
+    """
 
     source: AttemptPhase | None
     target: AttemptPhase | AttemptResult
@@ -30,45 +34,54 @@ _APPROVAL, _JOINING, _MEMBERS = AttemptPhase.AWAITING_APPROVAL, AttemptPhase.JOI
 _SUCCEEDED, _ABANDONED, _SUPERSEDED = AttemptResult.SUCCEEDED, AttemptResult.ABANDONED, AttemptResult.SUPERSEDED
 
 _QUORUM_BACK = (
-    "the old service has a quorum again, recovery is disabled, a person aborts, or its status proves out of date"
+    "the old service regains quorum, recovery is disabled, an administrator aborts, or the status is outdated"
 )
 _NOT_VOTED = (
-    "the members have not voted, and the old service has a quorum again or a person aborts, or they have, and a person "
-    "chooses the old service, or its status proves out of date"
+    "the old service regains quorum or an administrator aborts (before the members vote), an administrator chooses "
+    "the old service (after they vote), or the status is outdated"
 )
 _NEVER_OPENED = (
-    "the recovered network that was lost before was never opened, so the last open service counts again, or it was "
-    "opened unseen, and is recovered instead"
+    "an earlier attempt's service was never opened, so the last open service is recovered instead, or it was opened "
+    "unobserved, so it is recovered instead"
 )
-_FENCED_LATE = "a volume that was given up is fenced after all, and its VolumeSnapshot is awaited"
-_LOST_AGAIN = "the recovering network has provably lost its quorum, or is where CCF cannot open it any more"
+_FENCED_LATE = "a skipped volume is fenced late, and its VolumeSnapshot is pending"
+_LOST_AGAIN = "the recovered service has provably lost its quorum, or CCF can no longer open it"
 
 TRANSITIONS = (
     Transition(
-        None, _FENCING, "the loss of quorum is proven", "marks a machine that is down for good, or starts a recovery"
+        None,
+        _FENCING,
+        "quorum loss is proven",
+        "mark a permanently failed Kubernetes node as out of service, or start a recovery",
     ),
-    Transition(_FENCING, _RECOVERING, "every volume is fenced or given up"),
+    Transition(_FENCING, _RECOVERING, "every volume is fenced or skipped"),
     Transition(_RECOVERING, _FENCING, _FENCED_LATE),
     Transition(_APPROVAL, _FENCING, _FENCED_LATE),
-    Transition(_RECOVERING, _APPROVAL, "something may be missing, or nothing was recovered, or mode is Manual"),
+    Transition(_RECOVERING, _APPROVAL, "data may be missing, nothing was recovered, or the mode is Manual"),
+    Transition(_APPROVAL, _RECOVERING, "a candidate is retried or becomes unresponsive", "restore the missing volumes"),
+    Transition(_RECOVERING, _JOINING, "the winner is chosen automatically, because no committed data can be missing"),
+    Transition(_APPROVAL, _JOINING, "the winner is chosen", "approve the recovery, or restore the missing volumes"),
+    Transition(_JOINING, _MEMBERS, "all other candidates have terminated, and each joiner has caught up or timed out"),
+    Transition(_MEMBERS, _JOINING, "another candidate responds although its Kubernetes node was reported as lost"),
+    Transition(_JOINING, _SUCCEEDED, "the members open the service before they are asked to"),
     Transition(
-        _APPROVAL, _RECOVERING, "a candidate is tried again, or has fallen silent", "brings back what is missing"
+        _MEMBERS,
+        _SUCCEEDED,
+        "the service is open on a quorum of nodes",
+        "the members vote and then submit recovery shares",
     ),
-    Transition(_RECOVERING, _JOINING, "the winner is chosen, for nothing committed can be missing"),
-    Transition(_APPROVAL, _JOINING, "the winner is chosen", "approves, or brings back what is missing"),
-    Transition(
-        _JOINING, _MEMBERS, "every other candidate has ended, and every joiner has caught up or is not waited for"
-    ),
-    Transition(_MEMBERS, _JOINING, "another candidate answers, whose machine was said to be gone"),
-    Transition(_JOINING, _SUCCEEDED, "the members have opened it before they were asked"),
-    Transition(_MEMBERS, _SUCCEEDED, "open on a quorum", "members vote, then submit recovery shares"),
     Transition(_FENCING, _ABANDONED, _QUORUM_BACK),
     Transition(_RECOVERING, _ABANDONED, _QUORUM_BACK),
     Transition(_APPROVAL, _ABANDONED, _QUORUM_BACK),
     Transition(_JOINING, _ABANDONED, _NOT_VOTED),
     Transition(_MEMBERS, _ABANDONED, _NOT_VOTED),
     Transition(_RECOVERING, _SUPERSEDED, _NEVER_OPENED),
-    Transition(_APPROVAL, _SUPERSEDED, _NEVER_OPENED, "says so where it cannot be proven"),
+    Transition(
+        _APPROVAL,
+        _SUPERSEDED,
+        _NEVER_OPENED,
+        "approve discarding that service if there is no proof that it was never opened",
+    ),
     Transition(_JOINING, _SUPERSEDED, _LOST_AGAIN),
     Transition(_MEMBERS, _SUPERSEDED, _LOST_AGAIN),
 )
@@ -77,19 +90,19 @@ _KNOWN = frozenset((transition.source, transition.target) for transition in TRAN
 
 
 def check(source: AttemptPhase | None, target: AttemptPhase | AttemptResult) -> None:
-    """Raise UnknownTransition unless the table holds this step."""
+    """Raise UnknownTransition if the table does not allow this transition."""
     if (source, target) not in _KNOWN:
-        raise UnknownTransition(f"no attempt goes from {source or 'nothing'} to {target}")
+        raise UnknownTransition(f"A recovery attempt cannot move from {source or 'its start'} to {target}.")
 
 
 @dataclass(frozen=True)
 class AttemptState:
-    """Where an attempt stands, and what it waits for there."""
+    """The phase of an attempt, and what it waits for in that phase."""
 
     phase: AttemptPhase
     reason: Reason | None = None
     message: str = ""
     token: str | None = None
-    """What a person's decision must name, where one is asked for."""
+    """The token that an administrator's decision must contain, if a decision is required."""
     possible_loss: list[str] | None = None
-    """What that person is shown, if not what is on record."""
+    """The possible loss to show to the administrator. None keeps the recorded value."""

@@ -1,8 +1,8 @@
-"""Two services at once: the one being recovered is back, and the members may have accepted the recovered one.
+"""Handles a split brain: the old service returns after the members may have accepted the recovered one.
 
-Only false word of a machine's end brings that about. Either may hold what clients were told is committed, and CCF
-cannot join them: a person says which goes on, having been shown what the other may hold. That is so, too, where both
-have been lost since.
+This happens only if a Kubernetes node was wrongly reported as lost. Each service may hold transactions that clients saw
+committed, and CCF cannot merge them. An administrator reviews the possible loss and chooses which service to keep. The
+same applies if both services have lost their quorum since.
 """
 
 from __future__ import annotations
@@ -19,25 +19,29 @@ from ccf_operator.domain.recovery.transitions import AttemptState
 
 
 def ask_which_goes_on(context: ReadOnlyContext, base: ServiceView, loss: QuorumLoss) -> AttemptState:
-    """Show a person both services, and what is given up with the one that was to be recovered."""
+    """Return the state that asks an administrator to choose a service, and shows what is lost with the old one."""
     attempt = context.attempt
-    who = f"{base.primary} leads the service that is being recovered" if base.primary is not None else loss.why
+    old_service = (
+        f"The old service is running again, with node {base.primary} as its primary."
+        if base.primary is not None
+        else loss.why
+    )
     return AttemptState(
         attempt.phase,
         Reason.TWO_SERVICES,
-        f"{who}, and the members may have accepted the recovered one",
+        f"{old_service} The members may already have accepted the recovered service.",
         token=two_services_token(context.uid, attempt, context.winner.public_key),
         possible_loss=[*attempt.approved_loss, describe_finding(committed_since(context))],
     )
 
 
 def may_choose(attempt: Attempt, token: str) -> bool:
-    """Whether a decision with this token says which of two services goes on."""
+    """Return whether a decision with this token chooses between the two services."""
     return attempt.reason is Reason.TWO_SERVICES and token == attempt.token
 
 
 def has_given_up_the_old(attempt: Attempt, network_uid: str) -> bool:
-    """Whether a person has said that the recovered service goes on: what is left of the other is then ended."""
+    """Return whether an administrator chose the recovered service, so that the old service's nodes must stop."""
     if attempt.winner is None or attempt.approval is None:
         return False
     return attempt.approval.token == two_services_token(network_uid, attempt, attempt.winner.public_key)

@@ -1,4 +1,4 @@
-"""The choice of a winner among the candidates, and when there are enough results to make it.
+"""Chooses the winner among the candidates, once there are enough results.
 
 `ranking.py` finds the best ledger. `approval.py` decides whether an administrator must approve the choice.
 """
@@ -27,11 +27,12 @@ from ccf_operator.domain.recovery.data_loss.findings import LossAssessment
 from ccf_operator.domain.recovery.fencing import is_next_node_awaited
 from ccf_operator.domain.recovery.ranking import best_candidate, surpassed_candidates
 from ccf_operator.domain.recovery.transitions import AttemptState
+from ccf_operator.domain.sentences import join_sentences
 
 
 @dataclass(frozen=True)
 class RecoverInstead:
-    """The attempt is given up for one that recovers a prior network, which had been opened unseen."""
+    """Replace this attempt with one that recovers a prior network, which the members opened unobserved."""
 
     opened: PriorNetwork
     why: str
@@ -39,13 +40,13 @@ class RecoverInstead:
 
 @dataclass(frozen=True)
 class ForgetPriorNetwork:
-    """The attempt is given up with the prior network that it recovers: the service before that is recovered."""
+    """Discard this attempt and the prior network that it recovers. The next attempt recovers the older service."""
 
     why: str
 
 
 Choice = Winner | AttemptState | RecoverInstead | ForgetPriorNetwork
-"""What follows from the candidates' results. A state: none is chosen yet."""
+"""The outcome of the candidates' results. An `AttemptState` means that there is no winner yet."""
 
 
 def is_awaiting_results(context: ReadOnlyContext) -> bool:
@@ -62,8 +63,10 @@ def is_awaiting_results(context: ReadOnlyContext) -> bool:
 
 
 def the_others_suffice(status: NetworkStatus, attempt: Attempt, recovery_spec: Recovery) -> bool:
-    """Whether volumes that are not fenced, or whose pods are refused, are all that is waited for, and nothing committed
-    can be missing without."""
+    """Return whether the attempt can skip the remaining candidates without risking data loss.
+
+    It can skip only candidates whose volumes are not fenced or whose pods are refused.
+    """
     surpassed = surpassed_candidates(attempt)
     waiting = [c for c in attempt.candidates if c.result is None and c not in surpassed]
     started = [c for c in waiting if c.node is not None and c.stage is not CandidateStage.REFUSED]
@@ -73,30 +76,40 @@ def the_others_suffice(status: NetworkStatus, attempt: Attempt, recovery_spec: R
 
 
 def choose(context: ReadOnlyContext, assessment: LossAssessment) -> Choice:
-    """All candidates have a result: select the best, ask a person first, or recover another network instead.
+    """Select the best candidate, request approval, or switch to recovering another network.
 
-    `assessment` is of these results, and is on record in words.
+    Call this when all candidates have a result. `assessment` must describe these results, and its text must be in
+    `attempt.possible_loss`.
     """
     attempt = context.attempt
     best = best_candidate(attempt)
     waiting = [c.volume for c in attempt.candidates if c.retry_at is not None and is_next_node_awaited(c)]
     approved = approval.current_approval(context.uid, attempt, assessment)
     if assessment.loss_possible and waiting and approved is None:
-        return AttemptState(AttemptPhase.RECOVERING, Reason.TRYING_AGAIN, f"{', '.join(waiting)} will be tried again")
+        return AttemptState(
+            AttemptPhase.RECOVERING,
+            Reason.TRYING_AGAIN,
+            f"The operator will retry these volumes: {', '.join(waiting)}.",
+        )
     if attempt.base_attempt is None and (opened := _opened_unseen(context)) is not None:
-        why = f"the network of attempt {opened.attempt} had been opened before it was lost, and is recovered instead"
+        why = (
+            f"The service of attempt {opened.attempt} was opened before it was lost, so the operator recovers that "
+            "service instead."
+        )
         return RecoverInstead(opened, why)
     if attempt.base_attempt is not None and not shows_opening(best):
         return _resolve_unopened_network(context, assessment, approved)
     if best is None:
-        return AttemptState(AttemptPhase.AWAITING_APPROVAL, Reason.NOTHING_RECOVERED, "; ".join(attempt.possible_loss))
+        return AttemptState(
+            AttemptPhase.AWAITING_APPROVAL, Reason.NOTHING_RECOVERED, join_sentences(*attempt.possible_loss)
+        )
     if approved is None and approval.is_required_to_select(context, assessment):
         return approval.request_to_select(context, best, assessment)
     return _select(context, best)
 
 
 def _opened_unseen(context: ReadOnlyContext) -> PriorNetwork | None:
-    """The doubtful network, where a candidate's volume shows that it had been opened."""
+    """Return the doubtful prior network if a candidate's volume shows that it was opened."""
     doubtful = context.status.prior_network(Opening.DOUBTFUL)
     surveys = [c.survey for c in context.attempt.candidates if c.survey is not None]
     shown = doubtful is not None and any(doubtful.public_key in survey.later_services for survey in surveys)
@@ -114,15 +127,17 @@ def _resolve_unopened_network(
     attempt = context.attempt
     if approved is None and approval.is_required_to_discard(assessment):
         return approval.request_to_discard(context.uid, attempt, assessment)
-    outcome = f"is given up, as {approved.decision} says" if approved is not None else "had not been opened"
-    return ForgetPriorNetwork(f"the network of attempt {attempt.base_attempt} {outcome}")
+    outcome = f"is discarded, as decision {approved.decision} approved" if approved is not None else "was never opened"
+    return ForgetPriorNetwork(f"The service of attempt {attempt.base_attempt} {outcome}.")
 
 
 def _select(context: ReadOnlyContext, best: Candidate) -> Choice:
     record = context.status.node(best.node or "")
     if record is None or context.answers(record) is None:
         return AttemptState(
-            AttemptPhase.RECOVERING, Reason.BEST_IS_SILENT, f"waiting for {best.node} to answer once more"
+            AttemptPhase.RECOVERING,
+            Reason.BEST_IS_SILENT,
+            f"The operator is waiting for node {best.node} to respond again.",
         )
     assert best.tx_id is not None
     assert best.create_tx_id is not None

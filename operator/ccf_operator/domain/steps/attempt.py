@@ -27,7 +27,7 @@ from ccf_operator.domain.quorum.survivors import is_fencing_on_time
 from ccf_operator.domain.recovery.data_loss.assessment import assess_data_loss
 from ccf_operator.domain.recovery.data_loss.sentences import describe_assessment
 from ccf_operator.domain.recovery.fencing import revocably_fenced
-from ccf_operator.domain.recovery.ranking import find_forks
+from ccf_operator.domain.recovery.ranking import are_same_forks, find_forks
 from ccf_operator.domain.recovery.recovered_network import (
     admitting_primary,
     are_joiners_settled,
@@ -56,6 +56,7 @@ from ccf_operator.domain.recovery.winner import (
     is_awaiting_results,
     the_others_suffice,
 )
+from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.steps import attempt_lifecycle
 from ccf_operator.domain.steps.attempt_lifecycle import enter, move
 from ccf_operator.domain.steps.candidates import (
@@ -81,9 +82,9 @@ def reconcile_attempt(draft: Draft, observed: ServiceView, loss: QuorumLoss) -> 
     if attempt.winner is not None:
         return reconcile_recovered_network(draft, observed, loss)
     if observed.primary is not None:
-        attempt_lifecycle.abandon_attempt(draft, f"the quorum came back: {loss.why}")
+        attempt_lifecycle.abandon_attempt(draft, f"The old service has regained its quorum. {loss.why}")
     elif draft.spec.recovery.mode is RecoveryMode.DISABLED and attempt.start is None:
-        attempt_lifecycle.abandon_attempt(draft, "recovery was disabled")
+        attempt_lifecycle.abandon_attempt(draft, "Recovery was disabled in spec.recovery.mode.")
     else:
         retry_corrected_candidates(draft)
         fence_volumes(draft, loss)
@@ -105,7 +106,11 @@ def _reconcile_candidates(draft: Draft, loss: QuorumLoss) -> None:
     expected = loss.proven or (
         loss.deadlock is not Deadlock.NOT_SHOWN and is_fencing_on_time(draft.status.attempt, draft.now)
     )
-    doubt = (None, "") if expected else (Reason.LOSS_DOUBTED, f"nothing more is done while {loss.why}")
+    doubt = (
+        (None, "")
+        if expected
+        else (Reason.LOSS_DOUBTED, f"The recovery waits until the quorum loss is proven. {loss.why}")
+    )
     if any(c.node is None and c.result is None for c in attempt.candidates):
         enter(attempt, AttemptState(AttemptPhase.FENCING, *doubt))
         return
@@ -127,16 +132,28 @@ def _make_choice(draft: Draft) -> None:
     attempt = draft.attempt
     assessment = assess_data_loss(draft.status, attempt, draft.spec.recovery)
     attempt.possible_loss = describe_assessment(assessment)
-    if (forks := find_forks(attempt)) != attempt.forks:
-        attempt.forks = forks
-        draft.add(*(Event(EventReason.FORK, f"attempt {attempt.number}: {fork}", warning=True) for fork in forks))
+    forks_before, forks = attempt.forks, find_forks(attempt)
+    attempt.forks = forks
+    if not are_same_forks(forks, forks_before):
+        draft.add(
+            *(
+                Event(EventReason.FORK, f"Recovery attempt {attempt.number} found a fork. {fork}", warning=True)
+                for fork in forks
+            )
+        )
     match choose(draft, assessment):
         case Winner() as winner:
             _record_winner(draft, winner)
         case AttemptState(phase, reason, message) as state:
-            is_news = (phase, reason) != (attempt.phase, attempt.reason)
-            if phase is AttemptPhase.AWAITING_APPROVAL and reason is not None and is_news:
-                draft.add(Event(EventReason(reason), f"attempt {attempt.number}: {message}", warning=True))
+            has_changed = (phase, reason) != (attempt.phase, attempt.reason)
+            if phase is AttemptPhase.AWAITING_APPROVAL and reason is not None and has_changed:
+                draft.add(
+                    Event(
+                        EventReason(reason),
+                        join_sentences(f"Recovery attempt {attempt.number} needs your attention.", message),
+                        warning=True,
+                    )
+                )
             enter(attempt, state)
         case RecoverInstead(opened, why):
             opened.opening = Opening.POSSIBLE
@@ -160,7 +177,13 @@ def _record_winner(draft: Draft, winner: Winner) -> None:
     attempt.winner, attempt.approved_loss = winner, list(attempt.possible_loss)
     enter(attempt, AttemptState(AttemptPhase.JOINING))
     attempt.timeline.chosen_at = draft.now
-    draft.add(Event(EventReason.WINNER_CHOSEN, f"attempt {attempt.number}: {winner.volume} with {winner.tx_id}"))
+    draft.add(
+        Event(
+            EventReason.WINNER_CHOSEN,
+            f"Recovery attempt {attempt.number} chose volume {winner.volume}, which ends at transaction "
+            f"{winner.tx_id}.",
+        )
+    )
 
 
 def reconcile_recovered_network(draft: Draft, base: ServiceView, loss: QuorumLoss) -> ServiceView:
@@ -178,7 +201,9 @@ def reconcile_recovered_network(draft: Draft, base: ServiceView, loss: QuorumLos
     if shows_acceptance(observed):
         attempt.timeline.accepted_at = attempt.timeline.accepted_at or draft.now
     if base.primary is not None and not has_given_up_the_old(attempt, draft.uid) and not may_have_been_accepted(draft):
-        attempt_lifecycle.abandon_attempt(draft, f"the quorum came back: {base.primary} leads")
+        attempt_lifecycle.abandon_attempt(
+            draft, f"The old service has regained its quorum. Node {base.primary} is the primary."
+        )
     elif observed.is_open() and loss.proven:
         attempt_lifecycle.complete_attempt(draft)
         status.service = updated_service(draft, observed)
@@ -209,7 +234,10 @@ def _track_dead_end(draft: Draft, observed: ServiceView) -> None:
         attempt.stuck_since, attempt.stuck_at = None, None
     elif attempt.stuck_at is None or attempt.stuck_at.view != commit.view:
         attempt.stuck_since, attempt.stuck_at = draft.now, commit
-        message = f"attempt {attempt.number}: it awaits shares that it cannot take"
+        message = (
+            f"The service of recovery attempt {attempt.number} seems to be stuck. It waits for recovery shares but "
+            "can no longer accept them."
+        )
         draft.add(Event(EventReason.DEAD_END_SUSPECTED, message, warning=True))
 
 
@@ -245,7 +273,7 @@ def reconcile_joiners(draft: Draft, observed: ServiceView, base: ServiceView, lo
     if attempt.phase is AttemptPhase.JOINING and leader is not None and are_joiners_settled(draft):
         move(attempt, AttemptPhase.AWAITING_MEMBERS)
         attempt.timeline.joined_at = draft.now
-        message = f"attempt {attempt.number}: the members must accept the recovered service"
+        message = f"Recovery attempt {attempt.number} is waiting for the members to accept the recovered service."
         draft.add(Event(EventReason.AWAITING_MEMBERS, message))
 
 

@@ -31,10 +31,11 @@ from ccf_operator.domain.recovery.next_attempt import new_attempt
 from ccf_operator.domain.recovery.recovered_network import snapshot_that_joiners_lack
 from ccf_operator.domain.recovery.transitions import AttemptState, check
 from ccf_operator.domain.rollout.fallback import fallback_events
+from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model.plurals import counted
 
 HISTORY = 10
-"""Past attempts kept in the status."""
+"""The number of past attempts that the status keeps."""
 
 
 def begin_attempt(draft: Draft) -> Attempt:
@@ -45,7 +46,7 @@ def begin_attempt(draft: Draft) -> Attempt:
     status.attempt, status.start, status.paused = attempt, None, None
     status.service.status = None
     volumes = counted(len(attempt.candidates), "volume")
-    message = f"attempt {attempt.number}: the loss of quorum is proven; recovering from {volumes}"
+    message = f"Quorum loss is proven. Recovery attempt {attempt.number} starts with {volumes}."
     draft.add(Event(EventReason.RECOVERY_STARTED, message, warning=True), *fallback_events(status, before=None))
     return attempt
 
@@ -140,7 +141,7 @@ def adopt_prior_network(draft: Draft) -> None:
     draft.add(
         Event(
             EventReason.RECOVERY_SETTLED,
-            f"the members had opened the network of attempt {found.attempt} before it was lost",
+            f"The members opened the service of attempt {found.attempt} before it was lost.",
         )
     )
 
@@ -158,7 +159,9 @@ def abandon_attempt(draft: Draft, why: str) -> None:
     """End an attempt that is no longer needed or wanted, and stop its nodes."""
     attempt = draft.attempt
     _end(draft, AttemptResult.ABANDONED, why)
-    draft.add(Event(EventReason.RECOVERY_ABANDONED, f"attempt {attempt.number}: {why}"))
+    draft.add(
+        Event(EventReason.RECOVERY_ABANDONED, join_sentences(f"Recovery attempt {attempt.number} was abandoned.", why))
+    )
 
 
 def supersede_attempt(draft: Draft, why: str) -> None:
@@ -166,7 +169,11 @@ def supersede_attempt(draft: Draft, why: str) -> None:
     attempt = draft.attempt
     _end(draft, AttemptResult.SUPERSEDED, why)
     draft.add(
-        Event(EventReason.RECOVERY_SUPERSEDED, f"attempt {attempt.number}: {why}; a new attempt follows", warning=True)
+        Event(
+            EventReason.RECOVERY_SUPERSEDED,
+            join_sentences(f"Recovery attempt {attempt.number} is replaced by a new attempt.", why),
+            warning=True,
+        )
     )
 
 
@@ -179,9 +186,10 @@ def complete_attempt(draft: Draft) -> None:
     status.service.previous_certificate = attempt.base_certificate
     status.service.create_tx_id, status.service.status = winner.create_tx_id, ServiceState.OPEN.value
     if attempt.approved_loss:
-        status.service.approved_loss = (
-            f"recovered up to {winner.tx_id}, and a person approved that more may have been committed: views and TxIDs "
-            f"after that one may be used again, with other content ({'; '.join(attempt.approved_loss)})"
+        status.service.approved_loss = join_sentences(
+            f"The service was recovered up to transaction {winner.tx_id}, and an administrator approved the possible "
+            "loss of later transactions. Later views and TxIDs may be reused with different content.",
+            *attempt.approved_loss,
         )
     status.configuration, status.high_water_mark = attempt.network, None
     status.quorum = QuorumStatus()
@@ -199,8 +207,18 @@ def complete_attempt(draft: Draft) -> None:
     for record in status.nodes:
         if record.attempt == attempt.number and record.stop is None:
             record.attempt = None
-    _end(draft, AttemptResult.SUCCEEDED, f"recovered {winner.tx_id} from {winner.volume}")
-    draft.add(Event(EventReason.RECOVERY_SUCCEEDED, f"attempt {attempt.number}: open again, recovered {winner.tx_id}"))
+    _end(
+        draft,
+        AttemptResult.SUCCEEDED,
+        f"The service was recovered up to transaction {winner.tx_id} from volume {winner.volume}.",
+    )
+    draft.add(
+        Event(
+            EventReason.RECOVERY_SUCCEEDED,
+            f"Recovery attempt {attempt.number} succeeded. The service is open, recovered up to transaction "
+            f"{winner.tx_id}.",
+        )
+    )
 
 
 def _end(draft: Draft, result: AttemptResult, message: str) -> None:

@@ -24,6 +24,7 @@ from ccf_operator.domain.recovery import candidates, replay, results
 from ccf_operator.domain.recovery.comparison import observe_comparison
 from ccf_operator.domain.recovery.fencing import not_its_claim
 from ccf_operator.domain.recovery.results import Deadlines, Judgement
+from ccf_operator.domain.sentences import join_sentences
 
 
 def retry_corrected_candidates(draft: Draft) -> None:
@@ -36,7 +37,7 @@ def retry_corrected_candidates(draft: Draft) -> None:
     for candidate in draft.attempt.candidates:
         record = draft.status.node(candidate.node or "")
         if record is not None and has_outdated_spec(draft, record):
-            message = f"{record.name} had not started and the spec was corrected: it is made anew"
+            message = f"Node {record.name} had not started when the spec changed. The operator recreates it."
             draft.add(Event(EventReason.NODE_REPLACED, message))
         elif not candidates.failed_with_earlier_spec(draft, candidate, record):
             continue
@@ -46,7 +47,7 @@ def retry_corrected_candidates(draft: Draft) -> None:
         candidate.tries = candidate.unstarted = 0
         candidate.aborts, candidate.spec_digest, candidate.retry_at = None, None, draft.now
         candidate.result, candidate.stage = CandidateResult.UNREACHABLE, CandidateStage.DONE
-        candidate.detail = "its node is made anew from the corrected spec"
+        candidate.detail = "The operator recreates the node from the changed spec."
 
 
 def gather_results(draft: Draft) -> None:
@@ -67,14 +68,24 @@ def _yield_to_writers(draft: Draft, candidate: Candidate, record: NodeRecord) ->
     writers = active_writers(draft.status.nodes, record)
     if not writers:
         message = (record.ended.message if record.ended is not None else None) or ""
-        record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, f"its volume is written to: {message}"))
+        record_result(
+            draft,
+            candidate,
+            Judgement(CandidateResult.UNREACHABLE, f"Another process is writing to the volume: {message}"),
+        )
         _retry_later(draft, candidate, record)
         return
     evidence = describe_writer(record)
     for writer in writers:
         writer.ended, writer.released, writer.alive_evidence = None, False, evidence
         writer.machine = machine_of_live_node(writer.machine, draft.observation.machines)
-        draft.add(Event(EventReason.NODE_RETURNED, f"{writer.name}: {evidence}; it has not ended", warning=True))
+        draft.add(
+            Event(
+                EventReason.NODE_RETURNED,
+                join_sentences(f"Node {writer.name} has not terminated.", evidence),
+                warning=True,
+            )
+        )
     record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, evidence))
     candidate.retry_at = None
     _detach_node(candidate)
@@ -96,7 +107,7 @@ def gather_result(draft: Draft, candidate: Candidate, record: NodeRecord) -> Non
     elif has_waited_too_long(record, draft.spec.recovery, draft.now):
         # This says nothing about the ledger, so it is not a try. The next node gets twice the time, but the other
         # candidates do not wait for it.
-        why = f"{record.name} did not start: {describe_state(record.state)}"
+        why = join_sentences(f"Node {record.name} did not start: {describe_state(record.state)}")
         record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, why))
         candidate.unstarted += 1
         candidate.retry_at = draft.now
@@ -170,8 +181,12 @@ def record_result(draft: Draft, candidate: Candidate, found: Judgement) -> None:
     candidate.out_of_memory, candidate.missing_bytes = found.out_of_memory, found.missing_bytes
     candidate.tx_id, candidate.create_tx_id = found.tx_id, found.create_tx_id
     candidate.service_certificate, candidate.service_key = found.service_certificate, found.service_key
-    what = candidate.tx_id or candidate.detail or ""
-    message = f"attempt {draft.attempt.number}: {candidate.volume}: {found.result.value} {what}".rstrip()
+    what = f"Its ledger ends at transaction {candidate.tx_id}." if candidate.tx_id else candidate.detail
+    message = join_sentences(
+        f"In recovery attempt {draft.attempt.number}, the result for volume {candidate.volume} is "
+        f"{found.result.value}.",
+        what,
+    )
     failed = found.result not in (CandidateResult.RECOVERED, CandidateResult.SURPASSED)
     draft.add(Event(EventReason.CANDIDATE_RESULT, message, warning=failed))
 
@@ -184,7 +199,7 @@ def skip_if_refused(draft: Draft, candidate: Candidate) -> None:
     record = draft.status.node(candidate.node or "")
     if record is None or (refused := candidates.lasting_refusal(draft, candidate, record)) is None:
         return
-    why = f"its pod is refused ({refused.reason}), and the others hold all that was committed"
+    why = f"The API server refused to create the pod ({refused.reason}). The other volumes hold all committed data."
     record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, why))
     candidate.retry_at = draft.now + candidates.RETRY_AFTER
     _detach_node(candidate)

@@ -11,6 +11,7 @@ from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.service import ServiceView
+from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.status_repair import edited_status
 
 
@@ -42,9 +43,15 @@ def correct_adoption(draft: Draft) -> None:
 def correct_node_ids(draft: Draft) -> None:
     """Replace node IDs that the service does not know."""
     for record, node_id in edited_status.corrected_node_ids(draft):
-        before = f"not {record.node_id[:8]}" if record.node_id is not None else "which was not on record"
+        before = record.node_id[:8] if record.node_id is not None else "no ID"
         record.node_id = node_id
-        draft.add(Event(EventReason.NODE_ID_CORRECTED, f"{record.name} is node {node_id[:8]}, {before}", warning=True))
+        draft.add(
+            Event(
+                EventReason.NODE_ID_CORRECTED,
+                f"The operator corrected the ID of node {record.name} to {node_id[:8]}. The status had {before}.",
+                warning=True,
+            )
+        )
 
 
 def correct_start(draft: Draft) -> None:
@@ -52,7 +59,13 @@ def correct_start(draft: Draft) -> None:
     start = draft.status.start
     if start is not None and (why := edited_status.why_not_to_start(draft.status, draft.uid, start)) is not None:
         draft.status.start = None
-        draft.add(Event(EventReason.START_TAKEN_BACK, f"{why}: no node is ended for it", warning=True))
+        draft.add(
+            Event(
+                EventReason.START_TAKEN_BACK,
+                join_sentences("The operator cancelled a manual recovery start and stops no node for it.", why),
+                warning=True,
+            )
+        )
 
 
 def correct_terminations(draft: Draft) -> None:
@@ -63,7 +76,12 @@ def correct_terminations(draft: Draft) -> None:
             record.ended, record.released = None, False
             draft.add(
                 Event(
-                    EventReason.END_TAKEN_BACK, f"{record.name} has not ended ({ended.evidence}): {how}", warning=True
+                    EventReason.END_TAKEN_BACK,
+                    join_sentences(
+                        f"Node {record.name} was recorded as terminated ({ended.evidence}), but it is still running.",
+                        how,
+                    ),
+                    warning=True,
                 )
             )
 
@@ -72,7 +90,10 @@ def correct_stops(draft: Draft, service: ServiceView) -> None:
     """Cancel the stop of each node that the service still needs."""
     for record, reason in edited_status.mistaken_stops(draft, service):
         record.stop = None
-        why = f"{record.name} was to end ({reason.value}), and is part of the service: it is left alone"
+        why = (
+            f"Node {record.name} was marked to be stopped ({reason.value}), but it is part of the service. The "
+            "operator keeps it running."
+        )
         draft.add(Event(EventReason.STOP_TAKEN_BACK, why, warning=True))
 
 
@@ -85,7 +106,10 @@ def correct_high_water_mark(draft: Draft, service: ServiceView) -> None:
         is not None
     ):
         draft.status.high_water_mark = mark.model_copy(update={"tx_id": commit, "seen_at": draft.now})
-        why = f"{mark.tx_id} was never committed: the primary and all nodes of the service say {commit}"
+        why = (
+            f"The operator lowered the high-water mark from {mark.tx_id}, which was never committed, to {commit}, "
+            "which all nodes of the service report."
+        )
         draft.add(Event(EventReason.HIGH_WATER_MARK_CORRECTED, why, warning=True))
 
 

@@ -45,7 +45,7 @@ def apply_decisions(draft: Draft) -> None:
             ruling, record = judge_decision(draft, decision)
             if ruling is not None:
                 _carry_out(draft, ruling)
-            message = f"{decision.name} ({decision.spec.action}): {record.message}"
+            message = f"Decision {decision.name} ({decision.spec.action}): {record.message}"
             draft.add(
                 Event(EventReason(f"Decision{record.state}"), message, warning=record.state is DecisionState.REFUSED)
             )

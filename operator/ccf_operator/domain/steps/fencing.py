@@ -15,6 +15,7 @@ from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.recovery import fencing
 from ccf_operator.domain.recovery.volume_snapshots import updated_volume_snapshot
+from ccf_operator.domain.sentences import join_sentences
 
 
 def fence_volumes(draft: Draft, loss: QuorumLoss) -> None:
@@ -38,7 +39,10 @@ def _stop_volume_users(draft: Draft, candidate: Candidate, loss: QuorumLoss) -> 
         is_running = record.ended is None
         draft.stop_node(record, StopReason.FENCED, stop_serving=is_running)
         if is_running:
-            message = f"attempt {draft.attempt.number}: stopping {record.name} to free {candidate.volume}"
+            message = (
+                f"Recovery attempt {draft.attempt.number} is stopping node {record.name} to free volume "
+                f"{candidate.volume}."
+            )
             draft.add(Event(EventReason.FENCING, message))
 
 
@@ -70,12 +74,22 @@ def _start_candidate(draft: Draft, candidate: Candidate) -> None:
 def skip_if_silent(draft: Draft, candidate: Candidate) -> None:
     """Give up a volume that waiting cannot free. Call this only if the other candidates hold all committed data."""
     if (why := fencing.why_never_free(draft, candidate)) is not None:
-        _give_up(draft, candidate, f"{why}, and the others hold all that was committed")
+        _give_up(draft, candidate, f"{why} The other volumes hold all committed data.")
 
 
 def _give_up(draft: Draft, candidate: Candidate, why: str) -> None:
     """Mark a candidate as unreachable. Only its first result causes an event."""
     if candidate.result is None:
-        draft.add(Event(EventReason.CANDIDATE_RESULT, f"{candidate.volume}: Unreachable: {why}", warning=True))
+        draft.add(
+            Event(
+                EventReason.CANDIDATE_RESULT,
+                join_sentences(
+                    f"In recovery attempt {draft.attempt.number}, the result for volume {candidate.volume} is "
+                    "Unreachable.",
+                    why,
+                ),
+                warning=True,
+            )
+        )
     candidate.result, candidate.detail, candidate.stage = CandidateResult.UNREACHABLE, why, CandidateStage.DONE
     candidate.retry_at = None

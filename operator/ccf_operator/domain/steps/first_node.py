@@ -13,6 +13,7 @@ from ccf_operator.domain.nodes.new_records import new_node, new_volume
 from ccf_operator.domain.nodes.pod_progress import describe_state
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.restore.from_backup import awaits_backup
+from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.spec_digests import first_node_digest
 from ccf_operator.model.plurals import counted
 
@@ -34,7 +35,9 @@ def ensure_first_node(draft: Draft) -> None:
 def plan_first_node(draft: Draft) -> None:
     """Add the first node of a new service."""
     _add_first_node(draft, new_volume(draft))
-    draft.add(Event(EventReason.CREATING, f"starting a service of {counted(draft.spec.nodes, 'node')}"))
+    draft.add(
+        Event(EventReason.CREATING, f"The operator is creating a service with {counted(draft.spec.nodes, 'node')}.")
+    )
 
 
 def retry_first_node(draft: Draft) -> None:
@@ -53,7 +56,7 @@ def retry_first_node(draft: Draft) -> None:
             draft.add(
                 Event(
                     EventReason.START_FAILED,
-                    f"{last.name} never started ({why}); another takes its place",
+                    join_sentences(f"The operator replaces node {last.name}, which never started: {why}"),
                     warning=True,
                 )
             )

@@ -20,6 +20,7 @@ from ccf_operator.domain.membership.known_to_primary import (
 )
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.service import ServiceView
+from ccf_operator.domain.sentences import join_sentences
 
 
 def plan_joiners(draft: Draft, wanted: WantedJoiners) -> None:
@@ -33,7 +34,7 @@ def plan_joiners(draft: Draft, wanted: WantedJoiners) -> None:
 
 
 def update_unknown_joiner(draft: Draft, observed: ServiceView, record: NodeRecord) -> None:
-    """Record since when the primary has continuously not known a joiner.
+    """Record since when a joiner has been unknown to the primary.
 
     An unresponsive joiner proves nothing, and neither does a service without an agreed primary.
     """
@@ -41,8 +42,8 @@ def update_unknown_joiner(draft: Draft, observed: ServiceView, record: NodeRecor
         record.rolled_back_since = record.rolled_back_since or draft.now
         record.joined_at = None
         record.note = (
-            f"it says that it has joined, but {observed.primary}, which leads the service, knows nothing of it: what "
-            "made it a part of the service was rolled back. If that stays so, it is stopped and another takes its place"
+            f"The node reports that it has joined, but the primary {observed.primary} does not know it, because the "
+            "join was rolled back. If this persists, the operator replaces the node."
         )
     else:
         record.rolled_back_since = None
@@ -73,7 +74,9 @@ def stop_failed_joiners(draft: Draft, joiners: Iterable[NodeRecord], observed: S
                 draft.add(
                     Event(
                         EventReason.JOIN_FAILED,
-                        f"{record.name} had not started ({why}), and is not waited for",
+                        join_sentences(
+                            f"The operator stopped waiting for node {record.name}, which had not started: {why}"
+                        ),
                         warning=True,
                     )
                 )
@@ -82,10 +85,15 @@ def stop_failed_joiners(draft: Draft, joiners: Iterable[NodeRecord], observed: S
             if what.failure is not None:
                 failure = what.failure.format(volume=record.volume, why=why)
                 draft.status.join_failures = count_failure(draft.status.join_failures, record, failure, draft.now)
-                message = f"{record.name} did not join: {failure}; another takes its place"
+                message = join_sentences(f"Node {record.name} did not join, so the operator replaces it.", failure)
                 draft.add(Event(EventReason.JOIN_FAILED, message, warning=True))
             elif state in (JoinerState.OUTDATED, JoinerState.UNSCHEDULED):
-                draft.add(Event(EventReason.NODE_REPLACED, f"{record.name} had not started and {why}: it is made anew"))
+                draft.add(
+                    Event(
+                        EventReason.NODE_REPLACED,
+                        join_sentences(f"The operator recreates node {record.name}, which had not started.", why),
+                    )
+                )
             if what.sets_volume_aside and (volume := draft.status.volume(record.volume)) is not None:
                 _set_volume_aside(volume, record)
 
@@ -94,4 +102,4 @@ def _set_volume_aside(volume: VolumeRecord, record: NodeRecord) -> None:
     """Stop using a volume that cannot be scheduled or attached. Any other failure to start gets one retry."""
     volume.unstarted += 1
     if volume.unstarted > 1 or record.state in (PodState.UNSCHEDULED, PodState.ATTACHING):
-        volume.set_aside = f"{record.name} could not start on it"
+        volume.set_aside = f"Node {record.name} could not start on this volume."

@@ -83,12 +83,12 @@ def drop_unneeded_records(draft: Draft, service: ServiceView, outcome: NodesOutc
 
 
 def _may_have_objects(context: ReadOnlyContext) -> bool:
-    """Not while the name is another network's, unless this one has a service to keep."""
+    """Return whether the operator may create objects. A name conflict prevents that until the service has opened."""
     return not context.observation.name_taken or context.status.service.opened_at is not None
 
 
 def _shared_objects(context: ReadOnlyContext) -> Iterator[Effect]:
-    """Services, who may reach the nodes, disruption budgets, and what clients are told of the service."""
+    """Yield the effects for the Services, the NetworkPolicy, the PodDisruptionBudgets and the identity ConfigMap."""
     yield ApplyServices()
     yield wanted_network_policy(context.status.nodes)
     yield from budget_changes(context, evictable_nodes(context))

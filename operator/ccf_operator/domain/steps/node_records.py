@@ -51,7 +51,10 @@ def update_identity(draft: Draft, record: NodeRecord) -> None:
     if answers.impostor:
         if unreported_state(record, draft.pod(record)) is not None:
             return  # Another pod may have its address by now.
-        record.note = f"whoever answers at its address is not the node that was first met there ({answers.problem})"
+        record.note = (
+            "The server at this node's address is not the node that the operator first contacted there: "
+            f"{answers.problem}"
+        )
         return
     if answers.reached and answers.node_id is not None and record.node_id is None:
         record.node_id = answers.node_id
@@ -85,7 +88,13 @@ def _update_termination(draft: Draft, record: NodeRecord) -> None:
     before = record.ended
     if before is not None and responds and before.evidence in MACHINE_EVIDENCE:
         record.ended = None
-        draft.add(Event(EventReason.NODE_RETURNED, f"{record.name} answers: {before.reason} was not so", warning=True))
+        draft.add(
+            Event(
+                EventReason.NODE_RETURNED,
+                f"Node {record.name} responds, so the evidence of its termination was wrong: {before.reason}",
+                warning=True,
+            )
+        )
         return
     if is_disproved(record):
         record.ended = None
@@ -103,7 +112,7 @@ def _update_termination(draft: Draft, record: NodeRecord) -> None:
     disruption = disruption_of(record, draft.pod(record)) or (before.disruption if before is not None else None)
     ended = ended.model_copy(update={"disruption": disruption})
     record.ended, record.serving = ended, False
-    message = f"{record.name} has ended ({describe_termination(ended)})"
+    message = f"Node {record.name} has terminated ({describe_termination(ended)})."
     draft.add(Event(EventReason.NODE_ENDED, message, warning=record.stop is None))
 
 

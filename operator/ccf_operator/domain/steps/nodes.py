@@ -42,7 +42,10 @@ def reconcile_nodes(draft: Draft, service: ServiceView, loss: QuorumLoss) -> Nod
         stop_failed_joiners(draft, service_joiners(status), service, frozenset())
     elif status.paused is not None:  # A pause applies to one quorum loss, and that loss is over.
         status.paused = None
-        message = f"the quorum is back ({service.primary} leads): recovery is not paused any more"
+        message = (
+            f"The service has regained its quorum, with node {service.primary} as the primary. Recovery is no longer "
+            "paused."
+        )
         draft.add(Event(EventReason.RECOVERY_RESUMED, message))
     if may_begin_attempt(draft, loss):
         attempt_lifecycle.begin_attempt(draft)
@@ -67,13 +70,18 @@ def _stop_service(draft: Draft, start: Start, service: ServiceView) -> None:
         if not start_recovery.may_end_nodes(draft):
             return
         if (problem := start_recovery.obstacle(draft)) is not None:
-            why = f"not done: {problem}; no node was ended"
+            why = f"The recovery was not started. {problem} No node was stopped."
             attempt_lifecycle.forget_start(draft, start, DecisionState.REFUSED, why)
-            draft.add(Event(EventReason.START_WITHDRAWN, f"{start.decision} is {why}", warning=True))
+            draft.add(
+                Event(EventReason.START_WITHDRAWN, f"Decision {start.decision} is withdrawn. {why}", warning=True)
+            )
             return
         start.ending_since = draft.now
         draft.status.high_water_mark = raised_high_water_mark(draft, service)
-        message = f"attempt {start.attempt}: ending all nodes, as {start.decision} says"
+        message = (
+            f"The operator is stopping all nodes for recovery attempt {start.attempt}, as decision {start.decision} "
+            "requested."
+        )
         draft.add(Event(EventReason.ENDING_NODES, message, warning=True))
     for record in draft.status.service_nodes():
         if record.ended is None:

@@ -81,7 +81,7 @@ def update_claims(draft: Draft) -> None:
             draft.add(
                 Event(
                     EventReason.CLAIM_ACCEPTED,
-                    f"{volume.name} has its claim again: the volume shows that it is the one",
+                    f"The operator accepted the recreated PVC {volume.name}, because it holds the original volume.",
                 )
             )
 

@@ -103,4 +103,9 @@ def _retire_removable(draft: Draft, leader: NodeAnswers, target: NodeRecord) -> 
             draft.add(DeleteRetiredNode(through=target.name, node_id=node))
         elif record.stop is None:
             draft.stop_node(record, StopReason.RETIRED)
-            draft.add(Event(EventReason.NODE_RETIRED, f"the members have removed {record.name}; stopping it"))
+            draft.add(
+                Event(
+                    EventReason.NODE_RETIRED,
+                    f"The members have removed node {record.name}. The operator is stopping it.",
+                )
+            )

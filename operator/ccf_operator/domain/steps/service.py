@@ -39,7 +39,7 @@ def update_service(draft: Draft, service: ServiceView) -> None:
     status, was_open = draft.status, draft.status.service.opened_at is not None
     status.service = updated_service(draft, service)
     if status.service.opened_at is not None and not was_open:
-        draft.add(Event(EventReason.SERVICE_OPENED, "the members have opened the service"))
+        draft.add(Event(EventReason.SERVICE_OPENED, "The members have opened the service."))
     corrections.correct_configuration(draft, service)
     status.configuration = updated_configuration(status.configuration, service, draft.now)
 

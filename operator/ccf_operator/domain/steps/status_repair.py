@@ -30,7 +30,7 @@ def repair_status(draft: Draft) -> None:
     """Correct edits, detect an outdated status, and rebuild it from the running nodes if that is possible."""
     status = draft.status
     if is_without_service_and_nodes(status):
-        reset_status(draft, "the status knows of no service and no node")
+        reset_status(draft, "The status contains no service and no node.")
     corrections.forget_empty_network(draft)
     corrections.correct_adoption(draft)
     for record in status.nodes:
@@ -60,7 +60,9 @@ def reset_status(draft: Draft, why: str) -> None:
     if status.attempt is not None:
         attempt_lifecycle.abandon_attempt(draft, why)
     if status.start is not None:
-        attempt_lifecycle.forget_start(draft, status.start, DecisionState.REFUSED, f"not done: {why}")
+        attempt_lifecycle.forget_start(
+            draft, status.start, DecisionState.REFUSED, f"The recovery was not started. {why}"
+        )
     status.nodes, status.volumes = [], []
     status.service, status.configuration, status.high_water_mark = ServiceStatus(), None, None
     status.quorum, status.run_as_user = QuorumStatus(), None
@@ -72,7 +74,7 @@ def reset_status(draft: Draft, why: str) -> None:
 def _write_rebuilt_status(draft: Draft, rebuilt: RebuiltStatus) -> None:
     """Continue with the service that is running."""
     status = draft.status
-    reset_status(draft, "the status was out of date, and its nodes serve by themselves")
+    reset_status(draft, "The status was outdated, and the running nodes are still serving.")
     status.service, status.recoveries = rebuilt.service, rebuilt.recoveries
     status.volumes, status.nodes, status.high_water_mark = rebuilt.volumes, rebuilt.nodes, rebuilt.high_water_mark
     status.counters, status.ignored = rebuilt.counters, rebuilt.ignored
@@ -83,7 +85,9 @@ def write_adoption(draft: Draft, adoption: AdoptVolumes) -> None:
     """Continue with the lost service whose ledger is on the adopted volumes."""
     status, newest, adopted = draft.status, adoption.newest, adoption.adopted
     if status.outdated is not None:
-        reset_status(draft, f"{adopted.decision} has what the volumes hold recovered, for the status was out of date")
+        reset_status(
+            draft, f"The status was outdated, and decision {adopted.decision} requested a recovery from the volumes."
+        )
     service, key = status.service, newest.service_key
     service.public_key, service.certificate = key, newest.service_certificate
     service.recovery_count, service.opened_at = newest.recovery_count, draft.now

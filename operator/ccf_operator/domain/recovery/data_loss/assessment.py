@@ -1,9 +1,9 @@
-"""What may be missing from the ledger that is recovered: all that speaks against it is weighed here.
+"""Assesses whether committed transactions may be missing from the ledger that is being recovered.
 
-Nothing is missing when the recovered volumes hold so many members of every configuration that may have been in force
-that each of its majorities is represented: then one of them holds every committed transaction. What cannot be excluded
-is a `LossAssessment`, which people read as `status.attempt.possibleLoss`; what a person has accepted of it becomes
-`status.attempt.approvedLoss`.
+No data is missing if, for every configuration that may have been active, the recovered volumes include a node from each
+possible majority. One of those volumes then holds every committed transaction. Any loss that cannot be ruled out
+becomes a finding in a `LossAssessment`. Users read the findings in `status.attempt.possibleLoss`, and the ones that an
+administrator approved in `status.attempt.approvedLoss`.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ from ccf_operator.domain.recovery.ranking import best_candidate, ledger_end, rec
 
 
 def assess_data_loss(status: NetworkStatus, attempt: Attempt, recovery_spec: Recovery) -> LossAssessment:
-    """What may be missing from the best candidate's ledger."""
+    """Return the reasons why committed transactions may be missing from the best candidate's ledger."""
     doubtful = status.prior_network(Opening.DOUBTFUL)
     ledgers = assess_ledgers(
         attempt,
@@ -61,16 +61,20 @@ def assess_data_loss(status: NetworkStatus, attempt: Attempt, recovery_spec: Rec
 
 
 def shows_opening(best: Candidate | None) -> bool:
-    """Whether the best ledger shows that its service was opened.
+    """Return whether the best ledger shows that its service was opened.
 
-    Another that does, where the best does not, holds an opening on another branch: if nothing can be missing from the
-    best, that was never committed; and a service that was not opened cannot be recovered, for it has no shares.
+    If only another ledger shows the opening, the opening is on another branch. It was never committed, provided that
+    nothing can be missing from the best ledger. A service that was never opened cannot be recovered, because it has no
+    recovery shares.
     """
     return best is not None and best.survey is not None and best.survey.opened
 
 
 def _openings_shown(attempt: Attempt) -> list[PriorNetworkOpened]:
-    """Where it is shown that the prior network was opened: to be known before a person gives it up."""
+    """Return the volumes that show that the prior network was opened.
+
+    An administrator must see them before discarding that network.
+    """
     return [
         PriorNetworkOpened(c.volume, attempt.base_attempt, ledger_end(c))
         for c in recovered_candidates(attempt.candidates)
@@ -78,11 +82,11 @@ def _openings_shown(attempt: Attempt) -> list[PriorNetworkOpened]:
     ]
 
 
-# What a service that came back has committed
+# Transactions that the old service committed after it returned
 
 
 def committed_since(context: ReadOnlyContext) -> CommittedSince:
-    """What the service being recovered has committed since it came back, after the winner was chosen."""
+    """Return what the old service has committed since it returned, after the winner was chosen."""
     winner = context.winner
     mark = context.status.high_water_mark
     seen = mark is not None and mark.service == context.attempt.base_service and mark.tx_id > winner.tx_id
@@ -90,7 +94,7 @@ def committed_since(context: ReadOnlyContext) -> CommittedSince:
 
 
 def committed_beside(status: NetworkStatus) -> list[CommittedBeside]:
-    """What the service before a prior network has committed since that network was chosen, as far as was seen."""
+    """Return what the old service was seen to commit after the winner of a prior network was chosen."""
     prior, mark = status.prior_network(Opening.POSSIBLE), status.high_water_mark
     if prior is None or prior.base_high_water_mark is None:
         return []
@@ -100,15 +104,15 @@ def committed_beside(status: NetworkStatus) -> list[CommittedBeside]:
     return [CommittedBeside(known, mark.tx_id)] if mark.tx_id > known else []
 
 
-# What the ledgers show
+# Evidence from the ledgers
 
 
 def tolerated_volume_losses(context: ReadOnlyContext) -> int | None:
-    """How many machines, whichever they are, may still be lost with their volumes before a recovery of the open service
-    needs a person's approval.
+    """Return how many Kubernetes nodes can be lost with their volumes before a recovery requires approval.
 
-    Below 0 it would need it now: so many volumes are lacking. None while there is no open service, or one is being
-    recovered. A machine that is lost takes all its volumes along: after a power cut they may lack the last writes.
+    The result holds whichever Kubernetes nodes are lost. A negative result means that a recovery would already require
+    approval, and is the number of missing volumes. The result is None if no service is open or a recovery is in
+    progress. All volumes of a lost Kubernetes node count as lost, because a power failure can drop their last writes.
     """
     status = context.status
     if status.attempt is not None or status.service.opened_at is None or status.configuration is None:
@@ -118,12 +122,12 @@ def tolerated_volume_losses(context: ReadOnlyContext) -> int | None:
 
 
 def _volumes_by_machine(context: ReadOnlyContext, nodes: Sequence[str]) -> list[int]:
-    """For each machine, how many volumes of these nodes it has that a recovery could count on."""
+    """Return, for each Kubernetes node, how many volumes of these CCF nodes a recovery could rely on."""
     found = Counter[str]()
     incomplete = incomplete_volumes(context.status)
     for node, volume in volumes_of(context, set(nodes)).items():
         record = context.status.by_node_id(node)
-        # One whose node is not on record takes a person's word in a recovery: nobody knows how that ended.
+        # Without a node record, it is unknown how the node terminated, so relying on its volume requires approval.
         if record is None or context.claim(volume) is None or volume in incomplete:
             continue
         if record.ended is None or doubt_about_disk(context.status, context.spec.recovery, node) is None:
@@ -132,19 +136,22 @@ def _volumes_by_machine(context: ReadOnlyContext, nodes: Sequence[str]) -> list[
 
 
 def _spare_machines(volumes: Sequence[int], need: int) -> int:
-    """How many machines may go, the fullest first, and leave as many volumes as are needed."""
+    """Return how many Kubernetes nodes can be lost while `need` volumes remain.
+
+    The Kubernetes nodes with the most volumes are counted first.
+    """
     spare = sum(volumes) - need
     return spare if spare < 0 else sum(lost <= spare for lost in accumulate(sorted(volumes, reverse=True)))
 
 
 def incomplete_volumes(status: NetworkStatus) -> set[str]:
-    """The volumes whose ledger lacks its beginning: that of a node which was not backfilled yet, and no later one."""
+    """Return the volumes that lack the start of the ledger, because their latest node is not backfilled yet."""
     lacking = (record for record in status.nodes if record.backfill is not None)
     return {record.volume for record in lacking if wrote_last(status, record.volume, record.generation)}
 
 
 def doubt_about_disk(status: NetworkStatus, recovery_spec: Recovery, node_id: str) -> DiskDoubt | None:
-    """Why it is not known that all that a node's process had written is on its volume; None: it is."""
+    """Return why a node's last writes may be missing from its volume, or None if they are known to be there."""
     if recovery_spec.trust_machine_disks:
         return None
     if status.adopted is not None and node_id in status.adopted.disks_kept:
@@ -166,30 +173,30 @@ def doubt_about_disk(status: NetworkStatus, recovery_spec: Recovery, node_id: st
 def assess_ledgers(
     attempt: Attempt, doubt_about: Callable[[str], DiskDoubt | None], unproven_service: str | None = None
 ) -> LossAssessment:
-    """What may be missing as far as the candidates' results tell.
+    """Return the possible data loss that the candidates' results show.
 
-    `doubt_about` tells of a CCF node id why its volume may lack what its process had written last (CCF never syncs its
-    ledger, CCF facts §0.20), None where nothing of it can be missing. `unproven_service` is the key of a failed
-    attempt's service, where one may have opened.
+    `doubt_about` takes a CCF node ID and returns why that node's last writes may be missing from its volume, or None.
+    Writes can be missing because CCF never syncs its ledger (CCF facts §0.20). `unproven_service` is the key of a
+    failed attempt's service that may have been opened.
     """
     ranking, best = recovered_candidates(attempt.candidates), best_candidate(attempt)
     if best is None:
         return LossAssessment((NothingRecovered(attempt.pinned if ranking else None),))
-    # What a ledger holds is known once it was read and verified: recovering it tells no more.
+    # The content of a ledger is known once it has been read and verified, even if CCF has not recovered it.
     held = {candidate.volume for candidate in (*ranking, *surpassed_candidates(attempt))}
     findings: list[LossFinding] = []
     for name, nodes in configurations_to_cover(attempt):
-        at_hand = {node for node in nodes if attempt.node_volumes.get(node) in held}
-        findings.extend(find_shortage(name, len(nodes), [doubt_about(node) for node in sorted(at_hand)]))
+        available = {node for node in nodes if attempt.node_volumes.get(node) in held}
+        findings.extend(find_shortage(name, len(nodes), [doubt_about(node) for node in sorted(available)]))
     findings.extend(_missing_configurations(attempt) if attempt.configuration else [ConfigurationUnknown()])
     findings.extend(_possible_openings(attempt, unproven_service))
     findings.extend(find_loss_below_mark(attempt, best))
-    findings.extend(_beyond(best, ranking))
+    findings.extend(_ledgers_beyond_pinned(best, ranking))
     return LossAssessment(tuple(findings))
 
 
 def configurations_to_cover(attempt: Attempt) -> list[tuple[ConfigurationName, NodeIds]]:
-    """Every configuration that may have been in force: the persisted one, and later ones found in sound ledgers."""
+    """Return every configuration that may have been active: the recorded ones and later ones in intact ledgers."""
     found: dict[NodeIds, ConfigurationName] = {}
     if attempt.configuration:
         found[frozenset(attempt.configuration)] = ConfigurationName(ConfigurationOrigin.COMMITTED)
@@ -204,22 +211,28 @@ def configurations_to_cover(attempt: Attempt) -> list[tuple[ConfigurationName, N
 
 
 def sound_surveys(attempt: Attempt) -> Iterator[tuple[Candidate, Survey]]:
-    """The surveys of whole ledgers, with their candidates; none of another service."""
+    """Yield each candidate that has an intact ledger of this service, with its survey."""
     for candidate in attempt.candidates:
         ours = candidate.result is not CandidateResult.WRONG_SERVICE
         if ours and candidate.survey is not None and candidate.survey.sound:
             yield candidate, candidate.survey
 
 
-def find_shortage(name: ConfigurationName, size: int, at_hand: Sequence[DiskDoubt | None]) -> Iterator[TooFewLedgers]:
-    """`at_hand`: of each member whose ledger could be recovered, why that may lack something."""
-    need, doubts = deciding_minority(size), Counter(doubt for doubt in at_hand if doubt is not None)
-    if len(at_hand) - doubts.total() < need:
-        yield TooFewLedgers(name, size, need, len(at_hand), tuple(sorted(doubts.items())))
+def find_shortage(name: ConfigurationName, size: int, available: Sequence[DiskDoubt | None]) -> Iterator[TooFewLedgers]:
+    """Yield a finding if too few complete ledgers of a configuration are available.
+
+    `available` has one entry for each node whose ledger was recovered: why it may lack writes, or None.
+    """
+    need, doubts = deciding_minority(size), Counter(doubt for doubt in available if doubt is not None)
+    if len(available) - doubts.total() < need:
+        yield TooFewLedgers(name, size, need, len(available), tuple(sorted(doubts.items())))
 
 
 def _missing_configurations(attempt: Attempt) -> Iterator[ConfigurationsNotReported]:
-    """A survey tells of the last few configurations only: one that begins after the known one leaves some out."""
+    """Yield the volumes whose survey may omit a configuration.
+
+    A survey lists only the last few configurations. If its first is newer than the recorded one, there may be a gap.
+    """
     for candidate, survey in sound_surveys(attempt):
         if min(survey.configuration_seqnos, default=attempt.configuration_seqno + 1) > attempt.configuration_seqno:
             yield ConfigurationsNotReported(candidate.volume)
@@ -228,7 +241,7 @@ def _missing_configurations(attempt: Attempt) -> Iterator[ConfigurationsNotRepor
 def _possible_openings(
     attempt: Attempt, unproven_service: str | None
 ) -> Iterator[LaterServicePossible | AttemptNotRead]:
-    """A failed attempt's service that members may have opened unseen, as far as the candidates' volumes tell."""
+    """Yield the volumes that may hold a failed attempt's service that the members opened unobserved."""
     for candidate in attempt.candidates:
         if candidate.survey is not None:
             yield from (LaterServicePossible(candidate.volume, why) for why in candidate.survey.possible_later_services)
@@ -237,7 +250,10 @@ def _possible_openings(
 
 
 def find_loss_below_mark(attempt: Attempt, best: Candidate) -> Iterator[BelowHighWaterMark]:
-    """What was committed stays in every later view: a ledger that lacks its place, or its view, lacks it."""
+    """Yield a finding if the best ledger ends before the high-water mark.
+
+    A committed transaction is part of every later view. A ledger with a lower view or a lower seqno therefore lacks it.
+    """
     if attempt.base_high_water_mark is None:
         return
     mark, end = attempt.base_high_water_mark, ledger_end(best)
@@ -245,8 +261,8 @@ def find_loss_below_mark(attempt: Attempt, best: Candidate) -> Iterator[BelowHig
         yield BelowHighWaterMark(mark, end)
 
 
-def _beyond(best: Candidate, ranking: list[Candidate]) -> Iterator[BeyondPinned]:
-    """Ledgers that hold more than the pinned one."""
+def _ledgers_beyond_pinned(best: Candidate, ranking: list[Candidate]) -> Iterator[BeyondPinned]:
+    """Yield the ledgers that hold more than the pinned one."""
     end = ledger_end(best)
     for other in ranking:
         if ledger_end(other) > end:

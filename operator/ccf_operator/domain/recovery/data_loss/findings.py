@@ -1,7 +1,7 @@
-"""What may be missing from the ledger that is recovered, as data: decisions rest on it, and approvals stand for it.
+"""Defines the reasons why data may be missing from a recovered ledger.
 
-The sentences that people read are made from it in `sentences`. A later version of the operator may word them
-otherwise: an approval is still good then.
+Decisions and approval tokens depend on this data, and not on the text that `sentences.py` builds from it. An approval
+therefore stays valid when a later operator release changes the wording.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from ccf_operator.model.txid import TxID
 
 
 class LossKind(StrEnum):
-    """Why something may be missing. The tokens of approvals are made from these words: they stay as they are."""
+    """The reason why data may be missing. Approval tokens digest these values, so they must not change."""
 
     NOTHING_RECOVERED = "NothingRecovered"
     TOO_FEW_LEDGERS = "TooFewLedgers"
@@ -31,7 +31,7 @@ class LossKind(StrEnum):
 
 
 class DiskDoubt(StrEnum):
-    """Why it is not known whether all that a node's process had written is on its volume (CCF facts §0.20)."""
+    """The reason why a node's last writes may be missing from its volume (CCF facts §0.20)."""
 
     END_NOT_SEEN = "EndNotSeen"
     OUT_OF_SERVICE = "OutOfService"
@@ -40,17 +40,17 @@ class DiskDoubt(StrEnum):
 
 
 class ConfigurationOrigin(StrEnum):
-    """How a configuration that may have been in force is known."""
+    """How the operator learned of a configuration that may have been active."""
 
     COMMITTED = "Committed"
     PENDING = "Pending"
     FOUND = "Found"
-    """A candidate's ledger holds it, and the operator had not seen it."""
+    """The configuration is in a candidate's ledger, and the operator had not seen it before."""
 
 
 @dataclass(frozen=True)
 class ConfigurationName:
-    """Which configuration is meant; of one that was found, where it was set, and on which volume."""
+    """Identifies a configuration. `seqno` and `volume` are set if it was found in a candidate's ledger."""
 
     origin: ConfigurationOrigin
     seqno: int | None = None
@@ -59,7 +59,7 @@ class ConfigurationName:
 
 @dataclass(frozen=True)
 class NothingRecovered:
-    """No candidate recovered a ledger of this service; with `pinned`, none but others than the pinned volume."""
+    """No candidate recovered a ledger of this service. If `pinned` is set, only other volumes recovered one."""
 
     kind: ClassVar = LossKind.NOTHING_RECOVERED
     pinned: str | None = None
@@ -67,8 +67,11 @@ class NothingRecovered:
 
 @dataclass(frozen=True)
 class TooFewLedgers:
-    """Of the `size` nodes of a configuration the whole ledgers of `needed` show that nothing is missing; `recovered`
-    were, of which some may lack what was written last: how many, by the reason."""
+    """Too few complete ledgers of a configuration were recovered to rule out data loss.
+
+    The configuration has `size` nodes. The proof requires `needed` complete ledgers, and `recovered` ledgers are
+    available. `doubts` counts, by reason, the available ledgers that may lack their last writes.
+    """
 
     kind: ClassVar = LossKind.TOO_FEW_LEDGERS
     configuration: ConfigurationName
@@ -80,14 +83,14 @@ class TooFewLedgers:
 
 @dataclass(frozen=True)
 class ConfigurationUnknown:
-    """It is not known which nodes the service had last."""
+    """The operator does not know the last configuration of the service."""
 
     kind: ClassVar = LossKind.CONFIGURATION_UNKNOWN
 
 
 @dataclass(frozen=True)
 class ConfigurationsNotReported:
-    """The ledger on a volume holds more changes of the configuration than its survey reports."""
+    """The ledger on a volume holds more configuration changes than its survey reports."""
 
     kind: ClassVar = LossKind.CONFIGURATIONS_NOT_REPORTED
     volume: str
@@ -95,7 +98,7 @@ class ConfigurationsNotReported:
 
 @dataclass(frozen=True)
 class LaterServicePossible:
-    """A volume may hold a later service that was opened; `detail` is what `stage` has reported of it."""
+    """A volume may hold a later service that was opened. `detail` is the text that `stage` reported."""
 
     kind: ClassVar = LossKind.LATER_SERVICE_POSSIBLE
     volume: str
@@ -104,7 +107,10 @@ class LaterServicePossible:
 
 @dataclass(frozen=True)
 class AttemptNotRead:
-    """A volume that could not be read holds what a failed attempt wrote, whose service, if known, may have opened."""
+    """An unreadable volume holds data of a failed attempt whose service may have been opened.
+
+    `service` is the key of that service, if it is known.
+    """
 
     kind: ClassVar = LossKind.ATTEMPT_NOT_READ
     volume: str
@@ -113,7 +119,7 @@ class AttemptNotRead:
 
 @dataclass(frozen=True)
 class BelowHighWaterMark:
-    """The best ledger lacks what was seen committed."""
+    """The best ledger lacks a transaction that the operator saw committed."""
 
     kind: ClassVar = LossKind.BELOW_HIGH_WATER_MARK
     mark: TxID
@@ -122,7 +128,7 @@ class BelowHighWaterMark:
 
 @dataclass(frozen=True)
 class BeyondPinned:
-    """Another volume's ledger goes on beyond the end of the pinned one."""
+    """The ledger on another volume continues past the end of the pinned ledger."""
 
     kind: ClassVar = LossKind.BEYOND_PINNED
     volume: str
@@ -133,7 +139,7 @@ class BeyondPinned:
 
 @dataclass(frozen=True)
 class LaterServiceLost:
-    """A later service than the adopted one is on none of the volumes, as was noted when a person adopted them."""
+    """A service that is newer than the adopted one is on none of the volumes. The adoption recorded `detail`."""
 
     kind: ClassVar = LossKind.LATER_SERVICE_LOST
     detail: str
@@ -141,7 +147,7 @@ class LaterServiceLost:
 
 @dataclass(frozen=True)
 class PriorNetworkOpened:
-    """A volume shows that the network of an earlier attempt was opened, and how far it goes."""
+    """A volume shows that an earlier attempt's network was opened. Its ledger ends at `reaches`."""
 
     kind: ClassVar = LossKind.PRIOR_NETWORK_OPENED
     volume: str
@@ -151,7 +157,7 @@ class PriorNetworkOpened:
 
 @dataclass(frozen=True)
 class CommittedBeside:
-    """The service before a prior network came back, and has committed more since that network was chosen."""
+    """The old service returned and committed more transactions after the winner of a prior network was chosen."""
 
     kind: ClassVar = LossKind.COMMITTED_BESIDE
     beyond: TxID
@@ -160,7 +166,7 @@ class CommittedBeside:
 
 @dataclass(frozen=True)
 class CommittedSince:
-    """The service being recovered came back after the winner was chosen; `seen` is what it has committed since."""
+    """The old service returned after the winner was chosen. `seen` is its latest observed commit, if any."""
 
     kind: ClassVar = LossKind.COMMITTED_SINCE
     beyond: TxID
@@ -185,15 +191,15 @@ LossFinding = (
 
 @dataclass(frozen=True)
 class LossAssessment:
-    """All that speaks for a loss; without any finding nothing that was committed can be missing."""
+    """All reasons why data may be missing. If there are no findings, no committed transaction is missing."""
 
     findings: tuple[LossFinding, ...] = ()
 
     @property
     def loss_possible(self) -> bool:
-        """Whether something that was committed may be missing."""
+        """Whether a committed transaction may be missing."""
         return bool(self.findings)
 
     def canonical(self) -> list[list[object]]:
-        """The findings as JSON values, for digests: the kind of each, then its data in order."""
+        """Return the findings as JSON values for a digest: the kind of each finding, followed by its fields."""
         return [[finding.kind, *astuple(finding)] for finding in self.findings]

@@ -1,4 +1,4 @@
-"""What may be missing from the ledger that is recovered, in the words of `status.attempt.possibleLoss`."""
+"""Builds the text of `status.attempt.possibleLoss` from the findings about possible data loss."""
 
 from __future__ import annotations
 
@@ -23,68 +23,84 @@ from ccf_operator.domain.recovery.data_loss.findings import (
     PriorNetworkOpened,
     TooFewLedgers,
 )
+from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model.plurals import counted
 
 _DOUBTS: Mapping[DiskDoubt, str] = {
-    DiskDoubt.END_NOT_SEEN: "the end of its process was not seen",
-    DiskDoubt.OUT_OF_SERVICE: "its machine was said to be out of service",
-    DiskDoubt.MACHINE_DELETED: "its Kubernetes Node is gone",
-    DiskDoubt.MACHINE_RESTARTED: "its machine was not seen to run on, with the same boot id, after the process's end",
+    DiskDoubt.END_NOT_SEEN: "the operator did not see the process exit",
+    DiskDoubt.OUT_OF_SERVICE: "the Kubernetes node was marked out of service",
+    DiskDoubt.MACHINE_DELETED: "the Kubernetes node was deleted",
+    DiskDoubt.MACHINE_RESTARTED: (
+        "the Kubernetes node was not seen running with the same boot ID after the process exited"
+    ),
 }
 
 
 def describe_assessment(assessment: LossAssessment) -> list[str]:
-    """One sentence for each finding, in their order."""
+    """Return the text of each finding, in order."""
     return [describe_finding(finding) for finding in assessment.findings]
 
 
 def describe_finding(finding: LossFinding) -> str:
-    """What may be missing, and why, in a sentence."""
+    """Return complete sentences that explain what may be missing and why."""
     match finding:
         case NothingRecovered(pinned):
-            why = f": {pinned} is pinned" if pinned is not None else ""
-            return f"no candidate recovered a ledger of this service{why}"
+            if pinned is not None:
+                return f"Volume {pinned} is pinned, but it did not recover a ledger of this service."
+            return "No candidate recovered a ledger of this service."
         case TooFewLedgers():
             return _describe_shortage(finding)
         case ConfigurationUnknown():
-            return "it is not known which nodes the service had last, so none of the ledgers can be shown to be whole"
+            return "The last configuration of the service is unknown, so no ledger can be proven complete."
         case ConfigurationsNotReported(volume):
-            return f"{volume} records more changes of the configuration than its survey tells"
+            return f"The ledger on volume {volume} has more configuration changes than the operator could check."
         case LaterServicePossible(volume, detail):
-            return f"{volume}: {detail}"
+            return join_sentences(f"Volume {volume} may hold a later service: {detail}")
         case AttemptNotRead(volume, service):
             which = f" ({service[:8]})" if service is not None else ""
-            return f"{volume}, which could not be read, may show that a failed attempt's service was opened{which}"
+            return (
+                f"Volume {volume} could not be read. It may show that the service of a failed attempt{which} was "
+                "opened."
+            )
         case BelowHighWaterMark(mark, end):
-            return f"{mark} was seen committed; the best ledger ends at {end}"
+            return f"The operator saw transaction {mark} committed, but the best ledger ends at {end}."
         case BeyondPinned(volume, reaches, pinned, end):
-            return f"{volume} goes on to {reaches}, beyond {end}, where the pinned {pinned} ends"
+            return f"The ledger on volume {volume} reaches {reaches}, but the pinned volume {pinned} ends at {end}."
         case LaterServiceLost(detail):
-            return detail
+            return join_sentences(detail)
         case PriorNetworkOpened(volume, attempt, reaches):
-            return f"{volume} shows that the network of attempt {attempt} was opened; it goes on to {reaches}"
+            return (
+                f"Volume {volume} shows that the service of attempt {attempt} was opened. Its ledger reaches {reaches}."
+            )
         case CommittedBeside(beyond, seen):
-            return f"what the service before it has committed since it came back, beyond {beyond}: {seen} was seen"
+            return (
+                f"The old service returned and committed transactions after {beyond}, up to at least {seen}. The "
+                "recovered service does not have them."
+            )
         case CommittedSince(beyond, seen):
-            what = f"{seen} was seen" if seen is not None else "nothing of it was seen"
-            return f"what the service has committed since it came back, beyond {beyond}: {what}"
+            what = f"commits up to {seen}" if seen is not None else "no such commit"
+            return (
+                "The old service returned. The recovered service lacks anything that the old one committed after "
+                f"{beyond}. The operator has seen {what}."
+            )
 
 
 def _describe_shortage(found: TooFewLedgers) -> str:
     why = ", ".join(f"{_DOUBTS[doubt]} ({counted(number, 'node')})" for doubt, number in found.doubts)
     incomplete = sum(number for _, number in found.doubts)
-    doubtful = f"; {incomplete} of these may lack what was written last: {why}" if found.doubts else ""
+    doubtful = f" Of those, {incomplete} may lack the last writes: {why}." if found.doubts else ""
     return (
-        f"{_describe_configuration(found.configuration)} has {counted(found.size, 'node')}: only the whole ledgers of "
-        f"{found.needed} of them show that nothing committed is missing, {found.recovered} could be recovered{doubtful}"
+        f"{_describe_configuration(found.configuration)} has {counted(found.size, 'node')}. Ruling out data loss "
+        f"requires {counted(found.needed, 'complete ledger')} from them, and the operator recovered "
+        f"{found.recovered}.{doubtful}"
     )
 
 
 def _describe_configuration(name: ConfigurationName) -> str:
     match name.origin:
         case ConfigurationOrigin.COMMITTED:
-            return "the last committed configuration"
+            return "The last committed configuration"
         case ConfigurationOrigin.PENDING:
-            return "a configuration that was under way"
+            return "A pending configuration"
         case ConfigurationOrigin.FOUND:
-            return f"the configuration at seqno {name.seqno} on {name.volume}"
+            return f"The configuration at seqno {name.seqno} on volume {name.volume}"

@@ -1,4 +1,5 @@
-"""Copies of a network's ledger that outlive its cluster: made beside a node that runs, verified, and put on a volume.
+"""Copies a network's ledger to backup storage, verifies the copy, and restores it to a volume.
 
-It runs in pods of its own. The library for object stores is imported here only, and the operator does without.
+This package runs in helper pods. It is the only one that imports the object storage library, so the operator process
+does not load it.
 """

@@ -1,7 +1,7 @@
-"""`python -m ccf_operator.backup copy|verify|restore --order JSON …`, in a pod of its own.
+"""Run a backup task in a helper pod: `python -m ccf_operator.backup copy|verify|restore --order JSON ...`.
 
-`copy` makes a backup of the ledger on a volume, which it only reads. `verify` reads one back. `restore` puts one on an
-empty volume.
+`copy` backs up the ledger on a volume and does not write to that volume. `verify` checks an existing backup. `restore`
+writes a backup to an empty volume.
 """
 
 from __future__ import annotations
@@ -32,17 +32,17 @@ _FAILURES = (StoreFailed, Corrupted, BadManifest, NotRestored, NoProgress, OSErr
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Run one of the commands; returns the exit code."""
+    """Run the command in `arguments`, write its report, and return the exit code."""
     parser = argparse.ArgumentParser(prog="python -m ccf_operator.backup", description=__doc__)
     commands = {"copy": _copy, "verify": _verify, "restore": _restore}
     parser.add_argument("command", choices=commands)
-    parser.add_argument("--order", required=True, help="what to do, JSON")
-    parser.add_argument("--volume", type=Path, help="root of the volume")
-    parser.add_argument("--scratch", type=Path, help="an empty directory with room for some chunks")
+    parser.add_argument("--order", required=True, help="Parameters of the task, as JSON.")
+    parser.add_argument("--volume", type=Path, help="Mount path of the ledger volume.")
+    parser.add_argument("--scratch", type=Path, help="Empty directory with space for a few ledger chunks.")
     parser.add_argument(
-        "--store", type=Path, help="directory with a bucket's credentials, or the volume with the copies"
+        "--store", type=Path, help="Mount path of the bucket credentials or of the PVC that holds the backups."
     )
-    parser.add_argument("--termination-log", type=Path, default=TERMINATION_LOG, help="where to write the report")
+    parser.add_argument("--termination-log", type=Path, default=TERMINATION_LOG, help="File to write the report to.")
     options = parser.parse_args(arguments)
     failed, report = commands[options.command](options)
     options.termination_log.write_text(report)
@@ -94,14 +94,14 @@ def _restore(options: argparse.Namespace) -> tuple[bool, str]:
 
         report = run_with_deadline(work, activity, deadline)
     except _FAILURES as error:
-        say("failed", error=_described(error))
-        report = ScanReport(problems=(_described(error),))
+        say("failed", error=_error_text(error))
+        report = ScanReport(problems=(_error_text(error),))
     return report.annotation is None, scan_report.dump_report(report)
 
 
 def _report_failure(error: Exception) -> BackupReport:
-    say("failed", error=_described(error))
-    return BackupReport(problem=_described(error), failure=_failure(error))
+    say("failed", error=_error_text(error))
+    return BackupReport(problem=_error_text(error), failure=_failure(error))
 
 
 def _failure(error: Exception) -> Failure | None:
@@ -112,7 +112,7 @@ def _failure(error: Exception) -> Failure | None:
     return Failure.NO_PROGRESS if isinstance(error, NoProgress) else None
 
 
-def _described(error: Exception) -> str:
+def _error_text(error: Exception) -> str:
     return str(error) or type(error).__name__
 
 
@@ -120,6 +120,6 @@ if __name__ == "__main__":
     exit_on_sigterm()
     try:
         exit_code = main(sys.argv[1:])
-    except SystemExit as ended:
-        exit_code = ended.code if isinstance(ended.code, int) else 1
-    os._exit(exit_code)  # threads that hang, or still send, are not waited for
+    except SystemExit as stop:
+        exit_code = stop.code if isinstance(stop.code, int) else 1
+    os._exit(exit_code)  # Do not wait for threads that hang or are still uploading.

@@ -1,4 +1,7 @@
-"""What a pod is doing, and the deadline for it to come further: work that hangs ends its pod, and another goes on."""
+"""Tracks the progress of a backup pod and enforces its progress deadline.
+
+If the work hangs, the pod exits so that the operator can retry with a new pod.
+"""
 
 from __future__ import annotations
 
@@ -14,40 +17,41 @@ Result = TypeVar("Result")
 
 
 class NoProgress(Exception):
-    """The work has come no further within its deadline."""
+    """The work made no progress within its deadline."""
 
 
 class Activity:
-    """What is being done, and when it last came further. Those who work write it, another thread reads."""
+    """The current step and the time of the last progress. Worker threads write them, and another thread reads them."""
 
     def __init__(self, say: Say, clock: Callable[[], float] = time.monotonic) -> None:
         self._say, self._clock = say, clock
-        self._doing, self._at = "starting", clock()
+        self._step, self._at = "starting", clock()
 
     def say(self, event: str, **fields: object) -> None:
-        """Say an event as `say` does: it is what is done from now on."""
-        self._doing, self._at = f"{event} {fields.get('file') or ''}".strip(), self._clock()
+        """Log an event, and record it as the current step."""
+        self._step, self._at = f"{event} {fields.get('file') or ''}".strip(), self._clock()
         self._say(event, **fields)
 
     def advance(self) -> None:
-        """The same has come further."""
+        """Record that the current step made progress."""
         self._at = self._clock()
 
     @property
-    def doing(self) -> str:
-        """What was begun last."""
-        return self._doing
+    def step(self) -> str:
+        """The step that started most recently."""
+        return self._step
 
     @property
-    def rests_for(self) -> timedelta:
-        """For how long nothing has come further."""
+    def idle_time(self) -> timedelta:
+        """The time since the last progress."""
         return timedelta(seconds=self._clock() - self._at)
 
 
 def run_with_deadline(work: Callable[[], Result], activity: Activity, deadline: timedelta) -> Result:
-    """The result of `work`, or what it raises. Raises NoProgress once `activity` has rested for longer than `deadline`.
+    """Run `work` in a thread, and return its result or raise its exception.
 
-    Work that hangs cannot be ended from within: its thread stays until the process ends.
+    Raises NoProgress if `activity` is idle for longer than `deadline`. Python cannot stop a thread, so a thread that
+    hangs remains until the process exits.
     """
     results: list[Result] = []
     errors: list[BaseException] = []
@@ -62,9 +66,11 @@ def run_with_deadline(work: Callable[[], Result], activity: Activity, deadline: 
             done.set()
 
     threading.Thread(target=run, name="work", daemon=True).start()
-    while not done.wait(max(0.01, (deadline - activity.rests_for).total_seconds())):
-        if activity.rests_for > deadline:
-            raise NoProgress(f"no progress for {deadline.total_seconds():g} s: {activity.doing}")
+    while not done.wait(max(0.01, (deadline - activity.idle_time).total_seconds())):
+        if activity.idle_time > deadline:
+            raise NoProgress(
+                f"The pod made no progress for {deadline.total_seconds():g} s. Its last step was: {activity.step}"
+            )
     for error in errors:
         raise error
     return results[0]

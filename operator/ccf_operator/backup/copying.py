@@ -1,4 +1,4 @@
-"""Copying the ledger on a volume to a store, beside the node that writes it: only what is not there yet is sent."""
+"""Copies the ledger of a running node to backup storage, and uploads only the files that are not stored yet."""
 
 from __future__ import annotations
 
@@ -37,12 +37,12 @@ from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.surveying import Say, survey_on_volume, survey_whole, survey_with_progress
 from ccf_operator.stage.volume_check import check_volume
 
-CLOSED_WITHIN = 30.0
-"""Seconds for which a chunk is waited for that the operator's member wants closed: members may have to vote on it."""
+CHUNK_CLOSE_TIMEOUT = 30.0
+"""Seconds to wait for CCF to close the open chunk. Members may have to vote on the operator member's proposal first."""
 
 
 class _NotCopied(Exception):
-    """The ledger on the volume is not fit to be copied, or its copy is not whole."""
+    """The ledger on the volume cannot be backed up, or the uploaded copy is damaged."""
 
     def __init__(self, why: str, damage: str | None = None) -> None:
         super().__init__(why)
@@ -57,38 +57,45 @@ def copy_ledger(
     say: Say,
     clock: Callable[[], datetime] = lambda: datetime.now(UTC),
 ) -> BackupReport:
-    """Make a backup of the committed ledger on a volume, verify it, and end those that their schedule does not keep.
+    """Back up the committed ledger on a volume, verify the backup, and apply the schedule's retention policy.
 
-    `scratch` is an empty directory with room for some chunks. A backup that was made already, before the pod was
-    restarted, is not made again. Raises StoreFailed, OSError, and Corrupted if a file changes while it is read.
+    `scratch` is an empty directory with space for a few chunks. If an earlier pod already completed this backup, it is
+    not created again. Raises StoreFailed or OSError, and raises Corrupted if a file changes while it is read.
     """
     manifests, unreadable = _manifests(store)
-    made = next((one for one in manifests if one.backup == order.backup), None)
+    manifest = next((one for one in manifests if one.backup == order.backup), None)
     if isinstance(newer := unreadable.get(order.backup), NewerFormat):
-        return BackupReport(problem=f"a backup with this name exists: {newer}, or choose another name")
-    if order.backup in unreadable or (made is not None and made.backup_uid != order.backup_uid):
-        return BackupReport(problem=f"the store has another backup {order.backup}: choose another name, or place")
+        return BackupReport(
+            problem=(f"A backup named {order.backup} already exists in a newer format. Choose another name: {newer}")
+        )
+    if order.backup in unreadable or (manifest is not None and manifest.backup_uid != order.backup_uid):
+        return BackupReport(
+            problem=(
+                f"The destination already has a different backup named {order.backup}. Choose another name or another "
+                "destination."
+            )
+        )
     sent, problem = 0, None
-    if made is not None:
-        problem = verify(fetched_from(store), made, scratch, say) if order.verify else None
+    if manifest is not None:
+        problem = verify(fetched_from(store), manifest, scratch, say) if order.verify else None
     else:
         try:
-            made, sent = _make_backup(volume, order, store, manifests, scratch, say, clock)
+            manifest, sent = _make_backup(volume, order, store, manifests, scratch, say, clock)
         except _NotCopied as error:
             return BackupReport(problem=str(error), damage=error.damage)
-        store.add_manifest(made)
-        manifests.append(made)
-        say("copied", backup=made.backup, upTo=str(made.tx_id), sent=sent)
+        store.add_manifest(manifest)
+        manifests.append(manifest)
+        say("copied", backup=manifest.backup, upTo=str(manifest.tx_id), sent=sent)
     verified = problem is None if order.verify else None
-    report = replace(describe_backup(made), sent_bytes=sent, verified=verified, problem=problem)
+    report = replace(describe_backup(manifest), sent_bytes=sent, verified=verified, problem=problem)
     if problem is not None:
-        return report  # nothing is removed while a backup is in doubt
+        return report  # Keep the older backups, because this one may be damaged.
     try:
-        for name in _apply_retention(order, store, made, manifests, unreadable, clock(), say):
+        for name in _apply_retention(order, store, manifest, manifests, unreadable, clock(), say):
             report = replace(report, removed=(*report.removed, name))
-    except (StoreFailed, BadManifest, NewerFormat) as error:  # the backup is there all the same
-        say("old backups stay", why=str(error))
-        return replace(report, problem=f"old backups stay: {error}")
+    except (StoreFailed, BadManifest, NewerFormat) as error:  # The new backup is still complete.
+        say("could not apply retention", why=str(error))
+        return replace(report, problem=f"The retention policy could not delete old backups: {error}")
     return report
 
 
@@ -101,38 +108,42 @@ def _make_backup(
     say: Say,
     clock: Callable[[], datetime],
 ) -> tuple[Manifest, int]:
-    """Send the files and read them back: the manifest, and how many bytes were sent. Raises _NotCopied."""
+    """Upload and verify the files. Return the manifest and the number of bytes uploaded, or raise _NotCopied."""
     check_volume(volume)
     _await_closed_chunk(volume, order, say)
-    lineage, stored, now = _committed(volume, order.generation), store.files(), clock()
+    lineage, stored, now = _committed_ledger(volume, order.generation), store.files(), clock()
     newest_first = sorted(others, key=lambda one: one.created_at, reverse=True)
     trusted = next((one for one in newest_first if order.base and digest_manifest(one) == order.base), None)
     base = find_base(trusted, chain(lineage.committed), stored, now)
     if base.chunks:
-        survey = survey_with_progress(lineage, say, _PacedReading(store), base.verified)
+        survey = survey_with_progress(lineage, say, _ThrottledReading(store), base.verified)
     else:
-        survey = survey_on_volume(volume, lineage, say, _PacedReading(store))
-    if not survey.sound:  # damage is what is found twice
-        base, survey = NO_BASE, _require_whole(lineage := _committed(volume, order.generation), store, say)
+        survey = survey_on_volume(volume, lineage, say, _ThrottledReading(store))
+    if not survey.sound:  # Report damage only if a second, full read also finds it.
+        base, survey = NO_BASE, _require_intact(lineage := _committed_ledger(volume, order.generation), store, say)
     if survey.last_signed is None or not survey.opened:
-        raise _NotCopied("no committed file shows that the service was opened")
+        raise _NotCopied("No committed ledger file shows that the service was opened.")
     lineage = replace(lineage, committed=tuple(chain(lineage.committed)))
-    made, sent = _send(volume, order, store, lineage, survey, _Known.of(stored, others, base, now), clock, say)
+    manifest, sent = _send(volume, order, store, lineage, survey, _KnownFiles.of(stored, others, base, now), clock, say)
     if not order.verify:
-        return made, sent
-    fetch = _mended_from(volume, order.generation, store, say)
-    listed = store.files() | stored  # a file of the base that was changed meanwhile must not pass for read
+        return manifest, sent
+    fetch = _repairing_fetch(volume, order.generation, store, say)
+    # The earlier listing wins, so a base file that changed since then does not count as verified.
+    listed = store.files() | stored
     with suppress(BackupDamaged):
-        return with_checkpoint(made, read_back(fetch, made, base, scratch, say), base, listed), sent
-    # A chunk had rotted before it was sent: here, since it was last verified, or where an earlier backup took it from.
-    survey = _require_whole(lineage, store, say)
-    by_digest_alone = _Known({}, frozenset(file.digest for file in made.files), NO_BASE)
-    made, again = _send(volume, order, store, lineage, survey, by_digest_alone, clock, say)
+        return with_checkpoint(manifest, read_back(fetch, manifest, base, scratch, say), base, listed), sent
+    # A chunk was corrupted before its upload: on this volume since its last verification, or on the volume that an
+    # earlier backup copied it from.
+    survey = _require_intact(lineage, store, say)
+    by_digest_only = _KnownFiles({}, frozenset(file.digest for file in manifest.files), NO_BASE)
+    manifest, resent = _send(volume, order, store, lineage, survey, by_digest_only, clock, say)
     listed = store.files()
     try:
-        return with_checkpoint(made, read_back(fetch, made, NO_BASE, scratch, say), NO_BASE, listed), sent + again
+        return with_checkpoint(
+            manifest, read_back(fetch, manifest, NO_BASE, scratch, say), NO_BASE, listed
+        ), sent + resent
     except BackupDamaged as damage:
-        raise _NotCopied(f"the store does not give back what it was sent: {damage}") from damage
+        raise _NotCopied(f"The backup storage returned different data than was uploaded. {damage}") from damage
 
 
 def _manifests(store: BackupStore) -> tuple[list[Manifest], dict[str, ValueError]]:
@@ -141,7 +152,7 @@ def _manifests(store: BackupStore) -> tuple[list[Manifest], dict[str, ValueError
 
 
 def _read(names: Iterable[str], read: Callable[[str], Manifest]) -> tuple[list[Manifest], dict[str, ValueError]]:
-    """The manifests of these names, and which do not read. One that another copy removes meanwhile is none."""
+    """Return the readable manifests and the errors by name. Skip a manifest that another copier just deleted."""
     found, unreadable = [], dict[str, ValueError]()
     known: dict[StoredFile, StoredFile] = {}
     for name in names:
@@ -152,14 +163,18 @@ def _read(names: Iterable[str], read: Callable[[str], Manifest]) -> tuple[list[M
         except FileNotFoundError:
             continue
         else:
-            # Backups of one ledger name the same files: once each, or a long ledger's would not fit into memory.
+            # Backups of one ledger list the same files. Share those objects, or the manifests of a long ledger would
+            # not fit in memory.
             shared = {"chunks": tuple(known.setdefault(file, file) for file in one.chunks)}
             found.append(one.model_copy(update=shared))
     return found, unreadable
 
 
-def _mended_from(volume: Path, generation: int, store: BackupStore, say: Say) -> Fetch:
-    """From the store; what is damaged or gone there is sent again, or every later backup would lack it, too."""
+def _repairing_fetch(volume: Path, generation: int, store: BackupStore, say: Say) -> Fetch:
+    """Return a function that downloads a file, and first uploads it again if it is damaged or missing.
+
+    Backups share files. Without this repair, every later backup would also be damaged.
+    """
     lineage = recorded_lineage(volume, generation)
     ledger = read_lineage(ledger_directories(volume, lineage)).committed
     snapshots = complete_snapshots(snapshot_directories(volume, lineage))
@@ -169,7 +184,7 @@ def _mended_from(volume: Path, generation: int, store: BackupStore, say: Say) ->
         try:
             store.read_file(file.digest, target)
         except (Corrupted, FileNotFoundError) as error:
-            say("sending again", file=file.name, why=str(error))
+            say("uploading file again", file=file.name, why=str(error))
             target.unlink(missing_ok=True)
             store.add_file(sources[file.name], file.digest, file.size)
             store.read_file(file.digest, target)
@@ -177,7 +192,7 @@ def _mended_from(volume: Path, generation: int, store: BackupStore, say: Say) ->
     return fetch
 
 
-def _committed(volume: Path, generation: int) -> Lineage:
+def _committed_ledger(volume: Path, generation: int) -> Lineage:
     found = read_lineage(ledger_directories(volume, recorded_lineage(volume, generation)))
     return replace(found, tail=(), set_aside=())
 
@@ -185,14 +200,16 @@ def _committed(volume: Path, generation: int) -> Lineage:
 def _await_closed_chunk(volume: Path, order: CopyOrder, say: Say) -> None:
     if order.awaited_seqno is None:
         return
-    deadline = time.monotonic() + min(CLOSED_WITHIN, order.progress_deadline / 2)
-    while _committed(volume, order.generation).committed_end < order.awaited_seqno and time.monotonic() < deadline:
+    deadline = time.monotonic() + min(CHUNK_CLOSE_TIMEOUT, order.progress_deadline / 2)
+    while (
+        _committed_ledger(volume, order.generation).committed_end < order.awaited_seqno and time.monotonic() < deadline
+    ):
         say("waiting for the chunk to be closed", seqno=order.awaited_seqno)
         time.sleep(0.5)
 
 
-class _PacedReading(Reading):
-    """The disk is a node's: it is read no faster than the store is written to."""
+class _ThrottledReading(Reading):
+    """Applies the upload rate limit to disk reads, because a running node uses the same disk."""
 
     def __init__(self, store: BackupStore) -> None:
         super().__init__()
@@ -204,34 +221,42 @@ class _PacedReading(Reading):
         self._store.throttle(self.done - before)
 
 
-def _require_whole(lineage: Lineage, store: BackupStore, say: Say) -> Survey:
-    survey = survey_whole(lineage, say, _PacedReading(store))
+def _require_intact(lineage: Lineage, store: BackupStore, say: Say) -> Survey:
+    survey = survey_whole(lineage, say, _ThrottledReading(store))
     if not survey.sound:
-        raise _NotCopied("the ledger on the volume is damaged", "; ".join(survey.problems))
+        raise _NotCopied("The ledger on the volume is damaged.", " ".join(survey.problems))
     return survey
 
 
 @dataclass(frozen=True)
-class _Known:
-    """What need not be sent: files of other backups by name, size and end, digests that are in the store, and the
-    chunks of the base."""
+class _KnownFiles:
+    """The files that do not need an upload.
+
+    `files` maps the name, size and end digest of each file in other backups to its digest. `stored` has the digests
+    that are in backup storage. `base` has the chunks of the base backup.
+    """
 
     files: Mapping[tuple[str, int, str], str]
     stored: frozenset[str]
     base: Base
 
     @classmethod
-    def of(cls, stored: Mapping[str, StoredObject], manifests: Iterable[Manifest], base: Base, now: datetime) -> _Known:
-        """Files that no backup needs count only if they are young: others may just be about to be removed."""
+    def of(
+        cls, stored: Mapping[str, StoredObject], manifests: Iterable[Manifest], base: Base, now: datetime
+    ) -> _KnownFiles:
+        """Collect the reusable files.
+
+        An unreferenced file counts only if it is recent, or retention could delete it.
+        """
         oldest_first = sorted(manifests, key=lambda one: one.created_at)
         files = {(it.name, it.size, it.end): it for one in oldest_first for it in one.files}
         sizes = {it.digest: it.size for it in files.values()}
-        there = {
+        reusable = {
             digest
             for digest, one in stored.items()
             if sizes.get(digest) == one.size or (digest not in sizes and now - one.written_at < GRACE / 2)
         }
-        return cls({key: it.digest for key, it in files.items() if it.digest in there}, frozenset(there), base)
+        return cls({key: it.digest for key, it in files.items() if it.digest in reusable}, frozenset(reusable), base)
 
 
 def _send(
@@ -240,11 +265,11 @@ def _send(
     store: BackupStore,
     lineage: Lineage,
     survey: Survey,
-    known: _Known,
+    known: _KnownFiles,
     clock: Callable[[], datetime],
     say: Say,
 ) -> tuple[Manifest, int]:
-    """Send what is missing; the manifest, and how many bytes were sent."""
+    """Upload the missing files. Return the manifest and the number of bytes uploaded."""
     snapshots = complete_snapshots(snapshot_directories(volume, recorded_lineage(volume, order.generation)))
     snapshot = next((one.path for one in snapshots if is_readable_and_proven(one, survey, say)), None)
     sent: list[int] = []
@@ -283,39 +308,42 @@ def _send(
 def _apply_retention(
     order: CopyOrder,
     store: BackupStore,
-    made: Manifest,
+    newest: Manifest,
     manifests: Sequence[Manifest],
     unreadable: Mapping[str, ValueError],
     now: datetime,
     say: Say,
 ) -> Iterator[str]:
-    """End backups, no more than a report can name, and yield their names; then remove files that none needs.
+    """Expire old backups and yield their names. Then delete the files that no backup needs.
 
-    Another copy that runs may count on files of a backup that is ended now: they stay for as long as new ones.
-    Raises StoreFailed, and BadManifest where one does not read: which files it needs is not known then.
+    One call expires at most as many backups as a report can list. A concurrent copier may rely on the files of an
+    expired backup, so those files get the same grace period as new files.
+
+    Raises StoreFailed. Raises BadManifest if a manifest is unreadable, because the files that it needs are then
+    unknown.
     """
-    if made.schedule is None or order.retention is None:
+    if newest.schedule is None or order.retention is None:
         return
-    _refuse(unreadable)
-    for one in expired(manifests, made, order.retention)[:MOST_REMOVED]:
+    _raise_if_unreadable(unreadable)
+    for one in expired(manifests, newest, order.retention)[:MOST_REMOVED]:
         say("removing", backup=one.backup)
         store.expire_manifest(one)
         yield one.backup
-    ended_at = store.expired_at()
-    lately = {name for name, at in ended_at.items() if now - at <= GRACE}
+    expired_times = store.expired_at()
+    recent = {name for name, at in expired_times.items() if now - at <= GRACE}
     written = {digest: one.written_at for digest, one in store.files().items()}
-    ended, unreadable_ended = _read(lately, store.expired_manifest)
-    left, unreadable = _manifests(store)
-    _refuse(unreadable | unreadable_ended)
-    for digest in unreferenced(written, [*left, *ended], now):
+    recently_expired, unreadable_expired = _read(recent, store.expired_manifest)
+    remaining, unreadable = _manifests(store)
+    _raise_if_unreadable(unreadable | unreadable_expired)
+    for digest in unreferenced(written, [*remaining, *recently_expired], now):
         store.remove_file(digest)
-    for name in ended_at.keys() - lately:
+    for name in expired_times.keys() - recent:
         store.forget_expired(name)
 
 
-def _refuse(unreadable: Mapping[str, ValueError]) -> None:
+def _raise_if_unreadable(unreadable: Mapping[str, ValueError]) -> None:
     for error in unreadable.values():
         if isinstance(error, NewerFormat):
             raise error
     if unreadable:
-        raise BadManifest(f"the manifests of {', '.join(sorted(unreadable)[:5])} do not read")
+        raise BadManifest(f"The manifests of these backups cannot be read: {', '.join(sorted(unreadable)[:5])}.")

@@ -1,4 +1,7 @@
-"""The base of an incremental backup: an earlier one whose chunks are not read again, here or in the store."""
+"""Finds the base of an incremental backup.
+
+The base is an earlier, verified backup. Its chunks are not read again, either from the volume or from backup storage.
+"""
 
 from __future__ import annotations
 
@@ -13,13 +16,13 @@ from ccf_operator.ccf.ledger.checkpoints import NOTHING, VerifiedFile, VerifiedL
 from ccf_operator.ccf.ledger.files import LedgerFile
 from ccf_operator.model.digests import digest
 
-GOOD_FOR = timedelta(days=1)
-"""After how long all of a ledger is read back again: stores lose bits, too."""
+FULL_VERIFICATION_INTERVAL = timedelta(days=1)
+"""How often a backup verifies the entire ledger again, because backup storage can also corrupt data."""
 
 
 @dataclass(frozen=True)
 class Base:
-    """What a backup has that was read back, and the state of the survey at its end."""
+    """The verified files of a backup, and the state of the ledger verification after its last chunk."""
 
     chunks: tuple[StoredFile, ...] = ()
     snapshots: tuple[StoredFile, ...] = ()
@@ -28,18 +31,21 @@ class Base:
 
 
 NO_BASE = Base()
-"""Of a backup that is read from its first entry on."""
+"""The base of a full backup, which reads the ledger from its first entry."""
 
 
 def find_base(
     trusted: Manifest | None, ledger: Sequence[LedgerFile], stored: Mapping[str, StoredObject], now: datetime
 ) -> Base:
-    """A backup that the operator vouches for, if these chunks of a volume go on from it, none of its files was removed
-    or written again in the store (`stored`, by digest), and all were read back lately. Raises OSError."""
+    """Return the base from the manifest that the operator trusts, or NO_BASE if that backup is not usable.
+
+    The chunks in `ledger` must continue that backup. Its files must have been verified recently, and none of them may
+    have been deleted or rewritten since then. `stored` lists the files in backup storage by digest. Raises OSError.
+    """
     if trusted is None:
         return NO_BASE
     verified = _verified(trusted)
-    is_recent = 0 <= now.timestamp() - verified.read_at < GOOD_FOR.total_seconds()
+    is_recent = 0 <= now.timestamp() - verified.read_at < FULL_VERIFICATION_INTERVAL.total_seconds()
     is_stored = trusted.listing is not None and trusted.listing == _digest_listing(trusted, stored)
     if is_recent and is_stored and verified.skipped == len(trusted.chunks) and _begins_with(ledger, trusted.chunks):
         return Base(trusted.chunks, trusted.snapshots, trusted.services, verified)
@@ -49,9 +55,9 @@ def find_base(
 def with_checkpoint(
     manifest: Manifest, verified: VerifiedLedger, base: Base, stored: Mapping[str, StoredObject]
 ) -> Manifest:
-    """The manifest of a backup that was read back from its base on, so that it can be the base of the next.
+    """Add a checkpoint to the manifest of a verified backup, so that the next backup can use it as its base.
 
-    `stored` is what the store has listed before that.
+    `stored` must be a listing of the backup storage from before the verification.
     """
     read_at = base.verified.read_at if base.chunks else manifest.created_at.timestamp()
     last = replace(verified, files=(), checkpoints=verified.checkpoints[-1:], read_at=read_at)
@@ -60,7 +66,7 @@ def with_checkpoint(
 
 
 def _digest_listing(manifest: Manifest, stored: Mapping[str, StoredObject]) -> str | None:
-    """Of the sizes of a backup's files, and the times at which the store says they were written; None: one is gone."""
+    """Return a digest of the sizes and modification times of a backup's files, or None if a file is missing."""
     if any(file.digest not in stored for file in manifest.files):
         return None
     listed = [(stored[file.digest].size, stored[file.digest].written_at.isoformat()) for file in manifest.files]
@@ -76,6 +82,10 @@ def _verified(manifest: Manifest) -> VerifiedLedger:
 
 
 def _begins_with(ledger: Sequence[LedgerFile], chunks: Sequence[StoredFile]) -> bool:
-    """The last of the chunks ends with a signature over them all, which tells another branch with the same names."""
+    """Return whether `ledger` starts with `chunks`.
+
+    A fork can have the same file names. The last chunk ends with a signature over all earlier entries, so comparing its
+    end detects a fork.
+    """
     same_names = [file.path.name for file in ledger[: len(chunks)]] == [chunk.name for chunk in chunks]
     return same_names and digest_end(ledger[len(chunks) - 1].path) == chunks[-1].end

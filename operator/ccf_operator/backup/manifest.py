@@ -1,4 +1,4 @@
-"""The manifest of a backup: which files make it up, by their SHA-256, and what they hold."""
+"""Defines the backup manifest, which lists a backup's files by SHA-256 and describes the ledger in them."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ from ccf_operator.model.txid import TxID
 _VERSION = stored_formats.BACKUP_MANIFEST.version
 
 _END = 1 << 16
-"""Bytes at the end of a chunk that tell it from all others: it ends with a signature over all that is before."""
+"""The number of final bytes that identify a chunk. A chunk ends with a signature over all earlier entries."""
 
 
 class BadManifest(ValueError):
@@ -39,16 +39,16 @@ class BadManifest(ValueError):
 
 
 def _plain_name(name: str) -> str:
-    """A name of a file of a ledger, committed, or of a complete snapshot: it becomes one on a volume."""
+    """Accept only the name of a committed ledger file or a complete snapshot, because a restore creates that file."""
     path = Path(name)
     file = ledger_file(path)
     if path.name != name or not ((file is not None and file.settled) or snapshot_file(path)):
-        raise ValueError(f"no committed file of a ledger, nor a snapshot: {name!r}")
+        raise ValueError(f"{name!r} is not the name of a committed ledger file or a snapshot")
     return name
 
 
-def _tx_id(said: object) -> TxID:
-    return TxID.parse(str(said))
+def _tx_id(value: object) -> TxID:
+    return TxID.parse(str(value))
 
 
 class _Model(ApiModel):
@@ -59,7 +59,7 @@ Digest = Annotated[str, Field(pattern=r"^[0-9a-f]{64}$")]
 
 
 class StoredFile(_Model):
-    """A file of the backup. `end` is the digest of its last bytes: by name, size and end a chunk is known again."""
+    """A file of a backup. `end` is the digest of its last bytes. The name, size and `end` identify a chunk."""
 
     name: Annotated[str, AfterValidator(_plain_name)]
     size: int = Field(ge=0)
@@ -68,14 +68,14 @@ class StoredFile(_Model):
 
 
 def digest_end(path: Path) -> str:
-    """What `StoredFile.end` is of a file. Raises OSError."""
+    """Return the digest of a file's last bytes, for `StoredFile.end`. Raises OSError."""
     with path.open("rb") as reading:
         reading.seek(max(0, path.stat().st_size - _END))
         return hashlib.file_digest(reading, "sha256").hexdigest()
 
 
 class ServiceIdentity(_Model):
-    """A service that wrote a part of the ledger, from the entry `since` on."""
+    """A service that wrote part of the ledger, starting at the seqno `since`."""
 
     certificate: str
     recovery_count: int
@@ -83,20 +83,23 @@ class ServiceIdentity(_Model):
 
 
 def distinct_services(rows: Iterable[ServiceIdentity]) -> tuple[ServiceIdentity, ...]:
-    """Each service once: a later chunk may happen to begin with its opening, or with a renewal of its certificate."""
+    """Return each service once.
+
+    A service appears again if a later chunk happens to start with its opening or with a renewal of its certificate.
+    """
     found: list[ServiceIdentity] = []
     for row in rows:
-        # A row that is no later than the one before comes from no ledger: it stays, for verification to refuse it.
+        # No valid ledger has rows out of order. Keep such a row so that verification rejects it.
         if not found or row.recovery_count != found[-1].recovery_count or row.since <= found[-1].since:
             found.append(row)
     return tuple(found)
 
 
 class Manifest(_Model):
-    """A backup. `tx_id` is the last transaction in it, `services` all that wrote it, the oldest first.
+    """The description of a backup. `tx_id` is its last transaction, and `services` lists its writers, oldest first.
 
-    `checkpoint` is where the next incremental backup goes on, and `listing` how the store listed the files before they
-    were read back (`backup.incremental`). Neither a restore nor a full verification trusts them.
+    `checkpoint` is where the next incremental backup continues. `listing` is a digest of the storage listing from
+    before the files were verified (see `backup.incremental`). A restore and a full verification trust neither field.
     """
 
     version: int = Field(default=_VERSION, ge=1, le=_VERSION)
@@ -126,13 +129,13 @@ class Manifest(_Model):
 
 
 def dump(manifest: Manifest) -> bytes:
-    """The manifest as it is stored."""
+    """Serialize the manifest for storage."""
     utc = manifest.model_copy(update={"created_at": manifest.created_at.astimezone(UTC)})
     return utc.model_dump_json(by_alias=True, exclude_none=True, indent=1).encode()
 
 
 def digest_manifest(manifest: Manifest) -> str:
-    """SHA-256 of the manifest as it is stored, hex."""
+    """Return the SHA-256 of the serialized manifest, in hexadecimal."""
     return hashlib.sha256(dump(manifest)).hexdigest()
 
 

@@ -1,7 +1,8 @@
-"""Where backups are kept: an S3 bucket, or a directory, below a prefix.
+"""Reads and writes backups under a prefix in an S3 bucket or a directory.
 
-`files/<SHA-256>` are chunks and snapshots, each there once however many backups need it; `backups/<name>.json` are the
-manifests. A backup exists once its manifest does. `expired/<name>.json` are those that a retention has ended lately.
+`files/<SHA-256>` holds each chunk or snapshot once, and all backups share these files. `backups/<name>.json` holds a
+manifest, and a backup exists as soon as its manifest does. `expired/<name>.json` holds the manifest of a backup that
+the retention policy recently expired.
 """
 
 from __future__ import annotations
@@ -37,16 +38,16 @@ if TYPE_CHECKING:
 FILES, MANIFESTS, EXPIRED = "files", "backups", "expired"
 PIECE = 1 << 20
 PART = 8 << 20
-"""Bytes that are sent at a time; with `PARALLEL` it bounds the memory that a copy takes."""
+"""The size in bytes of one part of an upload. Together with `PARALLEL`, it limits the copier's memory use."""
 PARALLEL = 4
-CREDENTIALS_GOOD_FOR = timedelta(minutes=5)
-"""After how long credentials are read again: they may be rotated while a copy runs."""
-PATIENCE = timedelta(minutes=10)
-"""How long a store may take for a request before it is given up, retries included."""
+CREDENTIALS_REFRESH_INTERVAL = timedelta(minutes=5)
+"""How often the credentials are read again, because they can be rotated during a backup."""
+REQUEST_TIMEOUT = timedelta(minutes=10)
+"""The default time limit for a request to backup storage, including retries."""
 
 
 class StoreFailed(Exception):
-    """The store could not be reached, or refused."""
+    """The backup storage was unreachable or rejected a request."""
 
     def __init__(self, failure: Failure, why: str) -> None:
         super().__init__(why)
@@ -54,19 +55,19 @@ class StoreFailed(Exception):
 
 
 class Corrupted(Exception):
-    """What was read is not what its digest says."""
+    """The content of a file does not match its digest."""
 
 
 @dataclass(frozen=True)
 class StoredObject:
-    """A file in the store: size in bytes, and when it was written."""
+    """The size in bytes and the modification time of a file in backup storage."""
 
     size: int
     written_at: datetime
 
 
 class RateLimit:
-    """Keeps what is read and sent to so many bytes a second on average; None: as fast as it goes."""
+    """Limits reads and uploads to an average number of bytes per second. None means no limit."""
 
     def __init__(self, bytes_per_second: int | None, sleep: Callable[[float], None] = time.sleep) -> None:
         self._rate, self._sleep = bytes_per_second, sleep
@@ -74,7 +75,7 @@ class RateLimit:
         self._lock = threading.Lock()
 
     def wait_for(self, size: int) -> None:
-        """Wait until it is the turn of so many bytes."""
+        """Wait until the rate limit allows the transfer of `size` bytes."""
         if self._rate is None:
             return
         with self._lock:
@@ -86,10 +87,10 @@ class RateLimit:
 
 
 class BackupStore:
-    """The backups at one place. Every method raises StoreFailed where the store does not do what it is asked.
+    """The backups at one location. Every method raises StoreFailed if a storage request fails.
 
-    `advance` is called whenever a file has come further; `writer` is the same store, where it is written to otherwise
-    than it is read. Several threads may use one.
+    `advance` is called whenever a transfer makes progress. `writer` is a second client for the same location, for
+    writes that need different options than reads. This class is thread-safe.
     """
 
     def __init__(
@@ -104,44 +105,45 @@ class BackupStore:
         self._large = threading.Lock()
 
     def files(self) -> dict[str, StoredObject]:
-        """What is stored of chunks and snapshots, by digest."""
+        """Return the stored chunks and snapshots by digest."""
         return {
             str(one["path"]).rpartition("/")[2]: StoredObject(one["size"], one["last_modified"])
             for one in self._list(FILES)
         }
 
     def manifest_names(self) -> list[str]:
-        """Names of the backups, in no order."""
+        """Return the names of the backups in no particular order."""
         return list(self._manifests_in(MANIFESTS))
 
     def expired_at(self) -> dict[str, datetime]:
-        """When a retention has ended the backups whose files may still be needed, by name."""
+        """Return the expiry time of each expired backup whose files may still be needed, by name."""
         return self._manifests_in(EXPIRED)
 
     def manifest(self, name: str) -> Manifest:
-        """The manifest of a backup. Raises BadManifest, and FileNotFoundError if there is none."""
+        """Return the manifest of a backup. Raises BadManifest, or FileNotFoundError if it does not exist."""
         return self._read(MANIFESTS, name)
 
     def expired_manifest(self, name: str) -> Manifest:
-        """That of one that a retention has ended. Raises the same."""
+        """Return the manifest of an expired backup. Raises BadManifest or FileNotFoundError."""
         return self._read(EXPIRED, name)
 
     def add_manifest(self, manifest: Manifest) -> None:
-        """Store a manifest, never over another: then the backup exists. Raises FileExistsError.
+        """Store a manifest, which completes the backup.
 
-        Raises LimitExceeded for a manifest that would be too large to read.
+        Raises FileExistsError instead of overwriting a manifest. Raises LimitExceeded if the manifest would be too
+        large to read.
         """
         path, content = f"{MANIFESTS}/{manifest.backup}.json", dump(manifest)
         BACKUP_MANIFEST.check(len(content), f"the manifest of backup {manifest.backup}")
-        with _failures(path):
+        with _translate_errors(path):
             try:
                 obstore.put(self._writer, path, content, mode="create")
             except AlreadyExistsError as error:
-                raise FileExistsError(f"there is a backup {manifest.backup} already") from error
+                raise FileExistsError(f"A backup named {manifest.backup} already exists.") from error
 
     def ensure_file(self, source: Path, size: int, stored: Container[str]) -> str:
-        """Store a file, unless its digest is among those that are `stored`; the digest. Raises as `add_file` does."""
-        if size <= PART:  # what is sent from memory cannot have changed since it was hashed: once is enough
+        """Upload a file unless its digest is in `stored`, and return the digest. Raises Corrupted or OSError."""
+        if size <= PART:  # Data in memory cannot change after it is hashed, so one hash is enough.
             content = source.read_bytes()
             if (digest := hashlib.sha256(content).hexdigest()) not in stored:
                 self._put(source.name, content, digest)
@@ -153,26 +155,26 @@ class BackupStore:
         return digest
 
     def add_file(self, source: Path, digest: str, size: int) -> None:
-        """Store a file under its digest. Raises Corrupted, and stores nothing, if it has another; OSError."""
+        """Upload a file under its digest. Raises OSError, or Corrupted without storing it if the digest differs."""
         path, pieces = f"{FILES}/{digest}", _pieces(source, digest)
         if size <= PART:
             self._put(source.name, b"".join(pieces), digest)
             return
-        with _failures(source.name), self._large:  # one at a time: so many parts of it are in memory
-            paced = self._paced(pieces)
+        with _translate_errors(source.name), self._large:  # Upload one large file at a time to limit memory use.
+            paced = self._throttled(pieces)
             obstore.put(self._writer, path, paced, use_multipart=True, chunk_size=PART, max_concurrency=PARALLEL)
         self._advance()
 
     def _put(self, name: str, content: bytes, digest: str) -> None:
         self.throttle(len(content))
-        with _failures(name):
+        with _translate_errors(name):
             obstore.put(self._writer, f"{FILES}/{digest}", content, use_multipart=False)
         self._advance()
 
     def read_file(self, digest: str, target: Path) -> None:
-        """Write a stored file to a new one, for the owner alone; the caller syncs its directory.
+        """Download a file to `target`, which only its owner can access. The caller must sync the directory.
 
-        Raises Corrupted if it is another than it was, FileNotFoundError if it is gone, OSError.
+        Raises Corrupted if the content does not match the digest, FileNotFoundError if the file is missing, or OSError.
         """
         read = hashlib.sha256()
 
@@ -182,31 +184,31 @@ class BackupStore:
                 self._advance()
                 yield piece
 
-        with _failures(f"file {digest}"):
+        with _translate_errors(f"file {digest}"):
             write_pieces(received(), target)
         if read.hexdigest() != digest:
             target.unlink()
-            raise Corrupted(f"what is stored as {digest} has the digest {read.hexdigest()}")
-        self.throttle(target.stat().st_size)  # afterwards, for a request that is read slowly times out
+            raise Corrupted(f"A stored file is corrupted. Its digest is {read.hexdigest()} instead of {digest}.")
+        self.throttle(target.stat().st_size)  # Wait after the download, because a slowly read response times out.
 
     def throttle(self, size: int) -> None:
-        """Wait for as long as so many bytes take at the rate limit; that counts as progress."""
+        """Wait as long as `size` bytes take at the rate limit. The wait counts as progress."""
         for offset in range(0, size, PIECE):
             self._rate_limit.wait_for(min(PIECE, size - offset))
             self._advance()
 
     def remove_manifest(self, name: str) -> None:
-        """The backup is none any more; its files stay."""
+        """Delete a backup's manifest and keep its files."""
         self._remove(f"{MANIFESTS}/{name}.json")
 
     def expire_manifest(self, manifest: Manifest) -> None:
-        """The backup is none any more, and whoever removes files can tell since when."""
-        with _failures(f"backup {manifest.backup}"):
+        """Move a backup's manifest to `expired/`. Its time there starts the grace period for the backup's files."""
+        with _translate_errors(f"backup {manifest.backup}"):
             obstore.put(self._writer, f"{EXPIRED}/{manifest.backup}.json", dump(manifest))
         self.remove_manifest(manifest.backup)
 
     def forget_expired(self, name: str) -> None:
-        """Nobody can need the files of this one any more."""
+        """Delete the manifest of an expired backup after its grace period."""
         self._remove(f"{EXPIRED}/{name}.json")
 
     def remove_file(self, digest: str) -> None:
@@ -214,7 +216,7 @@ class BackupStore:
         self._remove(f"{FILES}/{digest}")
 
     def _remove(self, path: str) -> None:
-        with _failures(path), suppress(FileNotFoundError):  # another copy's retention was faster
+        with _translate_errors(path), suppress(FileNotFoundError):  # Another copier may have deleted it first.
             obstore.delete(self._store, path)
         self._advance()
 
@@ -223,7 +225,7 @@ class BackupStore:
         return {name.removesuffix(".json"): at for name, at in written.items() if name.endswith(".json")}
 
     def _read(self, directory: str, name: str) -> Manifest:
-        with _failures(f"backup {name}"):
+        with _translate_errors(f"backup {name}"):
             stored = obstore.get(self._store, f"{directory}/{name}.json")
             if stored.meta["size"] > BACKUP_MANIFEST.maximum:  # the library reads no more than this size
                 raise BadManifest(str(BACKUP_MANIFEST.exceeded(f"the manifest of backup {name}")))
@@ -232,18 +234,18 @@ class BackupStore:
         try:
             found = load(content, f"backup {name}")
         except BadManifest as error:
-            raise BadManifest(f"the manifest of backup {name} does not read: {error}") from error
+            raise BadManifest(f"The manifest of backup {name} is not valid: {error}") from error
         if found.backup != name:
-            raise BadManifest(f"the manifest of backup {name} is of {found.backup[:100]!r}")
+            raise BadManifest(f"The manifest of backup {name} belongs to backup {found.backup[:100]!r}.")
         return found
 
     def _list(self, directory: str) -> Iterator[Any]:
-        with _failures(directory):
+        with _translate_errors(directory):
             for page in obstore.list(self._store, directory):
                 self._advance()
                 yield from page
 
-    def _paced(self, pieces: Iterator[bytes]) -> Iterator[bytes]:
+    def _throttled(self, pieces: Iterator[bytes]) -> Iterator[bytes]:
         for piece in pieces:
             self.throttle(len(piece))
             yield piece
@@ -256,11 +258,11 @@ def _pieces(source: Path, digest: str) -> Iterator[bytes]:
             read.update(piece)
             yield piece
     if read.hexdigest() != digest:
-        raise Corrupted(f"{source.name} has changed while it was read")
+        raise Corrupted(f"File {source.name} changed while it was being read.")
 
 
-class _failures:
-    """Names what failed, in the words of the store; neither credentials nor signed addresses are in them."""
+class _translate_errors:
+    """Converts errors of the storage library to StoreFailed, with no credentials or signed URLs in the message."""
 
     def __init__(self, what: str) -> None:
         self._what = what
@@ -270,51 +272,56 @@ class _failures:
 
     def __exit__(self, _kind: object, error: BaseException | None, _trace: object) -> None:
         if isinstance(error, BaseError):
-            raise StoreFailed(_failure(error), f"{self._what}: {_in_short(error)}") from None
-        if type(error).__name__ == "PanicException":  # not an Exception, and its text can quote a credential
-            problem = "the S3 client could not build the request. Check the credentials and the bucket's settings"
-            raise StoreFailed(Failure.STORE_UNREACHABLE, f"{self._what}: {problem}") from None
+            raise StoreFailed(
+                _failure(error), f"The storage request for {self._what} failed: {_summarize_error(error)}"
+            ) from None
+        if type(error).__name__ == "PanicException":  # This is not an Exception, and its text can quote a credential.
+            problem = (
+                f"The S3 client could not build the request for {self._what}. Check the credentials and the bucket's "
+                "settings."
+            )
+            raise StoreFailed(Failure.STORE_UNREACHABLE, problem) from None
 
 
 _FULL = re.compile(
     r"status code: 507|QuotaExceeded|StorageFull|InsufficientStorage|No space left|"
     rf"os error ({errno.ENOSPC}|{errno.EDQUOT})\b"
 )
-"""What stores say that have no room: S3 has no word for it."""
+"""Matches the errors that mean the storage is full. S3 has no standard error code for this."""
 _DENIED = re.compile(
     r"status code: 40[13]|AccessDenied|InvalidAccessKeyId|SignatureDoesNotMatch|InvalidToken|ExpiredToken"
 )
 
 
 def _failure(error: BaseError) -> Failure:
-    """What kind of failure it is: the library tells few apart, the store's words more."""
-    said = str(error).partition("\n\nDebug source")[0]
-    if _FULL.search(said):
+    """Classify an error. The library has few exception types, so this also checks the text of the response."""
+    text = str(error).partition("\n\nDebug source")[0]
+    if _FULL.search(text):
         return Failure.STORE_FULL
-    if isinstance(error, PermissionDeniedError | UnauthenticatedError) or _DENIED.search(said):
+    if isinstance(error, PermissionDeniedError | UnauthenticatedError) or _DENIED.search(text):
         return Failure.ACCESS_DENIED
-    if "NoSuchBucket" in said:
+    if "NoSuchBucket" in text:
         return Failure.NO_BUCKET
-    if re.search(r"status code: 5\d\d", said):
+    if re.search(r"status code: 5\d\d", text):
         return Failure.STORE_FAILING
     return Failure.STORE_UNREACHABLE
 
 
 _ATTEMPTS = re.compile(r"Error performing (\w+) \S+ in [^\s,]+(?:, after .*? retry_timeout: \S+)? - ")
-"""Where a request went, and how often: longer than why it failed."""
+"""Matches the URL and the retry details in an error, which would otherwise crowd out its cause."""
 _CAUSE = re.compile(r'(InvalidCertificate)\(\s*(\w+)|(?:message|error): "([^"]*)"|\b(TimedOut|IncompleteMessage)\b')
-"""What only the debug output says of a connection that failed."""
+"""Matches the cause of a connection failure, which appears only in the library's debug output."""
 
 
-def _in_short(error: BaseError) -> str:
-    """What says something, up to the message of a store's answer.
+def _summarize_error(error: BaseError) -> str:
+    """Return the useful part of an error, up to the end of the `Message` in the server's response.
 
-    What follows that may be the access key or the session token, which S3 sends back; then comes the debug output of
-    the library.
+    The rest is dropped because S3 can echo the access key or the session token there. The library's debug output is
+    also dropped, except for the cause of a connection failure.
     """
-    said, _, debugged = str(error).partition("\n\nDebug source")
-    message = _ATTEMPTS.sub(r"\1: ", " ".join(said.partition("</Message>")[0].split()))
-    cause = _CAUSE.search(debugged) if message.endswith("error sending request") else None
+    text, _, debug_output = str(error).partition("\n\nDebug source")
+    message = _ATTEMPTS.sub(r"\1: ", " ".join(text.partition("</Message>")[0].split()))
+    cause = _CAUSE.search(debug_output) if message.endswith("error sending request") else None
     why = " ".join(filter(None, cause.groups())) if cause is not None else ""
     return (f"{message}: {why}" if why else message)[:300]
 
@@ -323,19 +330,20 @@ def open_store(
     location: Location,
     mounted: Path,
     bytes_per_second: int | None = None,
-    patience: timedelta = PATIENCE,
+    patience: timedelta = REQUEST_TIMEOUT,
     advance: Callable[[], None] = lambda: None,
 ) -> BackupStore:
-    """The store at a location. `mounted` is the directory of a Secret with the credentials of a bucket, or, where the
-    location is in none, of the volume that it is on. A request is given up, and said to have failed, within `patience`.
+    """Open the backup storage at `location`. `patience` is the time limit for each request.
 
-    Raises OSError where the credentials cannot be read, and BadInput for a credential or setting that is unusable.
+    For a bucket, `mounted` is the directory of the credentials Secret. Otherwise, it is the mount path of the PVC that
+    holds the backups. Raises OSError if the credentials cannot be read, and BadInput if a credential or a setting is
+    not valid.
     """
     rate_limit = RateLimit(bytes_per_second)
     if location.bucket is None:
         directory = mounted / location.prefix
         if mounted.exists() and not directory.exists() and os.statvfs(mounted).f_flag & os.ST_RDONLY:
-            raise FileNotFoundError(f"the volume has no backups below {location.prefix}")
+            raise FileNotFoundError(f"The PVC has no backups under the prefix {location.prefix}.")
         return BackupStore(LocalStore(directory, mkdir=True), rate_limit, advance)
     region = bucket_settings.checked_region(location.region, location.endpoint)
     options: dict[str, Any] = {"bucket": location.bucket, "region": region}
@@ -343,12 +351,14 @@ def open_store(
         endpoint = bucket_settings.checked_endpoint(location.endpoint)
         options |= {"endpoint": endpoint, "virtual_hosted_style_request": False}
     if (mounted / bucket_settings.KEY_ID).exists():
-        _credentials(mounted)  # one that is missing is told of by its name
+        _credentials(mounted)  # Read them now, so that the error for a missing key names that key.
         options["credential_provider"] = lambda: _credentials(mounted)
-    elif not any(os.environ.get(name) for name in _IDENTITIES):
-        raise ValueError(f"there is no {bucket_settings.KEY_ID}, nor has the cloud given this pod an identity")
+    elif not any(os.environ.get(name) for name in _WORKLOAD_IDENTITY_VARIABLES):
+        raise ValueError(
+            f"The pod has no bucket credentials: neither {bucket_settings.KEY_ID} in a Secret nor a workload identity."
+        )
     is_plain = (location.endpoint or "").startswith("http://")
-    options["unsigned_payload"] = not is_plain  # TLS protects it, and a signature would hash all once more
+    options["unsigned_payload"] = not is_plain  # TLS protects the payload, and signing would hash it a second time.
     if location.server_side_encryption is not None:
         options["server_side_encryption"] = location.server_side_encryption
     if location.sse_kms_key_id is not None:
@@ -356,14 +366,14 @@ def open_store(
     client: Any = {
         "allow_http": is_plain,
         "timeout": patience,
-        # Of what is sent, the answer only counts: a slow line needs the time.
+        # An upload receives no data until it is complete, so a slow connection needs a long read timeout.
         "read_timeout": patience / 2,
     }
     if (mounted / AUTHORITIES).exists():
         client["root_certificate"] = bucket_settings.read_authorities(mounted / AUTHORITIES)
     lock: dict[str, str] = {}
     if location.object_lock_mode is not None:
-        options["checksum_algorithm"] = "SHA256"  # S3 wants one of what it locks
+        options["checksum_algorithm"] = "SHA256"  # S3 requires a checksum for objects that it locks.
         until = datetime.now(UTC) + timedelta(days=location.object_lock_days)
         lock = {
             "x-amz-object-lock-mode": location.object_lock_mode,
@@ -371,19 +381,22 @@ def open_store(
         }
     options |= {"prefix": location.prefix or None, "retry_config": {"retry_timeout": patience / 4}}
     store = S3Store(client_options=client, **options)
-    # Only with what is written: the library does not sign such headers when it lists.
+    # Send the lock headers only with writes, because the library does not sign them in list requests.
     locking: Any = {**client, "default_headers": lock}
     writer = S3Store(client_options=locking, **options) if lock else None
     return BackupStore(store, rate_limit, advance, writer)
 
 
-_IDENTITIES = (
+_WORKLOAD_IDENTITY_VARIABLES = (
     "AWS_WEB_IDENTITY_TOKEN_FILE",
     "AWS_CONTAINER_CREDENTIALS_FULL_URI",
     "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
 )
-"""Variables that clouds set in pods whose ServiceAccount they know; the library follows them."""
+"""The variables that cloud providers set in a pod with workload identity. The storage library reads them."""
 
 
 def _credentials(directory: Path) -> Any:
-    return {**bucket_settings.read_credentials(directory), "expires_at": datetime.now(UTC) + CREDENTIALS_GOOD_FOR}
+    return {
+        **bucket_settings.read_credentials(directory),
+        "expires_at": datetime.now(UTC) + CREDENTIALS_REFRESH_INTERVAL,
+    }

@@ -1,4 +1,4 @@
-"""Transfers of several files at once: a store takes longer to answer than to take a file of a few megabytes."""
+"""Transfers several files concurrently. For files of a few megabytes, request latency dominates the transfer time."""
 
 from __future__ import annotations
 
@@ -7,23 +7,26 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
 from typing import TypeVar
 
-AT_ONCE = 4
-"""Files that are under way; each is in memory, up to `object_store.PART` of it."""
+MAX_TRANSFERS = 4
+"""The number of concurrent transfers. Each keeps up to `object_store.PART` bytes in memory."""
 
-Given = TypeVar("Given")
+Item = TypeVar("Item")
 Result = TypeVar("Result")
 
 
-def map_in_parallel(transfer: Callable[[Given], Result], files: Iterable[Given]) -> list[Result]:
-    """The results in the order of the files. Raises what the first transfer raises that fails; no other begins then."""
-    with transfers(transfer, files) as under_way:
-        return [one.result() for one in under_way]
+def map_in_parallel(transfer: Callable[[Item], Result], files: Iterable[Item]) -> list[Result]:
+    """Return the results in the order of `files`. Raise the first error, and cancel the transfers not yet started."""
+    with transfers(transfer, files) as futures:
+        return [one.result() for one in futures]
 
 
 @contextmanager
-def transfers(transfer: Callable[[Given], Result], files: Iterable[Given]) -> Iterator[list[Future[Result]]]:
-    """The same for who works on the first files while later ones are under way; none begins after the context."""
-    pool = ThreadPoolExecutor(AT_ONCE, thread_name_prefix="transfer")
+def transfers(transfer: Callable[[Item], Result], files: Iterable[Item]) -> Iterator[list[Future[Result]]]:
+    """Yield a future for each transfer, so that the caller can use the first files while the others are in progress.
+
+    No transfer starts after the context exits.
+    """
+    pool = ThreadPoolExecutor(MAX_TRANSFERS, thread_name_prefix="transfer")
     try:
         yield [pool.submit(transfer, file) for file in files]
     finally:

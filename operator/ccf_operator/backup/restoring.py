@@ -1,4 +1,4 @@
-"""Putting a backup on a volume, as the first generation of a network that is to be recovered from it."""
+"""Restores a backup to a volume as generation 0, from which the operator then recovers the network."""
 
 from __future__ import annotations
 
@@ -40,49 +40,54 @@ from ccf_operator.stage.surveying import Say, survey_on_volume
 from ccf_operator.stage.volume_check import check_layout
 
 UNFINISHED = "restoring"
-"""Directory of a volume whose files do not count yet."""
+"""The directory on the volume that holds the files until the restore is complete."""
 
 
 class NotRestored(Exception):
-    """The backup, or the volume, is not what it must be."""
+    """The backup cannot be restored, because of a problem with the backup or the volume.
+
+    The scan report keeps only the first 120 characters of the message, so messages must be short.
+    """
 
 
 def restore(volume: Path, order: RestoreOrder, store: BackupStore, say: Say) -> ScanReport:
-    """Put a backup on an empty volume, and read it there; what the claim of the volume may then say.
+    """Restore a backup to an empty volume and verify it. Return a report with the annotation for the PVC.
 
-    The generation appears once all of it is there and whole. One that an earlier run has finished stays as it is.
-    Raises NotRestored, BadManifest, NewerFormat, Corrupted, StoreFailed, OSError.
+    The generation's directory appears only after all files are downloaded and verified. A restore that an earlier pod
+    completed is left unchanged. Raises NotRestored, BadManifest, NewerFormat, Corrupted, StoreFailed or OSError.
     """
     check_layout(volume)
     target, unfinished = volume / generation(0), volume / UNFINISHED
     done = read_manifest(volume, 0)
     if done.get("restoredFrom") and order.backup in (None, done.get("backup")):
-        # The store is not asked: there may be a newer backup by now, and this one none any more.
+        # Do not query the backup storage. It may have a newer backup by now, and this one may have expired.
         survey = survey_on_volume(volume, read_lineage([target / LEDGER]), say, Reading())
         return _report(done, survey)
     manifest = _find(store, order.backup)
     if target.exists():
-        raise NotRestored(f"the volume has a {target.name} that is not of this backup")
+        raise NotRestored(f"The volume already has a directory {target.name} that does not come from this backup.")
     if (wrong := broken_chain(manifest)) is not None:
-        raise NotRestored(f"backup {manifest.backup}: {wrong}")
+        raise NotRestored(f"Backup {manifest.backup} is damaged. {wrong}")
     shutil.rmtree(unfinished, ignore_errors=True)
     for directory in (unfinished, unfinished / LEDGER, unfinished / SNAPSHOTS):
         make_directory(directory)
     survey = _fetch_and_verify(store, manifest, unfinished, say)
-    create_file(unfinished / MANIFEST, json.dumps(_claim(order, manifest), indent=1, sort_keys=True).encode())
+    create_file(
+        unfinished / MANIFEST, json.dumps(_generation_manifest(order, manifest), indent=1, sort_keys=True).encode()
+    )
     unfinished.rename(target)
     sync_directory(volume)
     (volume / VERIFIED).mkdir(mode=0o700, exist_ok=True)
-    with suppress(OSError):  # the recovery takes longer, no more
+    with suppress(OSError):  # Without this checkpoint, the recovery only takes longer.
         write_verified(volume / VERIFIED, survey.verified)
     return _report(read_manifest(volume, 0), survey)
 
 
 def read_restored_snapshot(volume: Path, say: Say) -> ScanReport:
-    """What the claim may say of a volume that was made of a VolumeSnapshot. Raises NotRestored, OSError."""
+    """Verify a volume that was created from a VolumeSnapshot, and report on it. Raises NotRestored or OSError."""
     found = scan_volume(volume, say)
     if found.annotation is not None and (problem := verify_volume(volume, found.annotation.lineage[-1], say).problem):
-        raise NotRestored(f"the snapshot is damaged: {problem}")
+        raise NotRestored(f"The VolumeSnapshot is damaged. {problem}")
     return found
 
 
@@ -91,25 +96,27 @@ def _find(store: BackupStore, name: str | None) -> Manifest:
         try:
             return store.manifest(name)
         except FileNotFoundError:
-            raise NotRestored(f"there is no backup {name}: there are {_named(store.manifest_names())}") from None
+            available = _list_names(store.manifest_names())
+            raise NotRestored(f"Backup {name} does not exist. Available backups: {available}.") from None
     newest: dict[str, Manifest] = {}
     for one in map(store.manifest, store.manifest_names()):
         ledger = one.services[0].certificate
         newest[ledger] = max(newest.get(ledger, one), one, key=lambda it: it.created_at)
     if not newest:
-        raise NotRestored("there is no backup at this place")
-    if len(newest) > 1:  # a network that was created anew after a loss has the newest backups, and nothing in them
-        each = _named(f"{one.backup} (up to {one.tx_id})" for one in newest.values())
-        raise NotRestored(f"here are backups of several ledgers: name one in spec.restore.backup; the newest: {each}")
+        raise NotRestored("The location in spec.restore.source has no backups.")
+    # Do not pick the newest overall. A network that was recreated after a loss has the newest backups, but no data.
+    if len(newest) > 1:
+        each = _list_names(f"{one.backup} (up to {one.tx_id})" for one in newest.values())
+        raise NotRestored(f"Several ledgers have backups here. Set spec.restore.backup. Newest of each: {each}.")
     return newest.popitem()[1]
 
 
-def _named(names: Iterable[str]) -> str:
+def _list_names(names: Iterable[str]) -> str:
     return ", ".join(sorted(names)[-5:]) or "none"
 
 
 def _fetch_and_verify(store: BackupStore, manifest: Manifest, into: Path, say: Say) -> Survey:
-    """Each chunk is read while the next ones are fetched. Raises NotRestored, Corrupted, StoreFailed, OSError."""
+    """Verify each chunk while the next ones download. Raises NotRestored, Corrupted, StoreFailed or OSError."""
     chunks, began = chunk_files(manifest, into / LEDGER), time.time()
     snapshots = [into / SNAPSHOTS / one.name for one in manifest.snapshots]
     files = dict(zip((*(chunk.path for chunk in chunks), *snapshots), manifest.files, strict=True))
@@ -118,8 +125,8 @@ def _fetch_and_verify(store: BackupStore, manifest: Manifest, into: Path, say: S
         say("fetching", file=target.name, size=files[target].size)
         store.read_file(files[target].digest, target)
 
-    with transfers(fetch, files) as under_way:
-        fetched = dict(zip(files, under_way, strict=True))
+    with transfers(fetch, files) as futures:
+        fetched = dict(zip(files, futures, strict=True))
 
         def await_chunk(chunk: LedgerFile, offset: int) -> None:
             if offset == 0:
@@ -127,18 +134,18 @@ def _fetch_and_verify(store: BackupStore, manifest: Manifest, into: Path, say: S
                 say("surveying", file=chunk.path.name)
 
         survey = survey_lineage(Lineage(chunks, ()), await_chunk)
-        for one in under_way:  # to a survey, a full disk is damage
+        for one in futures:  # Raise download errors first, or a full disk would be reported as ledger damage.
             one.result()
-    problem = contradiction(manifest, survey, service_chain(chunks)) if survey.sound else "; ".join(survey.problems)
+    problem = contradiction(manifest, survey, service_chain(chunks)) if survey.sound else " ".join(survey.problems)
     if problem := problem or unproven_snapshot(snapshots, survey):
-        raise NotRestored(f"backup {manifest.backup} is damaged: {problem}")
+        raise NotRestored(f"Backup {manifest.backup} is damaged. {problem}")
     sync_directory(into / LEDGER)
     sync_directory(into / SNAPSHOTS)
     return replace(survey, verified=replace(survey.verified, read_at=began))
 
 
-def _claim(order: RestoreOrder, manifest: Manifest) -> dict[str, object]:
-    """The manifest of the generation, as that of a node that wrote it."""
+def _generation_manifest(order: RestoreOrder, manifest: Manifest) -> dict[str, object]:
+    """Return the manifest for generation 0, in the form that a node's `stage` container writes."""
     return {
         "version": VOLUME_LAYOUT.version,
         "network": {"name": manifest.network, "namespace": manifest.namespace, "uid": manifest.network_uid},
@@ -154,14 +161,14 @@ def _claim(order: RestoreOrder, manifest: Manifest) -> dict[str, object]:
     }
 
 
-def _report(claimed: Mapping[str, Any], survey: Survey) -> ScanReport:
-    """What the ledger on the volume says, and its generation's manifest of who wrote it. Raises NotRestored."""
+def _report(generation_manifest: Mapping[str, Any], survey: Survey) -> ScanReport:
+    """Build the report from the verified ledger and the generation's manifest. Raises NotRestored."""
     if not survey.sound or survey.service_certificate is None or survey.last_signed is None:
-        raise NotRestored(f"the volume is damaged: {'; '.join(survey.problems)}")
+        raise NotRestored(f"The ledger on the volume is damaged: {' '.join(survey.problems)}")
     return ScanReport(
         VolumeAnnotation(
-            network_uid=claimed["network"]["uid"],
-            versions=claimed.get("ccfVersions"),
+            network_uid=generation_manifest["network"]["uid"],
+            versions=generation_manifest.get("ccfVersions"),
             next_generation=1,
             service_certificate=survey.service_certificate,
             service_key=survey.service_key,

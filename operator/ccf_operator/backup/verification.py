@@ -1,6 +1,6 @@
-"""Reading a backup back as an auditor would: every entry, the Merkle tree to each signature, the services one by one.
+"""Verifies a backup: every ledger entry, the Merkle root at each signature, and the sequence of services.
 
-A few chunks are on the disk at a time, however long the ledger is.
+Only a few chunks are on disk at a time, regardless of the size of the ledger.
 """
 
 from __future__ import annotations
@@ -36,22 +36,22 @@ from ccf_operator.stage.surveying import Say, survey_whole
 from ccf_operator.stage.volume_check import check_volume
 
 Fetch = Callable[[StoredFile, Path], None]
-"""Writes a file of a backup to a new one. Raises Corrupted, FileNotFoundError, StoreFailed."""
+"""Downloads a file of a backup to a new path. Raises Corrupted, FileNotFoundError or StoreFailed."""
 
-AT_A_TIME = 64 << 20
-"""Bytes of chunks that are fetched before they are read."""
+BATCH_BYTES = 64 << 20
+"""How many bytes of chunks are downloaded before they are verified."""
 
 
 class BackupDamaged(Exception):
-    """A file of the backup is gone or another than it was, or the ledger is not what the manifest says."""
+    """A file of the backup is missing or changed, or the ledger does not match the manifest."""
 
 
 def verify_stored(store: BackupStore, backup: str, scratch: Path, say: Say) -> BackupReport:
-    """Read the backup of this name back; nothing is written to the store. Raises StoreFailed, OSError."""
+    """Verify the named backup without writing to backup storage. Raises StoreFailed or OSError."""
     try:
         manifest = store.manifest(backup)
     except FileNotFoundError:
-        return BackupReport(verified=False, problem=f"the store has no backup {backup} any more")
+        return BackupReport(verified=False, problem=f"Backup {backup} no longer exists in the backup storage.")
     except BadManifest as error:
         return BackupReport(verified=False, problem=str(error))
     if (problem := verify(fetched_from(store), manifest, scratch, say)) is not None:
@@ -60,15 +60,16 @@ def verify_stored(store: BackupStore, backup: str, scratch: Path, say: Say) -> B
 
 
 def verify_volume(volume: Path, generation: int, say: Say) -> BackupReport:
-    """Read all of a generation's ledger on the copy of a volume, up to its last signature. Raises OSError."""
+    """Verify a generation's ledger on a copy of a volume, up to its last signature. Raises OSError."""
     check_volume(volume)
     try:
         lineage = read_lineage(ledger_directories(volume, recorded_lineage(volume, generation)))
     except FileNotFoundError as error:
-        return BackupReport(verified=False, problem=f"it lacks {error.filename}")
+        return BackupReport(verified=False, problem=f"The volume is missing {error.filename}.")
     survey = survey_whole(lineage, say, Reading())
     if not survey.sound or not survey.opened:
-        return BackupReport(verified=False, problem="; ".join(survey.problems) or "it shows no service that was open")
+        problem = " ".join(survey.problems) or "The ledger does not show that a service was opened."
+        return BackupReport(verified=False, problem=problem)
     return BackupReport(
         tx_id=survey.last_signed,
         recovery_count=survey.recovery_count or 0,
@@ -80,7 +81,7 @@ def verify_volume(volume: Path, generation: int, say: Say) -> BackupReport:
 
 
 def describe_backup(manifest: Manifest) -> BackupReport:
-    """What a backup holds, by its manifest."""
+    """Return a report of a backup's content, based only on its manifest."""
     return BackupReport(
         tx_id=manifest.tx_id,
         manifest_digest=digest_manifest(manifest),
@@ -92,12 +93,12 @@ def describe_backup(manifest: Manifest) -> BackupReport:
 
 
 def fetched_from(store: BackupStore) -> Fetch:
-    """Files as the store has them."""
+    """Return a function that downloads files from `store`."""
     return lambda file, target: store.read_file(file.digest, target)
 
 
 def verify(fetch: Fetch, manifest: Manifest, scratch: Path, say: Say) -> str | None:
-    """What is wrong with a backup, all of which is read back; None: nothing. Raises StoreFailed, OSError."""
+    """Verify an entire backup. Return the problem, or None if it is intact. Raises StoreFailed or OSError."""
     try:
         read_back(fetch, manifest, NO_BASE, scratch, say)
     except BackupDamaged as damage:
@@ -106,9 +107,9 @@ def verify(fetch: Fetch, manifest: Manifest, scratch: Path, say: Say) -> str | N
 
 
 def read_back(fetch: Fetch, manifest: Manifest, base: Base, scratch: Path, say: Say) -> VerifiedLedger:
-    """Verify what a backup has beyond its base, and that it holds what its manifest says.
+    """Verify the files that a backup adds to its base, and check that the ledger matches the manifest.
 
-    `scratch` is a directory without chunks in it, and is left so. Raises BackupDamaged, StoreFailed, OSError.
+    `scratch` must contain no chunks, and none are left in it afterwards. Raises BackupDamaged, StoreFailed or OSError.
     """
     fetched: list[Path] = []
 
@@ -117,9 +118,9 @@ def read_back(fetch: Fetch, manifest: Manifest, base: Base, scratch: Path, say: 
         try:
             fetch(file, scratch / file.name)
         except (Corrupted, FileNotFoundError) as error:
-            raise BackupDamaged(f"{file.name}: {error}") from error
+            raise BackupDamaged(f"File {file.name} is missing or damaged: {error}") from error
 
-    _refuse(broken_chain(manifest))
+    _raise_if_damaged(broken_chain(manifest))
     files, services, read = chunk_files(manifest, scratch), list(base.services), len(base.chunks)
     survey = survey_lineage(Lineage(files[:read], ()), verified=base.verified)
     try:
@@ -128,44 +129,44 @@ def read_back(fetch: Fetch, manifest: Manifest, base: Base, scratch: Path, say: 
             read += len(batch)
             survey = survey_lineage(Lineage(files[:read], ()), verified=survey.verified)
             if not survey.sound:
-                raise BackupDamaged("; ".join(survey.problems))
+                raise BackupDamaged(" ".join(survey.problems))
             say("verified", backup=manifest.backup, chunks=read, of=len(files))
             services += service_chain(files[read - len(batch) : read])
             for path in {*fetched} - {file.path for file in files[survey.verified.skipped : read]}:
                 path.unlink()
                 fetched.remove(path)
-        _refuse(contradiction(manifest, survey, services))
+        _raise_if_damaged(contradiction(manifest, survey, services))
         for snapshot in manifest.snapshots:
             if snapshot not in base.snapshots:
                 fetch_named(snapshot)
-                _refuse(unproven_snapshot([scratch / snapshot.name], survey))
+                _raise_if_damaged(unproven_snapshot([scratch / snapshot.name], survey))
     finally:
         for path in fetched:
             path.unlink(missing_ok=True)
     return survey.verified
 
 
-def _refuse(problem: str | None) -> None:
+def _raise_if_damaged(problem: str | None) -> None:
     if problem is not None:
         raise BackupDamaged(problem)
 
 
 def chunk_files(manifest: Manifest, directory: Path) -> tuple[LedgerFile, ...]:
-    """The chunks of a backup, as they are once they have been fetched into a directory."""
+    """Return the chunks of a backup with the paths that they have after a download to `directory`."""
     return tuple(file for chunk in manifest.chunks if (file := ledger_file(directory / chunk.name)) is not None)
 
 
 def broken_chain(manifest: Manifest) -> str | None:
-    """What is wrong with the names of the chunks: nobody verifies one beside the ledger."""
+    """Return a problem unless the chunks form one contiguous ledger. Verification would skip any other chunk."""
     named = [file.path.name for file in chain(chunk_files(manifest, Path()))]
-    is_one = named == [chunk.name for chunk in manifest.chunks]
-    return None if is_one else "the manifest does not name one ledger from its first entry on"
+    is_contiguous = named == [chunk.name for chunk in manifest.chunks]
+    return None if is_contiguous else "The manifest does not list one contiguous ledger from the first entry."
 
 
 def _batches(chunks: tuple[StoredFile, ...]) -> Iterator[list[StoredFile]]:
     batch: list[StoredFile] = []
     for chunk in chunks:
-        if batch and sum(one.size for one in batch) + chunk.size > AT_A_TIME:
+        if batch and sum(one.size for one in batch) + chunk.size > BATCH_BYTES:
             yield batch
             batch = []
         batch.append(chunk)
@@ -174,9 +175,9 @@ def _batches(chunks: tuple[StoredFile, ...]) -> Iterator[list[StoredFile]]:
 
 
 def service_chain(chunks: Sequence[LedgerFile]) -> tuple[ServiceIdentity, ...]:
-    """The services that wrote a ledger: each begins a chunk with the transaction that creates it. Raises OSError.
+    """Return the services that wrote these chunks. The transaction that creates a service always starts a chunk.
 
-    One may be there several times (`distinct_services`).
+    A service can appear more than once (see `distinct_services`). Raises OSError.
     """
     found: list[ServiceIdentity] = []
     for chunk in chunks:
@@ -195,22 +196,22 @@ def service_chain(chunks: Sequence[LedgerFile]) -> tuple[ServiceIdentity, ...]:
 
 
 def contradiction(manifest: Manifest, survey: Survey, services: Sequence[ServiceIdentity]) -> str | None:
-    """What the manifest says otherwise than the ledger. Nothing signs a manifest: what counts is in the ledger."""
+    """Return how the manifest differs from the ledger, or None. Manifests are not signed, so the ledger decides."""
     if survey.last_signed is None:
-        return f"the ledger has no signature, but the manifest says that it ends at {manifest.tx_id}"
+        return f"The ledger has no signature, but the manifest says that it ends at {manifest.tx_id}."
     if survey.last_signed != manifest.tx_id:
-        return f"the ledger ends at {survey.last_signed}, the manifest says {manifest.tx_id}"
+        return f"The ledger ends at {survey.last_signed}, but the manifest says that it ends at {manifest.tx_id}."
     if (survey.recovery_count, distinct_services(services)) != (manifest.recovery_count, manifest.services) or (
         survey.service_key != key_fingerprint(services[-1].certificate)
     ):
-        return "the ledger is of another service than the manifest says"
+        return "The service in the ledger differs from the service in the manifest."
     return None
 
 
 def unproven_snapshot(paths: Iterable[Path], survey: Survey) -> str | None:
-    """Which of these snapshots is not what the ledger tells of, if any. Raises OSError."""
+    """Return a problem for the first snapshot that the ledger has no matching evidence for. Raises OSError."""
     for path in paths:
         named = snapshot_file(path)
         if named is None or not is_proven(named, survey):
-            return f"{path.name} is not the state that the ledger tells of"
+            return f"Snapshot {path.name} does not match the evidence in the ledger."
     return None

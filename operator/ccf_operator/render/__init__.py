@@ -1,1 +1,1 @@
-"""From decisions to Kubernetes objects and CCF configuration: data in, manifests out."""
+"""Renders Kubernetes manifests and CCF configuration files from the operator's decisions, without any API calls."""

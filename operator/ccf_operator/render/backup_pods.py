@@ -42,7 +42,7 @@ _VOLUME, _STORE, _SCRATCH = ("--volume", layout.STAGE_VOLUME), ("--store", STORE
 
 @dataclass(frozen=True)
 class BackupOrder:
-    """A CCFBackup; `base` as in `CopyOrder`."""
+    """The CCFBackup to render objects for. `base` has the same meaning as in `CopyOrder`."""
 
     name: str
     uid: str
@@ -60,7 +60,10 @@ def copier_pod(
     awaited_seqno: int | None = None,
     versions: LedgerVersions | None = None,
 ) -> dict[str, Any]:
-    """A pod on the node's machine, which mounts its volume read-only; the last two as in `CopyOrder`."""
+    """Return the copier pod, which runs alongside `node` and mounts its volume read-only.
+
+    `awaited_seqno` and `versions` have the same meaning as in `CopyOrder`.
+    """
     wanted, uid = backup.spec, backup.uid
     order = CopyOrder(
         location=location(wanted.destination, network),
@@ -98,23 +101,26 @@ def copier_pod(
         service_account=_service_account(wanted.destination),
         extra_labels=awaited,
     )
-    _mark(manifest, backup)
+    _add_backup_metadata(manifest, backup)
     return manifest
 
 
 def backup_snapshot(network: NetworkRef, volume: str, backup: BackupOrder) -> dict[str, Any]:
-    """The VolumeSnapshot that is the backup."""
+    """Return the VolumeSnapshot for a backup."""
     wanted = backup.spec.destination.volume_snapshot
-    assert wanted is not None, "the backup is to be one"
+    assert wanted is not None, "the destination must be a VolumeSnapshot"
     manifest = volume_snapshot(network, backup.name, volume, wanted.class_name)
-    _mark(manifest, backup)
+    _add_backup_metadata(manifest, backup)
     return manifest
 
 
 def verifier_pod(
     spec: CCFNetworkSpec, network: NetworkRef, image: str, name: str, backup: BackupOrder, restore_size: str | None
 ) -> dict[str, Any]:
-    """The pod that reads a backup back, and mounts no node's volume. `restore_size` is of its VolumeSnapshot."""
+    """Return the pod that verifies a backup.
+
+    It mounts no node's volume. `restore_size` is the VolumeSnapshot's size.
+    """
     destination, source = backup.spec.destination, backup.status.snapshot_source
     order = VerifyOrder(
         location=location(destination, network) if destination.volume_snapshot is None else None,
@@ -136,11 +142,11 @@ def verifier_pod(
         volumes=volumes,
         service_account=_service_account(destination),
     )
-    _mark(manifest, backup)
+    _add_backup_metadata(manifest, backup)
     return manifest
 
 
-def _mark(manifest: Mapping[str, Any], backup: BackupOrder) -> None:
+def _add_backup_metadata(manifest: Mapping[str, Any], backup: BackupOrder) -> None:
     manifest["metadata"]["labels"][labels.BACKUP_UID] = backup.uid
     manifest["metadata"].setdefault("annotations", {})[labels.BACKUP] = backup.name
 
@@ -168,7 +174,10 @@ def _snapshot_volume(name: str, size: str, storage_class: str | None) -> Volume:
 
 
 def restored_claim(spec: CCFNetworkSpec, network: NetworkRef, volume: str) -> dict[str, Any]:
-    """The claim that a backup is put on. It does not say whose it is before that is done: nobody is to look at half."""
+    """Return the PVC for a restore.
+
+    It has no network labels until the restore is complete, so no partial data is used.
+    """
     manifest = claim(spec, network, volume, "")
     manifest["metadata"] |= {"labels": {labels.NAME: "ccf", labels.MANAGED_BY: labels.FIELD_MANAGER}, "annotations": {}}
     if spec.restore is not None and spec.restore.source.volume_snapshot is not None:
@@ -177,8 +186,11 @@ def restored_claim(spec: CCFNetworkSpec, network: NetworkRef, volume: str) -> di
 
 
 def restorer_pod(spec: CCFNetworkSpec, network: NetworkRef, image: str, volume: str) -> dict[str, Any]:
-    """The pod that puts the backup of `spec.restore` on a new volume; one that is made of a VolumeSnapshot it reads."""
-    assert spec.restore is not None, "there is a backup to restore"
+    """Return the pod that restores `spec.restore` to a new volume.
+
+    For a VolumeSnapshot, it only verifies the volume.
+    """
+    assert spec.restore is not None, "spec.restore must be set"
     order = RestoreOrder(
         location=location(spec.restore.source, network) if spec.restore.source.volume_snapshot is None else None,
         backup=spec.restore.backup,
@@ -206,7 +218,7 @@ def restorer_pod(spec: CCFNetworkSpec, network: NetworkRef, image: str, volume: 
 
 
 def location(of: BackupLocation, network: NetworkRef) -> Location:
-    """Where backups are, as a pod of ours is told; a network has a place of its own unless it names one."""
+    """Return the backup location for a helper pod. The default prefix is the network's namespace and name."""
     prefix = of.prefix or f"{network.namespace}/{network.name}"
     if of.s3 is None:
         return Location(prefix=prefix)
@@ -223,8 +235,8 @@ def location(of: BackupLocation, network: NetworkRef) -> Location:
     )
 
 
-def _sources(bucket: Bucket) -> list[dict[str, Any]]:
-    """What is mounted for a bucket: its credentials, and who may vouch for it."""
+def _projected_sources(bucket: Bucket) -> list[dict[str, Any]]:
+    """Return the projected volume sources for a bucket: its credentials and its CA bundle."""
     sources: list[dict[str, Any]] = []
     if bucket.credentials_secret_ref is not None:
         sources.append({"secret": {"name": bucket.credentials_secret_ref.name}})
@@ -239,8 +251,10 @@ def _sources(bucket: Bucket) -> list[dict[str, Any]]:
 def _store_volume(of: BackupLocation, *, writable: bool = False) -> Volume:
     """Return the credentials of a bucket, or the PVC that holds the backups. Only the PVC can be `writable`."""
     if of.s3 is not None:
-        return Volume("store", {"projected": {"defaultMode": 0o440, "sources": _sources(of.s3)}}, [read_only(STORE)])
-    assert of.persistent_volume_claim is not None, "a VolumeSnapshot has no store"
+        return Volume(
+            "store", {"projected": {"defaultMode": 0o440, "sources": _projected_sources(of.s3)}}, [read_only(STORE)]
+        )
+    assert of.persistent_volume_claim is not None, "the location must be a bucket or a PVC"
     source = {"persistentVolumeClaim": {"claimName": of.persistent_volume_claim.claim_name}}
     return Volume("store", source, [{"mountPath": STORE, "readOnly": not writable}])
 

@@ -1,4 +1,7 @@
-"""CCF's configuration file, as the version of the node knows it (`ccf/versions/configuration_keys.py`)."""
+"""Renders CCF's configuration file with the keys that the node's version supports.
+
+`ccf/versions/configuration_keys.py` lists the keys of each version.
+"""
 
 from __future__ import annotations
 
@@ -22,17 +25,20 @@ from ccf_operator.model.durations import Duration, milliseconds
 from ccf_operator.render.node_spec import NodeOrder
 
 JOIN_RETRY_MS = 1000
-"""How often a joiner asks again; below the election timeout, so that a node that has just been trusted notices before
-the primary misses it (CCF facts §3)."""
+"""The interval between a joiner's retries.
+
+It must be shorter than the election timeout, so that a newly trusted node starts responding before the primary
+considers it unreachable (CCF facts §3).
+"""
 
 FOR_OTHER_NODES = (OperatorFeature.SNAPSHOT_READ, OperatorFeature.LEDGER_CHUNK_READ)
-"""What the interface offers where nodes have snapshots from each other."""
+"""The features of the interface from which other nodes fetch snapshots and ledger chunks."""
 
 FOR_THE_OPERATOR = (OperatorFeature.SNAPSHOT_CREATE,)
-"""What the operator's interface offers: snapshots that are due by time, or close the open chunk for a backup."""
+"""The features of the operator interface. The operator triggers snapshots by time and to close a chunk for a backup."""
 
 LARGEST_SNAPSHOT = "10GB"
-"""As large a snapshot as a joiner takes by CCF's default; a backup's default of 200MB is soon outgrown."""
+"""The largest snapshot that a backup node fetches. It matches CCF's default for joiners, as 200MB is soon too small."""
 
 
 @cache
@@ -47,7 +53,7 @@ def _environment() -> Environment:
 
 
 def config_json(order: NodeOrder) -> str:
-    """The configuration file of one node, as JSON text (CCF facts §3), without the keys that its version lacks."""
+    """Return a node's configuration file as JSON (CCF facts §3), without the keys that its CCF version lacks."""
     configuration = json.loads(_environment().get_template("config.json.j2").render(_variables(order)))
     share_snapshots(configuration, order.version, order.peer_versions)
     own = configuration["network"]["rpc_interfaces"]["operator"]
@@ -57,9 +63,9 @@ def config_json(order: NodeOrder) -> str:
 
 
 def share_snapshots(configuration: dict[str, Any], version: CCFVersion, peers: Collection[CCFVersion]) -> None:
-    """Offer other nodes what all of them understand, and have backups fetch snapshots from each other.
+    """Enable the file-serving features that all nodes support, and let backup nodes fetch snapshots from other nodes.
 
-    They verify whom they ask by the service's certificate, so that must endorse the interface (CCF facts §14.3).
+    A node verifies its peer with the service certificate, so the service must endorse the interface (CCF facts §14.3).
     """
     for name, interface in configuration["network"]["rpc_interfaces"].items():
         if "enabled_operator_features" not in interface:
@@ -97,10 +103,10 @@ def _variables(order: NodeOrder) -> dict[str, Any]:
             layout.in_config(layout.constitution_file(index)) for index in range(len(order.inputs.constitution))
         ],
         "members": _members(order),
-        # Zero: the number of members with an encryption key (CCF facts §3).
+        # Zero means the number of members with an encryption key (CCF facts §3).
         "service_configuration": {
             "recovery_threshold": spec.recovery_threshold or 0,
-            **_given(spec.service_configuration),
+            **_explicit_settings(spec.service_configuration),
         },
         "join_address": record.join_address,
         "join_retry_ms": min(JOIN_RETRY_MS, max(1, election // 2)),
@@ -114,10 +120,13 @@ def _variables(order: NodeOrder) -> dict[str, Any]:
         "snapshot_interval_ms": order.record.snapshot_interval_ms,
         "signature_tx_count": spec.ledger_signatures.tx_count,
         "signature_delay_ms": milliseconds(spec.ledger_signatures.delay),
-        "client_interface": {**_given(spec.client_interface), **_accepted_endpoints(record.closed_endpoints)},
+        "client_interface": {
+            **_explicit_settings(spec.client_interface),
+            **_accepted_endpoints(record.closed_endpoints),
+        },
         "service_subject_name": spec.service_subject_name,
-        "cose_signatures": _given(spec.cose_signatures),
-        "attestation": _given(spec.attestation, "host_data_transparent_statement_path"),
+        "cose_signatures": _explicit_settings(spec.cose_signatures),
+        "attestation": _explicit_settings(spec.attestation, "host_data_transparent_statement_path"),
         "host_data_transparent_statement_path": spec.attestation.host_data_transparent_statement_path,
         "jwt": _with_milliseconds(spec.jwt, "key_refresh_interval"),
         "log_format": spec.log_format.value if spec.log_format is not LogFormat.TEXT else None,
@@ -130,28 +139,31 @@ def _variables(order: NodeOrder) -> dict[str, Any]:
         "slow_io_ms": _milliseconds(spec.slow_io_logging_threshold),
         "message_limit": spec.node_to_node_message_limit,
         "identity_history_fetch": _identity_history_fetch(order),
-        "memory": _given(spec.memory),
+        "memory": _explicit_settings(spec.memory),
         "historical_cache_soft_limit": spec.historical_cache_soft_limit,
     }
 
 
 def _accepted_endpoints(closed: list[str] | None) -> dict[str, list[str]]:
-    """All but these paths: CCF is told only what to accept, by ECMAScript's regular expressions."""
+    """Return the setting that accepts all paths except `closed`. CCF takes only an allowlist of ECMAScript regexes."""
     return {"accepted_endpoints": [f"(?!({'|'.join(map(re.escape, closed))})$).*"]} if closed else {}
 
 
 def _identity_history_fetch(order: NodeOrder) -> dict[str, Any]:
-    """A node that is backfilled must go on looking for the identities of earlier services until its ledger has them.
+    """Return the `identity_history_fetch` settings. A node that needs a backfill must retry until that is complete.
 
-    From 7.0.4 on it gives up after ten seconds by default, and never proves what was committed before the service
-    that was recovered last (CCF #7922).
+    Since 7.0.4, CCF stops looking for earlier service identities after ten seconds by default. The node can then never
+    prove transactions from before the last recovery (CCF #7922).
     """
     given, history = _with_milliseconds(order.spec.identity_history_fetch, "retry_interval"), order.record.history
     return {**given, "max_attempts": 10**9} if history is not None and history.backfill else given
 
 
 def _read_only_directories(order: NodeOrder) -> list[str]:
-    """Where the ledger is that the node goes on with: laid out by `stage`, unless an earlier operator planned it."""
+    """Return the directories with the node's earlier ledger files.
+
+    `stage` collects them in one history directory, unless a previous operator release planned the node.
+    """
     if order.record.history is not None:
         return [layout.history(order.record.generation)]
     return [layout.ancestor_ledger(number) for number in order.lineage]
@@ -161,22 +173,24 @@ def _milliseconds(duration: Duration | None) -> int | None:
     return milliseconds(duration) if duration is not None else None
 
 
-def _given(part: ApiModel | None, *without: str) -> dict[str, Any]:
-    """What the spec says of a part of the configuration: its fields are named as CCF's keys are, but for some."""
+def _explicit_settings(part: ApiModel | None, *without: str) -> dict[str, Any]:
+    """Return the non-default fields of a spec section. Their names match CCF's keys, except for those in `without`."""
     if part is None:
         return {}
     return part.model_dump(mode="json", by_alias=False, exclude_defaults=True, exclude=set(without))
 
 
 def _with_milliseconds(part: ApiModel, interval: str) -> dict[str, Any]:
-    """The same of a part whose field of this name is a length of time."""
+    """Return the non-default fields of a spec section, with the duration field `interval` in milliseconds."""
     length = _milliseconds(getattr(part, interval))
-    return {**({interval: f"{length}ms"} if length is not None else {}), **_given(part, interval)}
+    return {**({interval: f"{length}ms"} if length is not None else {}), **_explicit_settings(part, interval)}
 
 
 def alternative_names(order: NodeOrder) -> list[str]:
-    """Names its certificate is good for: its own, which peers and joiners use, the Service's, which clients use, and
-    those that the spec adds."""
+    """Return the subject alternative names of the node's certificate.
+
+    They are the node's own name for peers and joiners, the Service's names for clients, and any names in the spec.
+    """
     service = names.client_service(order.network.name)
     namespace = order.network.namespace
     own = [

@@ -1,4 +1,4 @@
-"""The PersistentVolumeClaim of a volume."""
+"""Renders the PVC of a ledger volume."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from ccf_operator.model.names import NetworkRef
 
 
 def claim(spec: CCFNetworkSpec, network: NetworkRef, volume: str, created_for: str) -> dict[str, Any]:
-    """The claim named `volume`, first made for the node `created_for`.
+    """Return the PVC named `volume`. `created_for` is the first node that uses it.
 
-    It has no owner reference: a ledger outlives its pods, its network object and the operator.
+    The PVC has no owner reference, because a ledger must outlive its pods, its CCFNetwork and the operator.
     """
     manifest: dict[str, Any] = {
         "apiVersion": "v1",
@@ -36,9 +36,9 @@ def claim(spec: CCFNetworkSpec, network: NetworkRef, volume: str, created_for: s
 
 
 def claim_again(spec: CCFNetworkSpec, network: NetworkRef, wanted: RecreateClaim, created_for: str) -> dict[str, Any]:
-    """The claim of a volume once more, as the PersistentVolume that it had needs it to be bound to it.
+    """Return a replacement for a deleted PVC, with the settings that it needs to bind to the same PersistentVolume.
 
-    Kubernetes binds it once the volume's own reference to the claim that is gone has been cleared, which is a person's.
+    Kubernetes binds it only after an administrator clears the PersistentVolume's `claimRef` to the deleted PVC.
     """
     manifest = claim(spec, network, wanted.volume, created_for)
     manifest["spec"] |= {

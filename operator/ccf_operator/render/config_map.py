@@ -1,4 +1,4 @@
-"""The ConfigMap of a node: CCF's configuration, what `stage` needs, and the files both name."""
+"""Renders a node's ConfigMap, which has the CCF configuration, the plan for `stage`, and the files that they use."""
 
 from __future__ import annotations
 
@@ -17,10 +17,11 @@ from ccf_operator.render.node_spec import NodeOrder
 
 
 def config_map(order: NodeOrder) -> dict[str, Any]:
-    """The immutable ConfigMap of one node.
+    """Return the immutable ConfigMap of a node.
 
-    It holds public material only, and the token of a joiner that lasts until its volume is whole: whoever can read it
-    could send the joiner a ledger, which must prove itself, or be sent the ledger's public part.
+    All of its content is public, except for a joiner's transfer token, which is valid until the joiner's volume has the
+    complete ledger. With that token, someone could receive the public part of the ledger, or send the joiner a ledger,
+    which must still pass verification.
     """
     return {
         "apiVersion": "v1",
@@ -44,7 +45,7 @@ def config_map(order: NodeOrder) -> dict[str, Any]:
 
 
 def stage_plan(order: NodeOrder) -> StagePlan:
-    """What `stage` is told: the generation to claim, the lineage to survey, and what its manifest records."""
+    """Return the plan for `stage`: the generation to create, the lineage to verify, and the data for its manifest."""
     record = order.record
     return StagePlan(
         network=order.network,
@@ -83,8 +84,11 @@ def _history(order: NodeOrder, history: LedgerHistory) -> HistoryPlan:
 
 
 def _former(node: NodeRecord) -> Iterator[Former]:
-    """Where it shows its key: a network policy may keep pods from the operator's interface, and the one for joiners
-    opens only once the service has endorsed the node (CCF facts §1)."""
+    """Yield each address at which a former node may present its key.
+
+    Both ports are needed. A NetworkPolicy may block the operator interface, and the join interface opens only after the
+    service endorses the node (CCF facts §1).
+    """
     for port in (names.OPERATOR_PORT, node.join_port):
         if port is not None:
             yield Former(node.name, node.node_id or "", node.pod_ip or "", port)
@@ -109,5 +113,5 @@ def _files(order: NodeOrder) -> dict[str, str]:
 
 
 def to_json(value: object) -> str:
-    """A value as it stands in a file of the ConfigMap."""
+    """Serialize a value as a JSON file for the ConfigMap."""
     return json.dumps(value, indent=2) + "\n"

@@ -1,6 +1,6 @@
-"""The PodDisruptionBudgets of a network: what a drained machine may take away, and when.
+"""Renders the PodDisruptionBudgets that limit which pods of a network a drain can evict.
 
-No pod is ever under two of them, for Kubernetes refuses to evict such a pod at all.
+Their selectors never overlap, because Kubernetes refuses to evict a pod that matches two PodDisruptionBudgets.
 """
 
 from __future__ import annotations
@@ -12,18 +12,18 @@ from ccf_operator.model.labels import Role
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.metadata import owned_metadata
 
-_OF_A_RECOVERY = [Role.CANDIDATE.value, Role.WINNER.value]
+_RECOVERY_ROLES = [Role.CANDIDATE.value, Role.WINNER.value]
 
 
 def trusted_budget(network: NetworkRef, min_available: int) -> dict[str, Any]:
-    """The budget of the trusted nodes, of which so many must stay."""
+    """Return the PodDisruptionBudget that keeps `min_available` trusted nodes running."""
     selector = _selector(network, "NotIn")
     selector["matchLabels"][labels.TRUSTED] = "true"
     return _budget(network, names.trusted_budget(network.name), {"minAvailable": min_available, "selector": selector})
 
 
 def recovery_budget(network: NetworkRef) -> dict[str, Any]:
-    """The budget of candidates and winner, all of which must stay."""
+    """Return the PodDisruptionBudget that prevents the eviction of any candidate or winner."""
     return _budget(
         network, names.recovery_budget(network.name), {"maxUnavailable": 0, "selector": _selector(network, "In")}
     )
@@ -32,7 +32,7 @@ def recovery_budget(network: NetworkRef) -> dict[str, Any]:
 def _selector(network: NetworkRef, operator: str) -> dict[str, Any]:
     return {
         "matchLabels": labels.network_labels(network),
-        "matchExpressions": [{"key": labels.ROLE, "operator": operator, "values": _OF_A_RECOVERY}],
+        "matchExpressions": [{"key": labels.ROLE, "operator": operator, "values": _RECOVERY_ROLES}],
     }
 
 

@@ -1,4 +1,4 @@
-"""What the metadata of all objects has that go with their network."""
+"""Renders the metadata that is common to all objects that a CCFNetwork owns."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ def owned_metadata(
     labels: Mapping[str, str] | None = None,
     annotations: Mapping[str, str] | None = None,
 ) -> dict[str, Any]:
-    """Metadata of an object that Kubernetes deletes with its network; the network's own labels and annotations win."""
+    """Return metadata for an object that is deleted with its network. The network's labels and annotations win."""
     return {
         "name": name,
         "namespace": network.namespace,

@@ -1,8 +1,8 @@
-"""The NetworkPolicy of a network: who reaches which port of its pods.
+"""Renders the NetworkPolicy that controls access to each port of a network's pods.
 
-CCF asks nobody who they are on the operator's interface, which can remove nodes, nor who fetches a snapshot (CCF facts
-§1). Candidates may reach what is left of the service before: its nodes refuse them by their keys, and `stage` must find
-out whether one of them lives.
+CCF does not authenticate requests to the operator interface, which can remove nodes, or requests for snapshots (CCF
+facts §1). Candidates may connect to the remaining nodes of the previous service. Those nodes reject them because of
+their keys, and `stage` needs the connection to detect whether one is still running.
 """
 
 from __future__ import annotations
@@ -15,17 +15,20 @@ from ccf_operator.model import labels, names
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.metadata import owned_metadata
 
-_OF_PEERS = (names.CLIENT_PORT, names.JOIN_PORT, names.NODE_PORT, names.HISTORY_PORT)
-_OF_OPERATOR = (names.OPERATOR_PORT, names.STAGE_PORT)
+_PEER_PORTS = (names.CLIENT_PORT, names.JOIN_PORT, names.NODE_PORT, names.HISTORY_PORT)
+_OPERATOR_PORTS = (names.OPERATOR_PORT, names.STAGE_PORT)
 
 MESH_TUNNEL_PORT = 15008
-"""Where the traffic of all other ports arrives in a mesh without sidecars (HBONE: Istio's ambient mode). Without such a
-mesh nothing listens there. It is open to whoever may reach any port; only the mesh's policies tell them apart."""
+"""The port that receives all traffic in a service mesh without sidecars (HBONE in Istio's ambient mode).
+
+Without such a mesh, nothing listens on it. It is open to every source that may reach any other port, so only the mesh's
+own policies can restrict those sources further.
+"""
 
 
 @dataclass(frozen=True)
 class OperatorPods:
-    """What the operator's own pods are found by."""
+    """The namespace and the labels that select the operator's pods."""
 
     namespace: str
     labels: Mapping[str, str]
@@ -38,9 +41,9 @@ def network_policy(
     *,
     peers_use_operator_interface: bool,
 ) -> dict[str, Any]:
-    """The policy for all pods of a network.
+    """Return the NetworkPolicy for all pods of a network.
 
-    `clients` are the peers, as in a NetworkPolicy, that may use the clients' interface; None: everybody.
+    `clients` lists the NetworkPolicy peers that may use the client interface. None allows all sources.
     """
     own = {"podSelector": {"matchLabels": labels.network_labels(network)}}
     operators = {
@@ -48,8 +51,8 @@ def network_policy(
         "podSelector": {"matchLabels": dict(operator.labels)},
     }
     rules = [
-        _rule(_OF_PEERS, own),
-        _rule(_OF_OPERATOR, operators),
+        _rule(_PEER_PORTS, own),
+        _rule(_OPERATOR_PORTS, operators),
         *([_rule((names.OPERATOR_PORT,), own)] if peers_use_operator_interface else []),
         *([_rule((names.CLIENT_PORT,), *clients or ())] if clients is None or clients else []),
     ]
@@ -66,6 +69,6 @@ def network_policy(
 
 
 def _rule(ports: Sequence[int], *sources: Mapping[str, Any]) -> dict[str, Any]:
-    """Let these sources reach these ports, also through a mesh; without any, everybody may."""
+    """Return a rule that lets `sources` reach `ports`, also through a mesh. Without sources, it allows everyone."""
     rule: dict[str, Any] = {"ports": [{"protocol": "TCP", "port": port} for port in (*ports, MESH_TUNNEL_PORT)]}
     return {**rule, "from": [dict(source) for source in sources]} if sources else rule

@@ -1,4 +1,4 @@
-"""Everything one node is made of: from its order to its ConfigMap and its pod."""
+"""Renders the two objects of a node: its ConfigMap and its pod."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from ccf_operator.render.pod import pod
 
 
 def node_objects(order: NodeOrder) -> tuple[dict[str, Any], dict[str, Any]]:
-    """The node's ConfigMap and its pod, in the order in which they are created.
+    """Return the node's ConfigMap and pod, in creation order.
 
-    Both bear a digest of the files: another version of the operator may render the same node otherwise, and what one
-    has made goes with nothing of the other. The plan for `stage` is left out. It says what is known when it is made,
-    and has a version of its own.
+    Both have a digest of the files. Another operator release may render the same node differently, and the digest
+    prevents mixing the objects of two releases. The digest omits the plan for `stage`, which depends on when it is
+    rendered and has its own format version.
     """
     files, node = config_map(order), pod(order)
     rendered = digest({name: text for name, text in files["data"].items() if name != STAGE_FILE})
-    for made in (files, node):
-        made["metadata"]["annotations"][labels.CONFIG_DIGEST] = rendered
+    for manifest in (files, node):
+        manifest["metadata"]["annotations"][labels.CONFIG_DIGEST] = rendered
     return files, node

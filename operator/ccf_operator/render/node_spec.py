@@ -1,4 +1,4 @@
-"""What is to be known of one node before its objects can be rendered."""
+"""Collects and validates everything that is needed to render the objects of one node."""
 
 from __future__ import annotations
 
@@ -21,71 +21,72 @@ from ccf_operator.render.network_policy import OperatorPods
 
 @dataclass(frozen=True)
 class Platform:
-    """What the operator knows about where it runs."""
+    """The settings of the operator's own installation that affect rendering."""
 
     stage_image: str
-    """Image of the operator, which also holds `stage`."""
+    """The operator's image, which also contains `stage`."""
     cluster_domain: str = "cluster.local"
     """The cluster's DNS domain."""
     operator_pods: OperatorPods | None = None
-    """Who alone may use the nodes' operator interface; None: no network policy says so."""
+    """The only pods that may use the nodes' operator interface. If it is None, no NetworkPolicy is created."""
 
 
 @dataclass(frozen=True)
 class NodeOrder:
-    """One node, as decided: all that its objects are rendered from."""
+    """All the inputs for rendering the objects of one node."""
 
     platform: Platform
     network: NetworkRef
     spec: CCFNetworkSpec
-    """The one that it was planned from, whatever the network's says by now."""
+    """The spec from when the node was planned. The network's current spec may differ."""
     record: NodeRecord
     lineage: tuple[int, ...]
-    """The generations a `Recover` node reads; empty for others."""
+    """The generations that a `Recover` node reads. It is empty for other nodes."""
     recovery_count: int
-    """CCF's count of recoveries of the service it starts from."""
+    """The recovery count of the service that the node starts from."""
     configuration: tuple[str, ...]
-    """The consensus configuration known when it was decided: CCF node ids."""
+    """The CCF node IDs in the last known consensus configuration."""
     inputs: SpecReferences
     possibly_opened: tuple[int, ...] = ()
-    """Generations of failed attempts on the volume of a `Recover` node, to be looked at too."""
+    """The generations of failed attempts on a `Recover` node's volume, which `stage` must also inspect."""
     former: tuple[NodeRecord, ...] = ()
-    """Nodes whose ends no kubelet has reported: a `Recover` node starts only if none of them writes or answers."""
+    """The nodes whose termination no kubelet reported. A `Recover` node starts only if none writes or responds."""
 
     history_token: str = ""
-    """What a joiner and whoever sends it the history of the ledger know each other by."""
+    """The token with which a joiner and the sender of its ledger history authenticate each other."""
     snapshot_sources: tuple[str, ...] = ()
     """`host:port` of the nodes that a joiner may fetch a snapshot from."""
     chunk_sources: tuple[str, ...] = ()
-    """Those that its volume may be backfilled from; last whom it joins through, which has most to do."""
+    """The addresses to backfill the volume from. The join target is last, because it is the busiest."""
 
     ccf_version: CCFVersion | None = None
-    """Of the CCF in its image; None if nobody knows it."""
+    """The CCF version in the node's image, or None if it is unknown."""
     peer_versions: frozenset[CCFVersion] = frozenset()
-    """Of the CCF of other nodes that run."""
+    """The CCF versions of the other live nodes."""
 
     @property
     def hands_over(self) -> bool:
-        """Whether the node, if it leads, names its successor when it is asked to end.
+        """Whether the node, if it is the primary, hands over to a successor when it is asked to stop.
 
-        No candidate does: asked to while it reads its ledger it crashes (CCF facts §14.6), as if that were damaged.
+        A candidate never does. That request crashes CCF while it reads the ledger (CCF facts §14.6), which would look
+        like ledger damage.
         """
         wanted = self.spec.ignore_first_sigterm and self.record.command is not Command.RECOVER
         return wanted and supports(self.version, Capability.HANDOVER_ON_STOP)
 
     @property
     def host(self) -> str:
-        """The DNS name it is published under."""
+        """The DNS name that the node publishes."""
         return names.host(self.record.name, self.network.name, self.network.namespace, self.platform.cluster_domain)
 
     @property
     def version(self) -> CCFVersion:
-        """The version that its objects are made for."""
+        """The CCF version to render the objects for."""
         return self.ccf_version if self.ccf_version is not None else ASSUMED
 
 
 class NotRenderable(ValueError):
-    """The record lacks what its command needs, or what the node was planned from is no more."""
+    """An object cannot be rendered, because required data is missing or the planned inputs no longer exist."""
 
 
 def order(
@@ -97,10 +98,10 @@ def order(
     node: str,
     history_token: str = "",
 ) -> NodeOrder:
-    """The order for the node of this name, from the status that licenses it. Raises NotRenderable."""
+    """Return the rendering inputs for the named node from the status that planned it. Raises NotRenderable."""
     record = status.node(node)
     if record is None:
-        raise NotRenderable(f"{node} is not on record")
+        raise NotRenderable(f"Node {node} is not in the status.")
     lineage: tuple[int, ...] = ()
     possibly_opened: tuple[int, ...] = ()
     former: tuple[NodeRecord, ...] = ()
@@ -109,22 +110,27 @@ def order(
         attempt = status.attempt
         candidate = next((c for c in attempt.candidates if c.node == node), None) if attempt else None
         if attempt is None or candidate is None or not candidate.lineage:
-            raise NotRenderable(f"{node} is no candidate of the attempt in progress, or has no lineage to recover")
+            raise NotRenderable(
+                f"Node {node} is not a candidate of the current attempt, or it has no ledger to recover."
+            )
         lineage, possibly_opened = tuple(candidate.lineage), tuple(candidate.possibly_opened)
-        former = tuple(one for one in status.nodes if one.attempt != record.attempt and _may_write_still(one))
+        former = tuple(one for one in status.nodes if one.attempt != record.attempt and _may_still_write(one))
         configuration = tuple(attempt.configuration)
         recovery_count = attempt.base_recovery_count
     else:
         recovery_count = status.service.recovery_count
     if record.command is not Command.START and not record.service_certificate:
-        raise NotRenderable(f"{node} has no service certificate to {record.command.value.lower()} with")
+        raise NotRenderable(
+            f"Node {node} cannot {record.command.value.lower()} the service because the service certificate is missing."
+        )
     if record.command is Command.JOIN and not record.join_address:
-        raise NotRenderable(f"{node} has no address to join through")
+        raise NotRenderable(f"Node {node} cannot join because it has no target address.")
     if record.command is Command.START and (inputs.problems or not inputs.members or not inputs.constitution):
-        raise NotRenderable(f"{node} cannot start a service: {'; '.join(inputs.problems) or 'nothing to start from'}")
+        problems = " ".join(inputs.problems) or "The members or the constitution are missing."
+        raise NotRenderable(f"Node {node} cannot start a service. {problems}")
     planned = spec_of_node(spec, inputs, record, status.current_revision)
     if planned is None:
-        raise NotRenderable(f"what {node} is made of has been corrected since it was planned")
+        raise NotRenderable(f"The spec of node {node} was corrected after the node was planned.")
     if record.image is not None and record.stage_image is not None:
         platform = replace(platform, stage_image=record.stage_image)
     version = version_or_none(record.image_version or planned.ccf_version)
@@ -144,8 +150,8 @@ def order(
         possibly_opened=possibly_opened,
         former=former,
         history_token=history_token,
-        snapshot_sources=tuple(map(_serves_files_at, sources)) if may_fetch_snapshot(status, record) else (),
-        chunk_sources=tuple(map(_serves_files_at, with_chunks)),
+        snapshot_sources=tuple(map(_file_server_address, sources)) if may_fetch_snapshot(status, record) else (),
+        chunk_sources=tuple(map(_file_server_address, with_chunks)),
         ccf_version=version,
         peer_versions=frozenset(
             (version if one.image == record.image else None) or _reported_version(one)
@@ -156,26 +162,26 @@ def order(
 
 
 def _check_version(spec: CCFNetworkSpec, version: CCFVersion | None) -> None:
-    """Raises NotRenderable if nodes of a version are not run, or not with all that the spec sets."""
+    """Raise NotRenderable if the operator does not support this CCF version, or the version lacks a spec setting."""
     if version is not None and not support(version).runs:
-        raise NotRenderable(f"the operator does not run nodes of CCF {version}: use an image of another version")
+        raise NotRenderable(f"The operator does not support CCF {version}. Use an image with a supported version.")
     if unsupported := unsupported_settings(spec, version or ASSUMED):
-        unknown = f"; the image counts as {ASSUMED} until spec.ccfVersion says what it holds" if version is None else ""
-        raise NotRenderable("; ".join(map(str, unsupported)) + unknown)
+        assumed = f" The operator assumes that the image has CCF {ASSUMED} until you set spec.ccfVersion."
+        raise NotRenderable(" ".join(map(str, unsupported)) + (assumed if version is None else ""))
 
 
-def _serves_files_at(record: NodeRecord) -> str:
-    """By its address: the name of a pod that is new, or ends, may not be known to the DNS."""
+def _file_server_address(record: NodeRecord) -> str:
+    """Return the node's IP address and port. DNS may not resolve the name of a new or terminating pod."""
     return names.authority(record.pod_ip or "", record.join_port or names.OPERATOR_PORT)
 
 
 def _reported_version(record: NodeRecord) -> CCFVersion:
-    """What a node has said of itself, or its image before; one of which neither is known counts as old."""
+    """Return the version that the node or its image reported. If neither is known, assume an old version."""
     return version_or_none(record.ccf_version) or version_or_none(record.image_version) or ASSUMED
 
 
-def _may_write_still(record: NodeRecord) -> bool:
-    """Whether a node is gone by somebody's word and no report, and it is known whom to call and where."""
+def _may_still_write(record: NodeRecord) -> bool:
+    """Return whether a node's termination was only inferred or declared, and its ID and address are known."""
     ended = record.ended
-    by_word = ended is not None and ended.evidence is not EndEvidence.CONTAINER_TERMINATED
-    return by_word and record.node_id is not None and record.pod_ip is not None
+    inferred = ended is not None and ended.evidence is not EndEvidence.CONTAINER_TERMINATED
+    return inferred and record.node_id is not None and record.pod_ip is not None

@@ -1,8 +1,8 @@
-"""The pod of a node.
+"""Renders the pod of a CCF node.
 
-Never restarted: a restarted CCF process would be another node, or refuse (CCF facts §8.4, §11). It is not evicted when
-its machine is cut off, for that would turn a partition of the API into the killing of a healthy majority, and its
-object stays until its end is on record.
+The pod never restarts, because a restarted CCF process would be a different node or would refuse to start (CCF facts
+§8.4, §11). It is not evicted from an unreachable Kubernetes node, because a partition from the API server could then
+stop a healthy majority. A finalizer keeps the pod object until the status records its termination.
 """
 
 from __future__ import annotations
@@ -21,33 +21,36 @@ from ccf_operator.model.labels import Role
 from ccf_operator.render.node_spec import NodeOrder
 
 GRACE_SECONDS = 30
-"""CCF ends within a tenth of a second when asked (CCF facts §10); this is for one that hangs."""
+"""The termination grace period. CCF normally exits within 0.1 s (CCF facts §10), so this matters only if it hangs."""
 
 TERMINATION_LOG = "/dev/termination-log"
 
 _HAND_OVER = "kill -TERM 1; sleep 0.5; kill -HUP 1"
-"""After the first SIGTERM another node leads within 0.1 s; process 1 ignores all further ones, the kubelet's too, and
-ends at SIGHUP (CCF facts §10, §14.6)."""
+"""The preStop command that hands over leadership and then stops CCF.
 
-_MAY_BE_ADDED = {"seccomp_profile", "app_armor_profile", "supplemental_groups_policy"}
-"""Of `spec.pods.securityContext`; its other fields are there to be refused."""
+After the first SIGTERM, another node becomes primary within 0.1 s. Process 1 ignores any further SIGTERM, including the
+kubelet's, and exits on SIGHUP (CCF facts §10, §14.6).
+"""
+
+_ALLOWED_SECURITY_FIELDS = {"seccomp_profile", "app_armor_profile", "supplemental_groups_policy"}
+"""The fields of `spec.pods.securityContext` that are applied. Its other fields exist only so that they are rejected."""
 
 _TOLERATED = ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable")
 _HOST = "kubernetes.io/hostname"
 _ZONE = "topology.kubernetes.io/zone"
-_APART_FROM = [Role.NODE.value, Role.WINNER.value]
-"""Candidates follow their volumes, so nobody keeps away from them, nor they from anybody."""
+_ANTI_AFFINITY_ROLES = [Role.NODE.value, Role.WINNER.value]
+"""The roles that pod anti-affinity selects. Candidates are excluded because they must run where their volumes are."""
 
 
 def role(order: NodeOrder) -> Role:
-    """What the pod is to its network when it is created."""
+    """Return the value of the pod's role label at creation."""
     return Role.CANDIDATE if order.record.command is Command.RECOVER else Role.NODE
 
 
 def pod(order: NodeOrder) -> dict[str, Any]:
-    """The pod of one node; it passes PodSecurity `restricted`."""
+    """Return the pod of a node. It meets the `restricted` Pod Security Standard."""
     spec, record, network = order.spec, order.record, order.network
-    pods, made_of = spec.pods, revision_of(record)
+    pods, revision = spec.pods, revision_of(record)
     manifest: dict[str, Any] = {
         "apiVersion": "v1",
         "kind": "Pod",
@@ -64,7 +67,7 @@ def pod(order: NodeOrder) -> dict[str, Any]:
                 **pods.annotations,
                 **labels.network_annotations(network),
                 **({labels.SPEC_DIGEST: record.spec_digest} if record.spec_digest is not None else {}),
-                **({labels.REVISION: made_of.model_dump_json(by_alias=True)} if made_of is not None else {}),
+                **({labels.REVISION: revision.model_dump_json(by_alias=True)} if revision is not None else {}),
                 **({labels.JOIN_TARGET: record.join_target} if record.join_target is not None else {}),
             },
             "finalizers": [labels.POD_FINALIZER],
@@ -87,7 +90,7 @@ def pod(order: NodeOrder) -> dict[str, Any]:
             "initContainers": [_stage(order)],
             "containers": [ccf_container(order)],
             "volumes": [
-                # One entry for the claim: two entries for one claim hang.
+                # List the PVC only once. A pod with two volumes for the same PVC hangs.
                 {"name": "ledger", "persistentVolumeClaim": {"claimName": record.volume}},
                 {"name": "config", "configMap": {"name": record.name}},
                 {"name": "work", "emptyDir": {}},
@@ -130,7 +133,7 @@ def _stage(order: NodeOrder) -> dict[str, Any]:
 
 
 def ccf_container(order: NodeOrder) -> dict[str, Any]:
-    """The container that runs CCF: it may write its own generation alone."""
+    """Return the container that runs CCF. On the ledger volume, it can write only to its own generation."""
     spec, join_port = order.spec, order.record.join_port
     container: dict[str, Any] = {
         "name": CCF,
@@ -147,10 +150,10 @@ def ccf_container(order: NodeOrder) -> dict[str, Any]:
         "resources": dict(spec.pods.resources),
         "securityContext": confined(),
         "terminationMessagePath": TERMINATION_LOG,
-        # What CCF says before it aborts is in its log, nowhere else (CCF facts §10).
+        # CCF writes the cause of an abort only to its log (CCF facts §10).
         "terminationMessagePolicy": "FallbackToLogsOnError",
-        # That it listens, no more: who gets traffic is decided by label. No liveness probe: a node that is killed is
-        # gone for good, and what a hung node is worth is for the quorum to say.
+        # Readiness only checks that CCF listens, because a label decides which nodes get traffic. There is no liveness
+        # probe: a killed node is permanently lost, so the operator's quorum checks handle a node that hangs.
         "readinessProbe": {"tcpSocket": {"port": "operator"}, "periodSeconds": 2, "timeoutSeconds": 2},
         "volumeMounts": [
             {"name": "ledger", "mountPath": layout.VOLUME, "readOnly": True},
@@ -177,7 +180,7 @@ def _log_level_option(order: NodeOrder) -> str:
 
 
 def pod_security(spec: CCFNetworkSpec) -> dict[str, Any]:
-    """The security context of every pod that mounts a volume of the network."""
+    """Return the security context for every pod that mounts a volume of the network."""
     user, selinux, more = spec.pods.run_as_user, spec.pods.se_linux_options, spec.pods.security_context
     return {
         **({"seLinuxOptions": {"level": selinux.level}} if selinux is not None else {}),
@@ -185,16 +188,20 @@ def pod_security(spec: CCFNetworkSpec) -> dict[str, Any]:
         "runAsUser": user,
         "runAsGroup": user,
         "fsGroup": user,
-        # Only a volume whose root is not ours yet: old generations are not touched again.
+        # Change ownership only if the volume's root has another owner, so that old generations stay untouched.
         "fsGroupChangePolicy": "OnRootMismatch",
         "seccompProfile": {"type": "RuntimeDefault"},
         **({"supplementalGroups": list(spec.pods.supplemental_groups)} if spec.pods.supplemental_groups else {}),
-        **(more.model_dump(include=_MAY_BE_ADDED, by_alias=True, exclude_none=True) if more is not None else {}),
+        **(
+            more.model_dump(include=_ALLOWED_SECURITY_FIELDS, by_alias=True, exclude_none=True)
+            if more is not None
+            else {}
+        ),
     }
 
 
 def confined() -> dict[str, Any]:
-    """The security context of every container."""
+    """Return the security context for every container."""
     return {
         "allowPrivilegeEscalation": False,
         "readOnlyRootFilesystem": True,
@@ -207,7 +214,7 @@ def _host_spread(order: NodeOrder) -> dict[str, Any]:
         "topologyKey": _HOST,
         "labelSelector": {
             "matchLabels": labels.network_labels(order.network),
-            "matchExpressions": [{"key": labels.ROLE, "operator": "In", "values": _APART_FROM}],
+            "matchExpressions": [{"key": labels.ROLE, "operator": "In", "values": _ANTI_AFFINITY_ROLES}],
         },
     }
     if role(order) is Role.NODE and order.spec.pods.host_spread is Spread.REQUIRED:
@@ -216,7 +223,10 @@ def _host_spread(order: NodeOrder) -> dict[str, Any]:
 
 
 def _topology_spread(order: NodeOrder) -> list[dict[str, Any]]:
-    """Over zones, unless the spec says how, and over what else it names; candidates go where their volumes are."""
+    """Return the spec's topology spread constraints, plus one for zones unless the spec has its own.
+
+    The constraints never block a candidate, because it must run where its volume is.
+    """
     given, zones = order.spec.pods.topology_spread_constraints, order.spec.pods.zone_spread
     wanted = [(one.topology_key, one.max_skew, one.when_unsatisfiable == "DoNotSchedule") for one in given]
     if all(key != _ZONE for key, _, _ in wanted):

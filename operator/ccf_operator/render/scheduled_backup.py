@@ -1,4 +1,4 @@
-"""The CCFBackup that a schedule has made."""
+"""Renders the CCFBackup that a CCFBackupSchedule creates."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from ccf_operator.model import labels
 
 
 def scheduled_backup(namespace: str, schedule: str, spec: CCFBackupScheduleSpec, name: str) -> dict[str, Any]:
-    """The object. Nobody owns it: it is the record of a copy, which outlives the schedule, too."""
+    """Return the CCFBackup. It has no owner reference, because the stored backup outlives the schedule."""
     copied = spec.model_dump(mode="json", by_alias=True, exclude_none=True, include=set(CopyOptions.model_fields))
     retention = spec.retention.model_dump(mode="json", by_alias=True)
     return {

@@ -1,4 +1,4 @@
-"""The ConfigMap that tells clients which service to trust."""
+"""Renders the identity ConfigMap, which gives clients the service certificates to trust."""
 
 from __future__ import annotations
 
@@ -12,17 +12,17 @@ from ccf_operator.render.metadata import owned_metadata
 
 
 def identity_config_map(network: NetworkRef, service: ServiceStatus) -> dict[str, Any]:
-    """The certificates of the current and the previous service, for clients to mount.
+    """Return the ConfigMap with the current and the previous service certificate, for clients to mount.
 
-    `bundle.pem` holds what is to be trusted: both, unless the overlap after a recovery has ended. Raises ValueError
-    while the service has no certificate.
+    `bundle.pem` has the certificates to trust: both of them until the overlap after a recovery ends, and then only the
+    current one. Raises ValueError if the service has no certificate yet.
     """
     if not service.certificate:
-        raise ValueError("the service has no certificate yet")
-    current = _ended(service.certificate)
+        raise ValueError("The service has no certificate yet.")
+    current = _with_final_newline(service.certificate)
     data = {"service_cert.pem": current, "bundle.pem": current, "recovery_count": str(service.recovery_count)}
     if service.previous_certificate:
-        previous = _ended(service.previous_certificate)
+        previous = _with_final_newline(service.previous_certificate)
         data["previous_service_cert.pem"] = previous
         data["bundle.pem"] = current if service.overlap_ended else current + previous
     if service.create_tx_id is not None:
@@ -44,5 +44,5 @@ def _validity(pem: str) -> dict[str, str]:
         return {}
 
 
-def _ended(pem: str) -> str:
+def _with_final_newline(pem: str) -> str:
     return pem.strip() + "\n"

@@ -1,4 +1,4 @@
-"""The two Services of a network: one for its clients, one under which its nodes find each other."""
+"""Renders the two Services of a network: one for clients, and a headless one that gives the nodes their DNS names."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from ccf_operator.render.metadata import owned_metadata
 
 
 def services(network: NetworkRef) -> tuple[dict[str, Any], dict[str, Any]]:
-    """The client Service and the headless one."""
+    """Return the client Service and the headless Service."""
     return client_service(network), nodes_service(network)
 
 
 def client_service(network: NetworkRef) -> dict[str, Any]:
-    """The Service that clients use: only nodes that are labelled as serving are behind it."""
+    """Return the Service for clients. It selects only the nodes that are labeled to receive traffic."""
     return _service(
         network,
         names.client_service(network.name),
@@ -28,7 +28,7 @@ def client_service(network: NetworkRef) -> dict[str, Any]:
 
 
 def nodes_service(network: NetworkRef) -> dict[str, Any]:
-    """The headless Service: nodes that are pending or recovering must be found too (CCF facts §11)."""
+    """Return the headless Service. It also publishes pending and recovering nodes, which peers need (CCF facts §11)."""
     return _service(
         network,
         names.nodes_service(network.name),

@@ -1,4 +1,4 @@
-"""VolumeSnapshots of a network's volumes."""
+"""Renders VolumeSnapshots of a network's volumes."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from ccf_operator.model.names import NetworkRef
 
 
 def volume_snapshot(network: NetworkRef, name: str, volume: str, class_name: str | None) -> dict[str, Any]:
-    """The snapshot of a claim. It has no owner reference: like the claim, it outlives the network."""
+    """Return a VolumeSnapshot of a PVC. It has no owner reference, so it outlives the network, as the PVC does."""
     return {
         "apiVersion": labels.VOLUME_SNAPSHOT_API_VERSION,
         "kind": labels.VOLUME_SNAPSHOT_KIND,
@@ -22,5 +22,5 @@ def volume_snapshot(network: NetworkRef, name: str, volume: str, class_name: str
 
 
 def data_source(name: str) -> dict[str, str]:
-    """What a claim says whose volume is made of the VolumeSnapshot of this name."""
+    """Return the `dataSource` for a PVC that is created from the named VolumeSnapshot."""
     return {"apiGroup": labels.VOLUME_SNAPSHOT_GROUP, "kind": labels.VOLUME_SNAPSHOT_KIND, "name": name}

@@ -1,6 +1,7 @@
-"""Volumes of an earlier network of this name: shown to a person, and then recovered or left alone, as the person says.
+"""Handles orphaned volumes, which are PVCs that an earlier network with the same name left behind.
 
-No new service is ever started over them unasked: they may hold all that is left of what clients were told is committed.
+The status lists them, and an administrator decides whether to recover from them or to ignore them. The operator never
+starts a new service without that decision, because the volumes may hold the only copy of committed transactions.
 """
 
 from __future__ import annotations
@@ -40,9 +41,9 @@ from ccf_operator.model.plurals import counted
 
 
 def orphaned_claims(context: ReadOnlyContext) -> list[ClaimView]:
-    """Claims that bear this network's name, that its status does not know and that nobody has said to ignore.
+    """Return the PVCs with this network's name that are not in the status and are not ignored.
 
-    Where the status is out of date, all of this very network's, for what it knows of them may not be so.
+    If the status is out of date, return all of this network's own PVCs instead, because their records may be wrong.
     """
     known = {volume.name for volume in context.status.volumes}
     outdated = context.status.outdated is not None
@@ -50,11 +51,11 @@ def orphaned_claims(context: ReadOnlyContext) -> list[ClaimView]:
         claim
         for name, claim in sorted(context.observation.claims.items())
         if claim.uid not in context.status.ignored
-        and ((name in known or _is_ours(context.uid, claim)) if outdated else name not in known)
+        and ((name in known or _belongs_to_network(context.uid, claim)) if outdated else name not in known)
     ]
 
 
-def _is_ours(network_uid: str, claim: ClaimView) -> bool:
+def _belongs_to_network(network_uid: str, claim: ClaimView) -> bool:
     annotation = annotation_on(claim)
     return claim.labels.get(NETWORK_UID) == network_uid or (
         annotation is not None and annotation.network_uid == network_uid
@@ -62,12 +63,12 @@ def _is_ours(network_uid: str, claim: ClaimView) -> bool:
 
 
 def has_begun(status: NetworkStatus) -> bool:
-    """Whether this network has a first node, or is the recovery of an earlier one."""
+    """Return whether this network has planned its first node or has adopted the volumes of an earlier network."""
     return bool(status.volumes) or status.service.public_key is not None
 
 
 def leftover_objects(context: ReadOnlyContext) -> list[str]:
-    """Pods and configurations of nodes of this very network that its status never gave their names."""
+    """Return the names of this network's node pods and ConfigMaps whose numbers the status never assigned."""
     observation = context.observation
     own = [pod.name for pod in observation.pods.values() if pod.owner_uid == observation.uid]
     numbers = {
@@ -79,9 +80,9 @@ def leftover_objects(context: ReadOnlyContext) -> list[str]:
 
 
 def service_without_volumes(context: ReadOnlyContext) -> str | None:
-    """Key of a service of which only what clients were told is left: neither the status nor a claim knows of it.
+    """Return the key of a service that only the identity ConfigMap still records, and neither the status nor a PVC.
 
-    None once a person has given it up.
+    Return None after an administrator decides to ignore that service.
     """
     service, identity = context.status.service, context.observation.identity
     if identity is None or service.opened_at is not None or orphaned_claims(context):
@@ -90,46 +91,48 @@ def service_without_volumes(context: ReadOnlyContext) -> str | None:
 
 
 def scans_of_orphaned_volumes(context: ReadOnlyContext) -> Iterator[Effect]:
-    """The orphaned volumes are read, as long as they are to be decided about."""
-    claims = orphaned_claims(context) if _is_to_be_decided(context.status) else []
+    """Return the effects that scan the orphaned volumes while a decision about them is needed."""
+    claims = orphaned_claims(context) if _needs_decision(context.status) else []
     return scan_changes(context.observation, claims, claim_scanners(context))
 
 
-def _is_to_be_decided(status: NetworkStatus) -> bool:
-    """Whether what is found matters: the network has not begun, or its status is out of date."""
+def _needs_decision(status: NetworkStatus) -> bool:
+    """Return whether orphaned volumes need a decision: the network has not started, or its status is out of date."""
     return not has_begun(status) or status.outdated is not None
 
 
 def updated_orphaned_volumes(context: ReadOnlyContext) -> OrphanedVolumes | None:
-    """What was found, for a person to decide about; None where there is nothing, or the network goes on.
+    """Return the new `status.orphanedVolumes`, or None if there is nothing to decide.
 
-    The token is shown only once a decision can be made by it: each volume is read, or given up.
+    The token appears only when a decision is possible, which is after the scan of every volume has finished or failed.
     """
     claims = orphaned_claims(context)
     found = claims or leftover_objects(context) or service_without_volumes(context)
-    if not found or not _is_to_be_decided(context.status):
+    if not found or not _needs_decision(context.status):
         return None
-    known = _readings(context.status.orphaned_volumes)
+    known = _previous_scans(context.status.orphaned_volumes)
     volumes = [_describe(context, claim, known.get(claim.uid)) for claim in claims]
     waits = pods_possibly_running(context.observation) or any(volume.being_read for volume in volumes)
-    in_question = _in_question(_annotations_of(claims))
+    possible = _possible_services(_annotations_of(claims))
     return OrphanedVolumes(
         token=None if waits else _token(context, claims),
         volumes=volumes,
-        to_choose_from=list(in_question.values()) if len(in_question) > 1 else [],
+        to_choose_from=list(possible.values()) if len(possible) > 1 else [],
     )
 
 
-def _readings(found: OrphanedVolumes | None) -> dict[str, OrphanedVolume]:
-    """By the claims' UIDs, the volumes that are to be read, as they were last described."""
+def _previous_scans(found: OrphanedVolumes | None) -> dict[str, OrphanedVolume]:
+    """Return the previous status entries of the volumes that need a scan, by PVC UID."""
     volumes = found.volumes if found is not None else []
     return {volume.uid: volume for volume in volumes if volume.reading_since is not None}
 
 
 @dataclass(frozen=True)
 class AdoptVolumes:
-    """Orphaned volumes become the network's own. `newest`: the last that any of them says of the service they show; the
-    other fields are those of the status."""
+    """The result of an Adopt decision, which makes the orphaned volumes part of this network.
+
+    `newest` is the most recent PVC annotation of the adopted service. The other fields are new values for the status.
+    """
 
     newest: VolumeAnnotation
     first_public_key: str | None
@@ -141,21 +144,23 @@ class AdoptVolumes:
 
 @dataclass(frozen=True)
 class IgnoreVolumes:
-    """Orphaned volumes are left alone. `ignored`: what is added to the status's."""
+    """The result of an Ignore decision. `ignored` has the entries to add to `status.ignored`."""
 
     ignored: list[str]
     counters: Counters
 
 
 def adopt_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[AdoptVolumes, str]:
-    """Take the orphaned volumes for this network's own: the service they show is lost, and is to be recovered."""
-    _check(context, decision)
+    """Adopt the orphaned volumes so that the operator recovers their service. Return the result and a message."""
+    _check_decision(context, decision)
     claims = orphaned_claims(context)
     for claim in claims:
         if newer := newer_format(context, claim):
-            raise RefusedDecision(f"{claim.name} may hold the newest ledger: {newer}")
+            raise RefusedDecision(
+                f"PVC {claim.name} may hold the newest ledger, but the operator cannot read it: {newer}"
+            )
     annotated = _annotations_of(claims)
-    key = _service_meant(annotated, decision)
+    key = _select_service(annotated, decision)
     of_service = {name: known for name, known in annotated.items() if known.service_key == key}
     given = {volume.name: volume.next_generation for volume in context.status.volumes}
     newest = max(of_service.values(), key=lambda known: known.configuration.seqno if known.configuration else -1)
@@ -165,11 +170,11 @@ def adopt_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ado
         at=context.now,
         network_uids=sorted({known.network_uid for known in annotated.values() if known.network_uid is not None}),
         node_volumes=node_volumes,
-        possible_loss=_later_than(context, key, max(it.recovery_count for it in of_service.values())),
+        possible_loss=_lost_later_services(context, key, max(it.recovery_count for it in of_service.values())),
         disks_kept=sorted(node for node, name in node_volumes.items() if of_service[name].disk_kept),
     )
     counters = counters_above_all_seen(context)
-    if context.uid in adopted.network_uids:  # only the status was lost: tokens of its attempts are about
+    if context.uid in adopted.network_uids:  # Only the status was lost, so tokens of earlier attempts may still exist.
         counters = counters.model_copy(update={"next_attempt": max(counters.next_attempt, newest.recovery_count + GAP)})
     adoption = AdoptVolumes(
         newest=newest.model_copy(deep=True),
@@ -179,43 +184,52 @@ def adopt_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ado
         adopted=adopted,
         counters=counters,
     )
-    return adoption, f"the service with public key {key[:16]}… is recovered from {', '.join(sorted(of_service))}"
+    volumes = ", ".join(sorted(of_service))
+    return adoption, f"The operator will recover the service with public key {key[:16]}… from {volumes}."
 
 
 def annotated_first_key(service: str, annotated: Iterable[VolumeAnnotation]) -> str | None:
-    """Key of the service that began the ledger of the one with this key, where claims tell of it."""
+    """Return the key of the first service in this service's ledger, if a PVC annotation records it."""
     return next((it.first_service_key for it in annotated if it.service_key == service and it.first_service_key), None)
 
 
 def annotated_high_water_mark(
     service: str, annotated: Iterable[VolumeAnnotation], now: datetime
 ) -> HighWaterMark | None:
-    """The high-water mark of the service with this key, where claims tell of one."""
+    """Return the highest high-water mark that the PVC annotations record for this service, if any."""
     on_claims = [known.high_water_mark for known in annotated if known.service_key == service]
     marks = [mark for mark in on_claims if mark is not None and not isinstance(mark, MalformedTxID)]
     return HighWaterMark(tx_id=max(marks), service=service, seen_at=now) if marks else None
 
 
 def ignore_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[IgnoreVolumes, str]:
-    """Leave the orphaned volumes alone for ever: they are none of this network's, and a new service is started."""
-    _check(context, decision)
+    """Ignore the orphaned volumes permanently, so that the network continues without them.
+
+    Return the result and a message. A new network then restores its backup or starts a new service.
+    """
+    _check_decision(context, decision)
     known = {volume.name for volume in context.status.volumes}
     claims = [claim for claim in orphaned_claims(context) if claim.name not in known]
     ignored = [claim.uid for claim in claims]
     identity = context.observation.identity
     if identity is not None and identity.fingerprint is not None and context.status.service.opened_at is None:
-        ignored.append(identity.fingerprint)  # another service takes the place of the one that clients know
+        ignored.append(identity.fingerprint)  # A new service replaces the one that clients know.
     ruling = IgnoreVolumes(ignored, counters_above_all_seen(context))
-    left = f"{', '.join(claim.name for claim in claims) or 'no volumes'} are left alone"
+    listed = ", ".join(claim.name for claim in claims)
+    message = (
+        f"The operator ignores these PVCs and leaves them unchanged: {listed}."
+        if claims
+        else "There are no PVCs to ignore."
+    )
     if context.status.outdated is not None:
-        return ruling, left
+        return ruling, message
     restored = names.restored_volume(context.name, context.uid)
     backup_follows = context.spec.restore is not None and restored not in {claim.name for claim in claims}
-    return ruling, f"{left}; {'the backup is restored' if backup_follows else 'a new service is started'}"
+    return ruling, f"{message} The operator will {'restore the backup' if backup_follows else 'start a new service'}."
 
 
 def releases_of_adopted_pods(context: ReadOnlyContext) -> Iterator[ReleasePod]:
-    """Pods of an adopted network are let go that have provably ended: nobody else takes the finalizer off them."""
+    """Remove the finalizer from an adopted network's pods that provably terminated. Their owner no longer can."""
     adopted = context.status.adopted
     for pod in context.observation.pods.values() if adopted is not None else ():
         theirs = adopted is not None and pod.owner_uid in adopted.network_uids and pod.owner_uid != context.uid
@@ -224,34 +238,35 @@ def releases_of_adopted_pods(context: ReadOnlyContext) -> Iterator[ReleasePod]:
             yield ReleasePod(pod=pod.name, uid=pod.uid)
 
 
-def _later_than(context: ReadOnlyContext, key: str, recoveries: int) -> list[str]:
-    """Services that were open later than the one that is adopted, as far as something else than a volume tells of."""
+def _lost_later_services(context: ReadOnlyContext, key: str, recoveries: int) -> list[str]:
+    """Return a warning if the identity ConfigMap shows that a later service than the adopted one was open."""
     identity = context.observation.identity
     if identity is None or context.status.outdated is None or identity.fingerprint in (None, key):
         return []
     if identity.recovery_count < recoveries:
         return []
     return [
-        f"service {(identity.fingerprint or '')[:8]}, recovered {counted(identity.recovery_count, 'time')}, was open, "
-        f"as ConfigMap {names.identity_config_map(context.name)} says, and its ledger is on none of these volumes"
+        f"ConfigMap {names.identity_config_map(context.name)} shows that service {(identity.fingerprint or '')[:8]} "
+        f"(recovered {counted(identity.recovery_count, 'time')}) was open, but none of these volumes has its ledger."
     ]
 
 
 def _annotations_of(claims: Iterable[ClaimView]) -> dict[str, VolumeAnnotation]:
-    """What is known of volumes, by their claims' names."""
+    """Return the annotations of these PVCs by PVC name."""
     return {claim.name: known for claim in claims if (known := annotation_on(claim)) is not None}
 
 
 def _node_volumes(annotated: dict[str, VolumeAnnotation]) -> dict[str, str]:
-    """Volume of each node; of one that several claims name none: one of them may be an older copy of the other."""
+    """Return each node's volume. Omit a node that several PVCs name, because one may be an old copy of another."""
     named = Counter(known.node_id for known in annotated.values())
     return {k.node_id: name for name, k in annotated.items() if k.node_id is not None and named[k.node_id] == 1}
 
 
-def _in_question(annotated: dict[str, VolumeAnnotation]) -> dict[str, str]:
-    """The services that may be meant, by their keys, with a volume of each.
+def _possible_services(annotated: dict[str, VolumeAnnotation]) -> dict[str, str]:
+    """Return the key of each service that the administrator could want to recover, with one of its volumes.
 
-    One is out of the question only if it has been recovered: another of the same network counts more recoveries.
+    A service is excluded only if it was already recovered: another service of the same network has a higher recovery
+    count.
     """
     networks = defaultdict[str, set[str | None]](set)
     counts, volumes = dict[str, int](), dict[str, str]()
@@ -267,40 +282,46 @@ def _in_question(annotated: dict[str, VolumeAnnotation]) -> dict[str, str]:
     return {key: volume for key, volume in volumes.items() if not any(follows(later, key) for later in volumes)}
 
 
-def _check(context: ReadOnlyContext, decision: DecisionView) -> None:
+def _check_decision(context: ReadOnlyContext, decision: DecisionView) -> None:
     found = context.status.orphaned_volumes
     if found is None:
-        raise RefusedDecision("no volumes of an earlier network were found, or it has been decided about them")
+        raise RefusedDecision(
+            "No orphaned volumes need a decision. Either none were found, or a decision was already applied."
+        )
     if running := pods_possibly_running(context.observation):
         raise RefusedDecision(
-            f"pods of that network may still run: {', '.join(running)}; end them first, or their machines"
+            f"These pods of the earlier network may still be running: {', '.join(running)}. Stop the pods or their "
+            "Kubernetes nodes first."
         )
-    claims, known = orphaned_claims(context), _readings(found)
-    if unread := [claim.name for claim in claims if _is_being_read(context, claim, known.get(claim.uid))]:
+    claims, known = orphaned_claims(context), _previous_scans(found)
+    if unread := [claim.name for claim in claims if _is_being_scanned(context, claim, known.get(claim.uid))]:
         raise RefusedDecision(
-            f"{', '.join(unread)}: being read; wait, and decide by status.orphaned_volumes.token once it is there"
+            f"The operator is still scanning {', '.join(unread)}. Wait until status.orphanedVolumes.token is set, and "
+            "then use that token."
         )
     current = _token(context, claims)
     if decision.spec.token != current:
-        raise RefusedDecision(f"this token does not stand for what is found now; that is {current}")
+        raise RefusedDecision(f"The token does not match the current orphaned volumes. The current token is {current}.")
 
 
-def _service_meant(annotated: dict[str, VolumeAnnotation], decision: DecisionView) -> str:
-    """The key of the service to recover: what the named volume shows, else the only one that can be meant."""
+def _select_service(annotated: dict[str, VolumeAnnotation], decision: DecisionView) -> str:
+    """Return the key of the service to recover: the one on the decision's volume, or else the only possible one."""
     if not annotated:
-        raise RefusedDecision("none of the volumes is known to hold the ledger of a service that was open")
+        raise RefusedDecision("None of the volumes is known to hold the ledger of a service that was opened.")
     if decision.spec.volume is not None:
         named = annotated.get(decision.spec.volume)
         if named is None or named.service_key is None:
-            raise RefusedDecision(f"{decision.spec.volume} is not known to hold the ledger of a service that was open")
+            raise RefusedDecision(
+                f"Volume {decision.spec.volume} is not known to hold the ledger of a service that was opened."
+            )
         return named.service_key
-    in_question = _in_question(annotated)
-    if len(in_question) > 1:
+    possible = _possible_services(annotated)
+    if len(possible) > 1:
         raise RefusedDecision(
-            "the volumes are of several services; name one that holds the right one, such as volume: "
-            + " or ".join(in_question.values())
+            "The volumes belong to several services. Set the decision's spec.volume to a volume of the service to "
+            f"recover, such as {' or '.join(possible.values())}."
         )
-    (key,) = in_question
+    (key,) = possible
     return key
 
 
@@ -314,30 +335,30 @@ def _token(context: ReadOnlyContext, claims: list[ClaimView]) -> str:
 def _describe(context: ReadOnlyContext, claim: ClaimView, known: OrphanedVolume | None) -> OrphanedVolume:
     since, read = (known.reading_since if known is not None else None), scan_progress(context.observation, claim, known)
     annotation = annotation_on(claim)
-    shows = [*_in_words(annotation)] if annotation is not None else []
-    given_up = None
+    shows = [*_describe_annotation(annotation)] if annotation is not None else []
+    failure = None
     if is_scanned(claim):
         since = None
     elif pods_possibly_running(context.observation):
         since = None
-        shows.append("not read while pods may still write to it")
+        shows.append("The operator does not scan the volume while pods may still write to it.")
     else:
         since = since or context.now
-        given_up = scan_failure(context, claim, since, read)
-        shows.append(given_up or describe_scan(read))
+        failure = scan_failure(context, claim, since, read)
+        shows.append(failure or describe_scan(read))
     return OrphanedVolume(
         name=claim.name,
         uid=claim.uid,
         service=annotation.service_key if annotation is not None else None,
         recovery_count=annotation.recovery_count if annotation is not None else None,
-        shows="; ".join(shows),
+        shows=" ".join(shows),
         reading_since=since,
         read=read if since is not None else None,
-        being_read=since is not None and given_up is None,
+        being_read=since is not None and failure is None,
     )
 
 
-def _is_being_read(context: ReadOnlyContext, claim: ClaimView, known: OrphanedVolume | None) -> bool:
+def _is_being_scanned(context: ReadOnlyContext, claim: ClaimView, known: OrphanedVolume | None) -> bool:
     since = known.reading_since if known is not None else None
     return (
         not is_scanned(claim)
@@ -345,20 +366,21 @@ def _is_being_read(context: ReadOnlyContext, claim: ClaimView, known: OrphanedVo
     )
 
 
-def _in_words(annotation: VolumeAnnotation) -> Iterator[str]:
+def _describe_annotation(annotation: VolumeAnnotation) -> Iterator[str]:
     lineage = "generation" if len(annotation.lineage) == 1 else "generations"
-    yield f"a ledger in {lineage} {', '.join(map(str, annotation.lineage))}"
-    yield f"of service {(annotation.service_key or '')[:8]}…, recovered {counted(annotation.recovery_count, 'time')}"
+    yield f"The volume has a ledger in {lineage} {', '.join(map(str, annotation.lineage))}."
+    recoveries = counted(annotation.recovery_count, "time")
+    yield f"It belongs to service {(annotation.service_key or '')[:8]}… (recovered {recoveries})."
     if annotation.configuration is not None:
-        yield f"one of {counted(len(annotation.configuration.nodes), 'node')}"
+        yield f"The service had {counted(len(annotation.configuration.nodes), 'node')}."
     if annotation.high_water_mark is not None:
-        yield f"{annotation.high_water_mark} was seen committed"
+        yield f"Transaction {annotation.high_water_mark} is known to be committed."
 
 
 def _record(claim: ClaimView, annotation: VolumeAnnotation | None, given: int) -> VolumeRecord:
-    """The record of a volume that is adopted; `given`: below that its generations are known to have been given away."""
+    """Return the record for an adopted volume. All generations below `given` are known to be already assigned."""
     if annotation is None:
-        unknown = "it is not known what it holds"
+        unknown = "The content of the volume is unknown."
         return VolumeRecord(name=claim.name, uid=claim.uid, next_generation=given, set_aside=unknown)
     beyond = annotation.lineage[-1] + 1
     unused = max(beyond, given, (annotation.next_generation or beyond) + (0 if annotation.final else GAP))
@@ -368,5 +390,5 @@ def _record(claim: ClaimView, annotation: VolumeAnnotation | None, given: int) -
         lineage=list(annotation.lineage),
         service=annotation.service_key,
         next_generation=unused,
-        possibly_opened=list(range(beyond, unused)),  # an attempt may have been under way, and its service opened
+        possibly_opened=list(range(beyond, unused)),  # An attempt may have been in progress and opened its service.
     )

@@ -1,8 +1,8 @@
-"""What each volume's claim should say of its ledger, so that the network can be recovered from its volumes alone.
+"""Keeps a description of each ledger in a PVC annotation, so that the volumes alone are enough for a recovery.
 
-Written while the service is well and once more when the network is deleted; never while an attempt is in progress, for
-what an attempt makes is no base of anything before it has succeeded. But what a claim says is not the last word any
-more then: the members may open the service that the attempt makes.
+The operator writes the annotation while the service is healthy, and again when the CCFNetwork is deleted. It does not
+record the generations of a recovery attempt until the attempt succeeds. During an attempt, it only marks the annotation
+as not final, because the members may open the recovered service.
 """
 
 from __future__ import annotations
@@ -20,9 +20,9 @@ from ccf_operator.domain.observation import annotation_on
 
 
 def annotation_changes(context: ReadOnlyContext) -> Iterator[AnnotateClaim]:
-    """What the claims are to say now; that the high-water mark has grown, as it always does, is no reason to."""
+    """Yield the annotation updates. The high-water mark grows constantly, so it does not cause an update alone."""
     for volume in context.status.volumes:
-        known = _known(context, volume)
+        known = _current_annotation(context, volume)
         if context.status.attempt is None:
             wanted = annotation_of(context, volume)
         else:
@@ -32,14 +32,15 @@ def annotation_changes(context: ReadOnlyContext) -> Iterator[AnnotateClaim]:
 
 
 def final_annotations(context: ReadOnlyContext) -> Iterator[AnnotateClaim]:
-    """What the claims are to say of all that is known at the end of the network object's life.
+    """Yield the annotation updates for a CCFNetwork that is being deleted.
 
-    That is the last word unless a recovered network may have been opened that is not on record as the service.
+    The annotations are marked as final unless the members may have opened a recovered service that the status does not
+    record.
     """
     status = context.status
     settled = status.attempt is None and not status.prior_networks and status.outdated is None
     for volume in status.volumes:
-        current, known = annotation_of(context, volume), _known(context, volume)
+        current, known = annotation_of(context, volume), _current_annotation(context, volume)
         if current is None:
             continue
         wanted = current.model_copy(update={"final": settled})
@@ -48,14 +49,14 @@ def final_annotations(context: ReadOnlyContext) -> Iterator[AnnotateClaim]:
 
 
 def annotation_of(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeAnnotation | None:
-    """What is known of a volume that holds the ledger of the last open service; None for any other."""
+    """Return the annotation for a volume with the ledger of the last open service, or None for any other volume."""
     status = context.status
     service, mark = status.service, status.high_water_mark
     if service.opened_at is None or service.certificate is None or not volume.lineage:
         return None
     if volume.service != service.public_key:
         return None
-    known = _known(context, volume)
+    known = _current_annotation(context, volume)
     if known is not None and (known.lineage, known.service_key) != (volume.lineage, volume.service):
         known = None
     writers = (it for it in status.nodes_on_volume(volume.name) if it.generation == volume.lineage[-1])
@@ -84,7 +85,7 @@ def _disk_kept(record: NodeRecord) -> bool:
     return ended is not None and ended.evidence is EndEvidence.CONTAINER_TERMINATED and ended.disk_kept
 
 
-def _known(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeAnnotation | None:
+def _current_annotation(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeAnnotation | None:
     claim = context.claim(volume.name)
     return annotation_on(claim) if claim is not None else None
 
@@ -94,7 +95,7 @@ def _without_mark(annotation: VolumeAnnotation) -> str:
 
 
 def _write(context: ReadOnlyContext, volume: VolumeRecord, annotation: VolumeAnnotation) -> Iterator[AnnotateClaim]:
-    claim, known = context.claim(volume.name), _known(context, volume)
+    claim, known = context.claim(volume.name), _current_annotation(context, volume)
     if claim is None or newer_annotation(claim):
         return
     if known is None or not is_older(context.status, annotation, known):
@@ -102,9 +103,9 @@ def _write(context: ReadOnlyContext, volume: VolumeRecord, annotation: VolumeAnn
 
 
 def is_older(status: NetworkStatus, annotation: VolumeAnnotation, known: VolumeAnnotation) -> bool:
-    """Whether the claim tells of something later: what is older never takes its place.
+    """Return whether `annotation` is older than `known`, the PVC's current annotation, and must not replace it.
 
-    Unless a person has decided what it is to be, in the knowledge of it.
+    After an adoption, the result is always False, because an administrator saw the current annotations and decided.
     """
     if status.adopted is not None or known.network_uid != annotation.network_uid:
         return False

@@ -1,7 +1,7 @@
-"""Reading orphaned volumes of which the claims say nothing, or not the last word: a pod for each.
+"""Scans each orphaned volume that has no final annotation with a helper pod, and annotates its PVC with the result.
 
-What it finds is written onto the claim. A claim's word is not the last where the status was lost while nodes ran: a
-later service may have been opened since.
+An annotation is not final if the status was lost while nodes were running. A later service may have been opened since
+it was written.
 """
 
 from __future__ import annotations
@@ -34,11 +34,11 @@ from ccf_operator.domain.observation import (
 from ccf_operator.domain.spec_digests import scanner_digest
 
 UNPLACED = timedelta(seconds=30)
-"""How long the scheduler may find no machine for a scanner; the volume may be bound to one that is gone."""
+"""How long a scanner may be unschedulable. Its volume may be bound to a Kubernetes node that no longer exists."""
 
 
 def pods_possibly_running(observation: Observation) -> list[str]:
-    """Names of pods of an earlier network whose end is not proven."""
+    """Return the names of the earlier network's pods that are not proven to have terminated."""
     return sorted(
         pod.name
         for pod in observation.pods.values()
@@ -59,7 +59,7 @@ def scan_changes(
             continue
         pod = _scanner(observation, claim)
         wanted.append(_wanted_scanner(observation, claim, pod))
-        if pod is not None and (found := _last_word(annotation_on(claim), pod)) is not None:
+        if pod is not None and (found := _final_annotation(annotation_on(claim), pod)) is not None:
             yield AnnotateClaim(volume=claim.name, uid=claim.uid, annotation=write_annotation(found))
     yield from helper_pod_changes(observation, wanted, Kind.SCANNER)
 
@@ -77,7 +77,7 @@ def _wanted_scanner(observation: Observation, claim: ClaimView, pod: PodView | N
 
 
 def scan_progress(observation: Observation, claim: ClaimView, known: OrphanedVolume | None) -> StageProgress | None:
-    """How far the reading of a volume has come; `known`: as it was last described."""
+    """Return the progress of a volume's scan. `known` is the volume's previous entry in the status."""
     pod = _scanner(observation, claim)
     if pod is None or not pod.scanner.running:
         return None
@@ -90,16 +90,17 @@ def scan_progress(observation: Observation, claim: ClaimView, known: OrphanedVol
 
 
 def describe_scan(read: StageProgress | None) -> str:
-    """How far a reading has come, in words."""
+    """Return a sentence about the progress of a scan."""
     if read is None or read.total == 0:
-        return "being read"
-    return f"being read, {read.done / 2**20:.1f} of {read.total / 2**20:.1f} MiB so far"
+        return "The operator is scanning the volume."
+    return f"The operator is scanning the volume and has read {read.done / 2**20:.1f} of {read.total / 2**20:.1f} MiB."
 
 
-def _last_word(known: VolumeAnnotation | None, scanner: PodView) -> VolumeAnnotation | None:
-    """What claim and volume say together: the volume knows of a later service, the claim more about the same one.
+def _final_annotation(known: VolumeAnnotation | None, scanner: PodView) -> VolumeAnnotation | None:
+    """Merge the PVC's annotation with the scan result into a final annotation.
 
-    How often that was recovered its ledger says, whatever somebody has written onto the claim.
+    The scan wins if it found a later service. For the same service, the annotation has more detail and is kept. Its
+    recovery count is replaced with the ledger's, because someone may have edited the annotation.
     """
     report = _report(scanner)
     if report is None:
@@ -110,14 +111,14 @@ def _last_word(known: VolumeAnnotation | None, scanner: PodView) -> VolumeAnnota
         known = known.model_copy(update={"recovery_count": found.recovery_count, "first_service_key": first})
     if known is not None and (found is None or found.recovery_count <= known.recovery_count):
         unused = [known.lineage[-1] + 1, known.next_generation or 0]
-        # A volume that shows nothing does not tell either which of its generations were given away.
+        # If the scan found nothing, the assigned generations are also unknown, so leave a gap.
         unused.append(found.next_generation or 0 if found is not None else max(unused) + GAP)
         return known.model_copy(update={"final": True, "next_generation": max(unused)})
     return found.model_copy(update={"final": True}) if found is not None else None
 
 
 def is_scanned(claim: ClaimView) -> bool:
-    """Whether a claim tells the last word on its volume."""
+    """Return whether the PVC has a final annotation."""
     known = annotation_on(claim)
     return known is not None and known.final
 
@@ -125,44 +126,46 @@ def is_scanned(claim: ClaimView) -> bool:
 def scan_failure(
     context: ReadOnlyContext, claim: ClaimView, since: datetime | None, read: StageProgress | None = None
 ) -> str | None:
-    """Why the last word on a volume is not waited for (any longer), in a sentence; None while it is.
+    """Return why the operator stopped waiting for a volume's scan, or None while it still waits.
 
-    `since`: when the volume was first to be read; `read`: how far that has come.
-
-    Every wait ends: reading that goes on is still heard, if it ends.
+    `since` is when the scan was first needed, and `read` is its progress. Every wait has a deadline. If a scan finishes
+    after its deadline, the result is still used.
     """
     if claim.deleting:
-        return "its claim is being deleted"
+        return "The PVC is being deleted."
     if newer := newer_format(context, claim):
         return newer
     pod, recovery, now = _scanner(context.observation, claim), context.spec.recovery, context.now
     if context.observation.refusal(ScanVolume, AnnotateClaim, of=claim.name) is not None:
-        return None  # nothing is late that could not be done
+        return None  # Deadlines do not apply while the API server rejects the operator's requests.
     since = since or now
     # These waits count from `since`, so that they span all the pods that replace each other.
     outcome = classify(Kind.SCANNER, pod, now, recovery) if pod is not None else Outcome(State.PENDING)
     if pod is not None and (ended := outcome.exit) is not None:
-        if _last_word(annotation_on(claim), pod) is None:
-            return _nothing_found(pod, ended.message)
+        if _final_annotation(annotation_on(claim), pod) is None:
+            return _describe_empty_scan(pod, ended.message)
         late = now - (ended.finished_at or since) > recovery.start_deadline
-        return "what was read could not be written onto its claim" if late else None
+        return "The operator could not write the scan result to the PVC's annotation." if late else None
     if pod is not None and outcome.state is State.RUNNING:
         late = reads_no_further(pod.scanner.started_at or since, read, recovery, now)
-        said = f" for {recovery.candidate_deadline}" if read is not None else ", as far as is known"
-        return f"it is being read, and comes no further{said}" if late else None
+        if not late:
+            return None
+        if read is None:
+            return "The scanner pod is running, but it has not reported any progress."
+        return f"The scan has made no progress for {recovery.candidate_deadline}."
     if pod is not None and pod.unschedulable is not None and now - since > UNPLACED:
-        return f"no machine can read it: {pod.unschedulable}"
+        return f"The scanner pod cannot be scheduled on any Kubernetes node: {pod.unschedulable}"
     if now - since <= recovery.start_deadline:
         return None
-    said = pod.scanner.waiting_reason or pod.phase if pod is not None else "it could not be made"
-    return f"the pod that reads it did not start within {recovery.start_deadline} ({said})"
+    state = pod.scanner.waiting_reason or pod.phase if pod is not None else "it could not be created"
+    return f"The scanner pod did not start within {recovery.start_deadline} ({state})."
 
 
-def _nothing_found(scanner: PodView, message: str) -> str:
+def _describe_empty_scan(scanner: PodView, message: str) -> str:
     report = _report(scanner)
     if report is None:
-        return f"it could not be read: {message[-200:]}"
-    return f"it shows no ledger of a service that was open: {'; '.join(report.problems)}"
+        return f"The scanner pod could not read the volume: {message[-200:]}"
+    return f"The volume has no ledger of a service that was opened: {' '.join(report.problems)}"
 
 
 def _scanner(observation: Observation, claim: ClaimView) -> PodView | None:

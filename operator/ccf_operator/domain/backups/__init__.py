@@ -1,1 +1,4 @@
-"""Backups are objects of their own, and are decided about apart from their network: no pass of that waits for one."""
+"""Decides what to do for CCFBackups and CCFBackupSchedules.
+
+They are reconciled separately from their network, so a network's reconcile never waits for a backup.
+"""

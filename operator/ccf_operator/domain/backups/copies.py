@@ -1,4 +1,4 @@
-"""A backup to a bucket or a volume: a pod beside a node copies its ledger."""
+"""Decides the steps of a backup to a bucket or a PVC. A copier pod runs alongside a node and copies its ledger."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ from ccf_operator.domain.nodes.termination import MACHINE_EVIDENCE
 from ccf_operator.domain.observation import PodView
 from ccf_operator.model import names
 
-DAMAGE_READ_WITHIN = timedelta(minutes=1)
-"""How long a pod stays at most that has found damage on a node's volume, for a pass of the network to read that."""
+DAMAGE_REPORT_TIMEOUT = timedelta(minutes=1)
+"""The longest time to keep a copier that found a damaged volume, so that the network's reconcile sees its report."""
 
 
 def decide_copy(view: BackupView) -> BackupPlan:
@@ -47,16 +47,21 @@ def _record_progress(status: CCFBackupStatus, view: BackupView, pod: PodView) ->
     if (obstacle := find_obstacle(view)) is not None:
         set_incomplete(status, *obstacle, view.now)
         return False
-    if _has_lost_its_machine(view):
-        record_failure(status, f"the machine of {status.node} is gone", view.now)
+    if _is_kubernetes_node_lost(view):
+        record_failure(status, f"The copier pod was lost with the Kubernetes node that ran {status.node}.", view.now)
         return False
     if pod.scanner.running:
-        set_incomplete(status, BackupReason.COPYING, f"beside {status.node}", view.now)
+        set_incomplete(
+            status, BackupReason.COPYING, f"The copier pod is copying the ledger of node {status.node}.", view.now
+        )
     return True
 
 
-def _has_lost_its_machine(view: BackupView) -> bool:
-    """Its pod has the nodes' tolerations: nobody else may ever end it."""
+def _is_kubernetes_node_lost(view: BackupView) -> bool:
+    """Return whether the copier's Kubernetes node is lost.
+
+    The pod has the nodes' tolerations and may never be evicted.
+    """
     node = view.network.node(view.status.node or "") if view.network is not None else None
     return node is not None and node.ended is not None and node.ended.evidence in MACHINE_EVIDENCE
 
@@ -65,17 +70,17 @@ def _awaits_network(view: BackupView, pod: PodView) -> bool:
     ended = pod.scanner.terminated
     if view.network is None or ended is None or is_known_as_damaged(view.network, pod.volume or ""):
         return False
-    return view.now - (ended.finished_at or pod.created_at) < DAMAGE_READ_WITHIN
+    return view.now - (ended.finished_at or pod.created_at) < DAMAGE_REPORT_TIMEOUT
 
 
 def _record_report(status: CCFBackupStatus, report: BackupReport, now: datetime) -> None:
     if report.tx_id is None:
-        why = ": ".join(filter(None, (report.problem, report.damage)))
-        record_failure(status, why or "nothing was copied", now, report.failure)
+        why = " ".join(filter(None, (report.problem, report.damage)))
+        record_failure(status, why or "The copier pod did not copy anything.", now, report.failure)
         return
     record_content(status, report)
     status.sent_bytes, status.removed = report.sent_bytes, list(report.removed)
-    but = f"; {report.problem}" if report.problem is not None and report.verified is not False else ""
-    set_complete(status, f"up to {report.tx_id}{but}", now)
+    warning = f" {report.problem}" if report.problem is not None and report.verified is not False else ""
+    set_complete(status, f"The backup contains the ledger up to transaction {report.tx_id}.{warning}", now)
     if report.verified is not None:
         set_verified(status, None if report.verified else report.problem or "", now)

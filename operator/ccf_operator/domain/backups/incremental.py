@@ -1,4 +1,7 @@
-"""Which backup an incremental one may go on from. Nothing signs a manifest, so the store is not asked that."""
+"""Chooses the base of an incremental backup.
+
+Manifests are not signed, so the choice relies on the status of earlier CCFBackups and not on the backup storage.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,7 @@ from ccf_operator.domain.backups.conditions import reason_of
 
 @dataclass(frozen=True)
 class EarlierBackup:
-    """A CCFBackup of the same namespace."""
+    """Another CCFBackup in the same namespace."""
 
     created_at: datetime
     spec: CCFBackupSpec
@@ -20,17 +23,18 @@ class EarlierBackup:
 
 
 def trusted_manifest(wanted: CCFBackupSpec, earlier: Iterable[EarlierBackup]) -> str | None:
-    """Digest of the manifest of the newest verified backup to the same place.
+    """Return the manifest digest of the newest verified backup to the same destination.
 
-    None if a backup of the network was found damaged since that one began: they may share the file.
+    Return None if any backup of the network was found damaged since that backup was created, because the two may share
+    the damaged file.
     """
     of_network = [
         (one, reason_of(one.status, BackupCondition.VERIFIED)) for one in earlier if one.spec.network == wanted.network
     ]
-    whole = (
+    intact = (
         one for one, found in of_network if found == BackupReason.WHOLE and one.spec.destination == wanted.destination
     )
-    newest = max(whole, key=lambda one: one.created_at, default=None)
+    newest = max(intact, key=lambda one: one.created_at, default=None)
     damaged_at = (one.status.verified_at for one, found in of_network if found == BackupReason.DAMAGED)
     if newest is None or any(at is None or at >= newest.created_at for at in damaged_at):
         return None

@@ -1,4 +1,4 @@
-"""A backup from its order on: it is made, and then read back from time to time."""
+"""Drives a CCFBackup through its lifecycle: first the copy, and then periodic verification."""
 
 from __future__ import annotations
 
@@ -22,23 +22,23 @@ _PUBLISHED = (
     BackupReason.FAILED,
     *Failure,
 )
-"""Reasons of conditions that events tell of."""
+"""The condition reasons that are also published as events."""
 
 
 def decide_backup(view: BackupView) -> BackupPlan:
-    """What becomes of a backup now. Idempotent: the same view gives the same plan."""
+    """Return the next step for a backup. The same view always gives the same plan."""
     if is_finished(view.status):
         return decide_verification(view)
     return decide_copy(view) if view.spec.destination.volume_snapshot is None else decide_volume_snapshot(view)
 
 
 def due_at(spec: CCFBackupSpec, status: CCFBackupStatus, request: str | None, now: datetime) -> datetime | None:
-    """When there is something to do for a backup; None: never, unless somebody makes a new `request` to verify it."""
+    """Return when the backup next needs a reconcile, or None if only a new verification `request` can cause one."""
     return verification_due_at(spec, status, request, now) if is_finished(status) else now
 
 
 def record_refusal(status: CCFBackupStatus, why: str, now: datetime) -> CCFBackupStatus:
-    """The status once the API server has refused what was to be created: it counts as a try that has failed."""
+    """Return the status after the API server rejects a pod or a VolumeSnapshot. That counts as a failed attempt."""
     refused = status.model_copy(deep=True)
     if is_finished(status):
         record_verification(refused, BackupReport(problem=why), now)
@@ -49,7 +49,7 @@ def record_refusal(status: CCFBackupStatus, why: str, now: datetime) -> CCFBacku
 
 
 def backup_events(before: CCFBackupStatus, after: CCFBackupStatus) -> list[Event]:
-    """What is told: that a copy is there, whether it is whole, and each failure."""
+    """Return the events for a status change: completion, the result of a verification, and each failure."""
     events = [
         Event(EventReason(now.reason), now.message, warning=now.status == "False")
         for now in after.conditions

@@ -1,4 +1,4 @@
-"""What is decided on for one backup, and what comes of it."""
+"""Defines the input and the output of the decision for one CCFBackup."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from ccf_operator.domain.observation import PodView, VolumeSnapshotView
 
 @dataclass(frozen=True)
 class BackupView:
-    """A backup, its network (None: there is none), its pods, and the VolumeSnapshot of its name if it is to be one."""
+    """The observed state of a backup: its network (None if missing), its pods, and the VolumeSnapshot with its name."""
 
     spec: CCFBackupSpec
     status: CCFBackupStatus
@@ -27,14 +27,14 @@ class BackupView:
     network_uid: str = ""
     volume_snapshot: VolumeSnapshotView | None = None
     verify_request: str | None = None
-    """The annotation by which people have it read back."""
+    """The value of the annotation that requests a verification."""
     another_is_verified: bool = False
-    """Whether a pod reads another backup of the network just now."""
+    """Whether a pod is currently verifying another backup of the same network."""
 
 
 @dataclass(frozen=True)
 class StartCopier:
-    """Create the pod that copies the ledger beside a node."""
+    """Create the pod that copies the ledger of this node."""
 
     node: NodeRecord
 
@@ -48,7 +48,7 @@ class TakeSnapshot:
 
 @dataclass(frozen=True)
 class StartVerifier:
-    """Create the pod of this name, which reads the backup back."""
+    """Create a pod with this name to verify the backup."""
 
     pod: str
 
@@ -58,7 +58,7 @@ BackupEffect = StartCopier | TakeSnapshot | StartVerifier
 
 @dataclass(frozen=True)
 class BackupPlan:
-    """The status to write, and then what to do: pods to delete, and what to create."""
+    """The status to write first, followed by the pods to delete and the object to create."""
 
     status: CCFBackupStatus
     delete: tuple[PodView, ...] = ()

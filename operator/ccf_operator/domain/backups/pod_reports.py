@@ -16,8 +16,8 @@ def report_of(kind: Kind, pod: PodView, now: datetime) -> BackupReport | None:
     if outcome.exit is not None:
         return parse_report(outcome.exit.message) or BackupReport(problem=describe_exit(outcome.exit, 300))
     if outcome.cause is Cause.DELETED:
-        return BackupReport(problem="its pod was deleted")
+        return BackupReport(problem=f"Pod {pod.name} was deleted before it finished.")
     if outcome.missed_deadline:
-        why = pod.unschedulable or pod.scanner.waiting_message or pod.scanner.waiting_reason or "no kubelet says why"
-        return BackupReport(problem=f"its pod did not start: {why}")
-    return BackupReport(problem=pod.message or "its pod has failed") if outcome.is_over else None
+        why = pod.unschedulable or pod.scanner.waiting_message or pod.scanner.waiting_reason
+        return BackupReport(problem=f"Pod {pod.name} did not start: {why or 'Kubernetes reports no reason.'}")
+    return BackupReport(problem=pod.message or f"Pod {pod.name} failed.") if outcome.is_over else None

@@ -1,4 +1,4 @@
-"""When a schedule has its next backup made, and which records of earlier ones go."""
+"""Decides when a CCFBackupSchedule creates its next backup, and which of its old CCFBackups to delete."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from ccf_operator.contract.backup_order import Retention
 from ccf_operator.domain.backups.conditions import is_finished, reason_of
 
 FAILED_KEPT = 3
-"""How many of the backups that have failed stay to be looked at."""
+"""The number of failed CCFBackups that are kept for troubleshooting."""
 
 
 @dataclass(frozen=True)
@@ -34,7 +34,7 @@ class BackupRecord:
 
 @dataclass(frozen=True)
 class ScheduleView:
-    """A schedule, and all backups that are of it."""
+    """The observed state of a schedule and all of its backups."""
 
     name: str
     created_at: datetime
@@ -46,8 +46,10 @@ class ScheduleView:
 
 @dataclass(frozen=True)
 class SchedulePlan:
-    """The backup to make, if one is due, and only then the status to write; and records that go, each after its
-    VolumeSnapshot if it has one."""
+    """The steps for a schedule: create the backup `make` if one is due, and only then write the status.
+
+    Each CCFBackup in `delete` is deleted after its VolumeSnapshot, if it has one.
+    """
 
     status: CCFBackupScheduleStatus
     make: str | None = None
@@ -55,16 +57,16 @@ class SchedulePlan:
 
 
 def last_due(schedule: str, since: datetime, now: datetime) -> datetime | None:
-    """The last time after `since`, and not after `now`, that a schedule names. Raises ValueError if it is none.
+    """Return the latest scheduled time after `since` and up to `now`. Raises ValueError if the schedule is invalid.
 
-    Of several that were missed only this one is made up for.
+    If several times were missed, only this one gets a catch-up backup.
     """
     found = next(_times(schedule, now + timedelta(seconds=1), reverse=True), None)
     return found if found is not None and found > since else None
 
 
 def next_due(schedule: str, now: datetime) -> datetime | None:
-    """The first time after `now` that a schedule names, if any. Raises ValueError if it is none."""
+    """Return the first scheduled time after `now`, if any. Raises ValueError if the schedule is invalid."""
     return next(_times(schedule, now), None)
 
 
@@ -72,22 +74,25 @@ def _times(schedule: str, moment: datetime, *, reverse: bool = False) -> CronSim
     try:
         return CronSim(schedule, moment.astimezone(UTC), reverse=reverse)
     except CronSimError as error:
-        raise ValueError(f"{schedule!r} is no schedule: {error}") from error
+        raise ValueError(f"spec.schedule {schedule!r} is not a valid cron expression: {error}") from error
 
 
 def backup_name(schedule: str, due: datetime) -> str:
-    """The name of the backup that is made for a time: whoever makes it twice finds it there."""
+    """Return the name of the backup for a scheduled time.
+
+    The name is deterministic, so a retry creates no duplicate.
+    """
     return f"{schedule}-{due:%Y%m%d-%H%M}"
 
 
 def decide_schedule(view: ScheduleView) -> SchedulePlan:
-    """What is due now. Idempotent: the same view gives the same plan."""
+    """Return the next step for a schedule. The same view always gives the same plan."""
     status = view.status.model_copy(deep=True)
     status.verified = _newest_verified(view.backups)
     delete = tuple(_outdated(view))
     status.next_at = None
     if view.spec.suspend:
-        _set(status, view.now, "False", "Suspended", "spec.suspend is set")
+        _set(status, view.now, "False", "Suspended", "The schedule creates no backups because spec.suspend is true.")
         return SchedulePlan(status, delete=delete)
     try:
         due = last_due(view.spec.schedule, status.last_scheduled_at or view.created_at, view.now)
@@ -98,20 +103,21 @@ def decide_schedule(view: ScheduleView) -> SchedulePlan:
     name = backup_name(view.name, due) if due is not None else None
     unfinished = next((one.name for one in view.backups if one.name != name and not is_finished(one.status)), None)
     if due is not None and unfinished is not None:
-        _set(status, view.now, "False", "Waiting", f"{unfinished} is not finished: a backup of {due:%H:%M} follows it")
+        message = f"Backup {unfinished} is not finished. The backup that was due at {due:%H:%M} UTC starts after it."
+        _set(status, view.now, "False", "Waiting", message)
         return SchedulePlan(status, delete=delete)
     _set(status, view.now, "True", "Scheduled", "")
     if due is None:
         return SchedulePlan(status, delete=delete)
     status.last_scheduled_at = due
-    there = name in {one.name for one in view.backups}
-    return SchedulePlan(status, make=None if there else name, delete=delete)
+    exists = name in {one.name for one in view.backups}
+    return SchedulePlan(status, make=None if exists else name, delete=delete)
 
 
 def record_refusal(view: ScheduleView, plan: SchedulePlan, why: str) -> CCFBackupScheduleStatus:
-    """The status where the API server has refused the backup that is due: it stays so."""
+    """Return the status after the API server rejects a scheduled backup. That backup remains due."""
     status = plan.status.model_copy(update={"last_scheduled_at": view.status.last_scheduled_at})
-    _set(status, view.now, "False", "Refused", f"the backup that is due could not be created: {why}")
+    _set(status, view.now, "False", "Refused", f"The operator could not create the scheduled CCFBackup: {why}")
     return status
 
 
@@ -121,7 +127,7 @@ def _newest_verified(backups: tuple[BackupRecord, ...]) -> VerifiedBackup | None
 
 
 def verified_backup(name: str, status: CCFBackupStatus) -> VerifiedBackup | None:
-    """What a backup holds, if it was read back and is whole."""
+    """Return a summary of the backup if its last verification succeeded, or None."""
     verified = status.condition(BackupCondition.VERIFIED)
     if verified is None or verified.status != "True" or status.tx_id is None or status.completed_at is None:
         return None
@@ -131,9 +137,10 @@ def verified_backup(name: str, status: CCFBackupStatus) -> VerifiedBackup | None
 
 
 def _expired_volume_snapshots(view: ScheduleView) -> set[str]:
-    """Names of the backups whose VolumeSnapshots the retention ends; in a store, the pod that copies sees to that.
+    """Return the names of the expired VolumeSnapshot backups. For other destinations, the copier applies retention.
 
-    Only a good one takes the place of older ones, and never of those of another network that had the name before.
+    A backup expires only if a newer usable backup of the same network exists. The backups of a new network never expire
+    those of an earlier network with the same name.
     """
     good = {BackupReason.WHOLE, *([BackupReason.NOT_READ] if view.spec.verify is Verification.NONE else [])}
     retention = Retention(view.spec.retention.keep_last, view.spec.retention.keep_daily)
@@ -143,21 +150,21 @@ def _expired_volume_snapshots(view: ScheduleView) -> set[str]:
             by_network.setdefault(one.status.snapshot_source.network_uid, []).append(one)
     expired: set[str] = set()
     for backups in by_network.values():
-        made = [(it.name, it.created_at, reason_of(it.status, BackupCondition.VERIFIED)) for it in backups]
-        if counted := {name: at for name, at, verdict in made if verdict in good}:
-            may_be_good = {name: at for name, at, verdict in made if verdict != BackupReason.DAMAGED}
-            newest, kept = max(counted.values()), retention.kept(counted) | retention.kept(may_be_good)
-            expired |= {name for name, at, _ in made if at < newest} - kept
+        results = [(it.name, it.created_at, reason_of(it.status, BackupCondition.VERIFIED)) for it in backups]
+        if counted := {name: at for name, at, verdict in results if verdict in good}:
+            not_damaged = {name: at for name, at, verdict in results if verdict != BackupReason.DAMAGED}
+            newest, kept = max(counted.values()), retention.kept(counted) | retention.kept(not_damaged)
+            expired |= {name for name, at, _ in results if at < newest} - kept
     return expired
 
 
 def _outdated(view: ScheduleView) -> list[BackupRecord]:
-    """Records of copies that are gone or are to go, and of failures but for the last."""
+    """Return the CCFBackups to delete: those that expired, and all failed ones except the most recent few."""
     backups = view.backups
-    gone = {name for one in backups for name in one.status.removed} | _expired_volume_snapshots(view)
+    expired = {name for one in backups for name in one.status.removed} | _expired_volume_snapshots(view)
     failed = [one for one in backups if is_finished(one.status) and one.status.completed_at is None]
     old = sorted(failed, key=lambda one: one.created_at, reverse=True)[FAILED_KEPT:]
-    return [one for one in backups if one.name in gone or one in old]
+    return [one for one in backups if one.name in expired or one in old]
 
 
 def _set(status: CCFBackupScheduleStatus, now: datetime, value: str, reason: str, message: str) -> None:

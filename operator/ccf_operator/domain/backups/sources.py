@@ -1,4 +1,4 @@
-"""When a network can be backed up, and from which node's volume."""
+"""Decides whether a network can be backed up now, and which node's volume to copy."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ SERVING = (Phase.RUNNING, Phase.DEGRADED)
 
 
 def begin_try(status: CCFBackupStatus, view: BackupView) -> NodeRecord | None:
-    """The node of the next try, if one begins now; it is written into `status`, or else what is waited for."""
+    """Start the next attempt if possible, and return its node. Record that node, or the reason to wait, in `status`."""
     if (obstacle := find_obstacle(view)) is not None:
         set_incomplete(status, *obstacle, view.now)
         return None
@@ -22,56 +22,73 @@ def begin_try(status: CCFBackupStatus, view: BackupView) -> NodeRecord | None:
         return None
     node = choose_node(view.network, status.node if status.failures else None)
     if node is None:
-        set_incomplete(status, BackupReason.NO_NODE, "no node serves whose volume can be read", view.now)
+        set_incomplete(
+            status,
+            BackupReason.NO_NODE,
+            "The backup is waiting for a serving node that has the complete ledger on its volume.",
+            view.now,
+        )
         return None
     status.attempts, status.node = status.attempts + 1, node.name
-    set_incomplete(status, BackupReason.STARTING, f"the volume of {node.name} is to be copied", view.now)
+    set_incomplete(
+        status, BackupReason.STARTING, f"The operator is starting to back up the volume of node {node.name}.", view.now
+    )
     return node
 
 
 def find_obstacle(view: BackupView) -> tuple[BackupReason, str] | None:
-    """Reason and message of what a copy has to wait for."""
+    """Return the reason and the message if the backup cannot run now, or None."""
     network = view.network
     if network is None or view.network_spec is None:
-        return BackupReason.NO_NETWORK, f"there is no CCFNetwork {view.spec.network} here"
+        return BackupReason.NO_NETWORK, f"CCFNetwork {view.spec.network} does not exist in this namespace."
     exclusive = view.network_spec.storage.access_mode is AccessMode.READ_WRITE_ONCE_POD
     if exclusive and view.spec.destination.volume_snapshot is None:
-        why = "its volumes are ReadWriteOncePod: no second pod can read them; use destination.volumeSnapshot"
+        why = (
+            "The network's volumes are ReadWriteOncePod, so a copier pod cannot mount them. Create a backup with "
+            "spec.destination.volumeSnapshot instead."
+        )
         return BackupReason.VOLUMES_NOT_SHARED, why
     busy = network.attempt is not None or network.start is not None or network.quorum.unseen_since is not None
     if busy or network.phase not in SERVING:
-        return BackupReason.WAITING, f"until the network serves; it is {network.phase}, and a recovery comes first"
+        why = (
+            "The backup is waiting until the network is serving and no recovery is pending. The network's phase is "
+            f"{network.phase}."
+        )
+        return BackupReason.WAITING, why
     return None
 
 
 def choose_node(network: NetworkStatus, failed: str | None = None) -> NodeRecord | None:
-    """The node beside which to read: never the primary if another will do, nor a volume that is known as damaged, nor
-    the node beside which it has just `failed`."""
+    """Return the best node to copy from, or None if no node is eligible.
+
+    In order of priority, avoid a node with a damaged volume, the node where the last attempt `failed`, and the primary.
+    """
     primary = primary_of(network)
 
-    def burden(record: NodeRecord) -> tuple[bool, bool, bool, str]:
+    def rank(record: NodeRecord) -> tuple[bool, bool, bool, str]:
         return is_known_as_damaged(network, record.volume), record.name == failed, record is primary, record.name
 
-    staying = (it for it in network.nodes if it.stop is None and it.ended is None and it.machine)
-    return min((it for it in staying if it.serves_whole_ledger), key=burden, default=None)
+    live = (it for it in network.nodes if it.stop is None and it.ended is None and it.machine)
+    return min((it for it in live if it.serves_whole_ledger), key=rank, default=None)
 
 
 def recovery_seqno(network: NetworkStatus) -> int | None:
-    """Where the service that was recovered last begins; None of one that never was.
+    """Return the first seqno of the most recently recovered service, or None if there was no recovery.
 
-    CCF closes that chunk as the service opens (CCF facts §5, §8.2), but its backups do so some time after the primary:
-    a copy that has waited for the recovery would hold nothing but the service of before.
+    CCF closes that chunk when the service opens (CCF facts §5, §8.2), but the other nodes close it later than the
+    primary. A copier must wait for it. Otherwise, a backup right after a recovery would contain only the previous
+    service.
     """
     service = network.service
     return service.create_tx_id.seqno if service.recovery_count and service.create_tx_id is not None else None
 
 
 def primary_of(network: NetworkStatus) -> NodeRecord | None:
-    """The node that was last seen to lead."""
+    """Return the node that was last seen as the primary."""
     return next((network.node(it.node) for it in network.quorum.evidence if it.state is Participation.PRIMARY), None)
 
 
 def is_known_as_damaged(network: NetworkStatus, volume: str) -> bool:
-    """Whether the status of a network says so of a volume's ledger."""
+    """Return whether the network's status reports damage to the ledger on this volume."""
     found = network.volume(volume)
     return found is not None and found.check is not None and found.check.damage is not None

@@ -1,4 +1,4 @@
-"""When a backup that was made is read back: from time to time, and whenever a person asks."""
+"""Decides when to verify a completed backup, either periodically or on request, and records the result."""
 
 from __future__ import annotations
 
@@ -16,16 +16,18 @@ from ccf_operator.model import names
 
 
 def is_verification_pending(spec: CCFBackupSpec, status: CCFBackupStatus, request: str | None) -> bool:
-    """Whether a backup is being read, or is to be at once: for a new `request`, or as a VolumeSnapshot just taken."""
+    """Return whether a verification is running or must start now, for a new `request` or a new VolumeSnapshot."""
     last = status.verification
-    unread = status.snapshot_source is not None and spec.verify is not Verification.NONE and not last.attempts
-    return status.completed_at is not None and (last.pod is not None or request not in (None, last.request) or unread)
+    unverified = status.snapshot_source is not None and spec.verify is not Verification.NONE and not last.attempts
+    return status.completed_at is not None and (
+        last.pod is not None or request not in (None, last.request) or unverified
+    )
 
 
 def verification_due_at(
     spec: CCFBackupSpec, status: CCFBackupStatus, request: str | None, now: datetime
 ) -> datetime | None:
-    """When the backup is to be read next, `now` while it is; None: not unless somebody makes a new `request`."""
+    """Return when the next verification is due: `now` if one is pending, or None if only a `request` starts one."""
     last = status.verification
     if is_verification_pending(spec, status, request):
         return now
@@ -37,11 +39,11 @@ def verification_due_at(
 
 
 def decide_verification(view: BackupView) -> BackupPlan:
-    """What becomes of a backup that is finished. Every pod goes but the one that reads it now."""
+    """Return the next step for a finished backup. All of its pods are deleted except the current verifier."""
     status = view.status.model_copy(deep=True)
     verification = status.verification
     due = verification_due_at(view.spec, status, view.verify_request, view.now)
-    if verification.pod is None and due is not None and due <= view.now and not _gives_way(view):
+    if verification.pod is None and due is not None and due <= view.now and not _is_postponed(view):
         verification.attempts += 1
         verification.pod, verification.request = names.verifier(view.uid, verification.attempts), view.verify_request
     pod = next((one for one in view.pods if one.name == verification.pod), None)
@@ -54,7 +56,7 @@ def decide_verification(view: BackupView) -> BackupPlan:
 
 
 def record_verification(status: CCFBackupStatus, report: BackupReport, now: datetime) -> None:
-    """Write down what a reading has come to. A store that cannot be reached says nothing of what is in it."""
+    """Record the result of a verification. If the verifier could not read the backup, it does not count as damaged."""
     verification = status.verification
     verification.pod, verification.ended_at = None, now
     if report.verified is None:
@@ -67,30 +69,39 @@ def record_verification(status: CCFBackupStatus, report: BackupReport, now: date
     set_verified(status, _damage(status, report), now)
 
 
-def _gives_way(view: BackupView) -> bool:
-    """Whether a reading that nobody waits for is put off: for a recovery or a restore, and for another reading."""
+def _is_postponed(view: BackupView) -> bool:
+    """Return whether a periodic verification must wait for a recovery, a restore or another verification."""
     if is_verification_pending(view.spec, view.status, view.verify_request):
         return False
     return view.another_is_verified or (view.network is not None and view.network.phase not in SERVING)
 
 
 def _damage(status: CCFBackupStatus, report: BackupReport) -> str | None:
-    """Nothing signs a manifest: one that was cut short, or exchanged, is whole in itself. The status tells."""
+    """Return the damage that the verifier found, or how its report differs from the status.
+
+    Manifests are not signed, so a truncated or replaced backup can be consistent in itself. Only the status reveals
+    that.
+    """
     if not report.verified:
         return report.problem or ""
     if report.service_key != status.service_key:
-        return "it holds the ledger of another service than when it was made"
+        return "The backup contains the ledger of a different service than when it was created."
     if report.tx_id != status.tx_id:
-        return f"it ends at {report.tx_id}, and was made up to {status.tx_id}"
-    if status.manifest_digest not in (None, report.manifest_digest):  # restores go by its time and its versions of CCF
-        return "its manifest was changed since it was made"
+        return f"The backup ends at transaction {report.tx_id}, but it ended at {status.tx_id} when it was created."
+    # A restore relies on the creation time and the CCF versions in the manifest.
+    if status.manifest_digest not in (None, report.manifest_digest):
+        return "The backup's manifest has changed since the backup was created."
     return None
 
 
 def _report_without_pod(view: BackupView) -> BackupReport | None:
     snapshot = view.volume_snapshot
     if view.status.snapshot_source is not None and (snapshot is None or snapshot.backup_uid != view.uid):
-        return BackupReport(verified=False, problem="its VolumeSnapshot is gone")
+        return BackupReport(verified=False, problem="The backup's VolumeSnapshot no longer exists.")
     if view.network is None:
-        return BackupReport(problem=f"there is no CCFNetwork {view.spec.network} here, whose settings its pod needs")
+        return BackupReport(
+            problem=(
+                f"CCFNetwork {view.spec.network} does not exist in this namespace. The verifier pod needs its settings."
+            )
+        )
     return None

@@ -1,4 +1,4 @@
-"""A backup that is a VolumeSnapshot: the storage driver takes it of a node's volume."""
+"""Decides the steps of a backup to a VolumeSnapshot, which the CSI driver takes of a node's volume."""
 
 from __future__ import annotations
 
@@ -10,13 +10,16 @@ from ccf_operator.domain.backups.plan import BackupPlan, BackupView, TakeSnapsho
 from ccf_operator.domain.backups.sources import begin_try, find_obstacle
 
 CREATED_WITHIN = timedelta(minutes=1)
-"""For how long the choice of a volume holds, where its snapshot could not be created."""
+"""How long the operator retries creating a VolumeSnapshot of the same volume before it chooses a volume again."""
 READY_WITHIN = timedelta(days=1)
-"""How long one that is taken may need beyond its deadline: clouds take hours to upload a large one."""
+"""The extra time for a VolumeSnapshot that is taken but not ready. Cloud providers can take hours to upload one."""
 
 
 def decide_volume_snapshot(view: BackupView) -> BackupPlan:
-    """What becomes of one that is not finished. None is made anew: the snapshot controller tries again by itself."""
+    """Return the next step for an unfinished backup.
+
+    A VolumeSnapshot with an error is not recreated, because the snapshot controller retries automatically.
+    """
     status, snapshot = view.status.model_copy(deep=True), view.volume_snapshot
     source = status.snapshot_source
     if snapshot is None:
@@ -31,14 +34,20 @@ def decide_volume_snapshot(view: BackupView) -> BackupPlan:
         return BackupPlan(status, create=TakeSnapshot(node.volume))
     about = f"VolumeSnapshot {snapshot.name}"
     if source is None or snapshot.backup_uid != view.uid:
-        set_incomplete(status, BackupReason.FAILED, f"there is another {about}: choose another name", view.now)
+        set_incomplete(
+            status,
+            BackupReason.FAILED,
+            f"{about} already exists and does not belong to this backup. Create a CCFBackup with another name.",
+            view.now,
+        )
     elif snapshot.ready:
-        set_complete(status, f"{about} of {source.volume}", view.now)
+        set_complete(status, f"{about} of PVC {source.volume} is ready to use.", view.now)
     elif view.now - source.requested_at > view.spec.progress_deadline + (
         READY_WITHIN if snapshot.taken else timedelta()
     ):
-        why = snapshot.error or "neither the snapshot controller nor the driver says why"
-        set_incomplete(status, BackupReason.FAILED, f"{about} is not ready in time: {why}", view.now)
+        why = snapshot.error or "Neither the snapshot controller nor the CSI driver reports a reason."
+        set_incomplete(status, BackupReason.FAILED, f"{about} did not become ready in time: {why}", view.now)
     else:
-        set_incomplete(status, BackupReason.COPYING, f"{about}: {snapshot.error or 'not ready to use yet'}", view.now)
+        detail = f": {snapshot.error}" if snapshot.error else "."
+        set_incomplete(status, BackupReason.COPYING, f"{about} is not ready to use yet{detail}", view.now)
     return BackupPlan(status)

@@ -1,1 +1,1 @@
-"""What is awaited of the members, and what the operator signs where it is one of them."""
+"""Tracks what the members still have to do, and decides what the operator member signs."""

@@ -1,8 +1,8 @@
-"""Certificates that run out: of the service, and of the nodes that are part of it.
+"""Finds the service and node certificates that expire soon, and builds the proposals that renew them.
 
-An expired certificate stops neither consensus nor governance nor the operator, but whoever wants to join: such a node
-aborts (CCF facts §7.4, §8.8). Members renew them, while the service is being recovered as well as when it is open; the
-operator's own member proposes it.
+An expired certificate does not affect consensus, governance or the operator, but a node that tries to join aborts (CCF
+facts §7.4, §8.8). Members can renew certificates both during a recovery and while the service is open. If there is an
+operator member, it proposes the renewal.
 """
 
 from __future__ import annotations
@@ -23,13 +23,16 @@ from ccf_operator.domain.quorum.service import view_service
 from ccf_operator.model.identity import BadCertificate, expires_at
 
 LONGEST_NOTICE = timedelta(days=30)
-"""How long before their end people are told of certificates at most; of short-lived ones in the last third of their
-life, in which the operator's member renews all."""
+"""The earliest time before expiry at which the status warns about a certificate.
+
+For a short-lived certificate, the warning starts in the last third of its validity period. The operator member renews
+every certificate in that last third.
+"""
 
 
 @dataclass(frozen=True)
 class Expiring:
-    """A certificate that has run out or soon will; `of` names the service or the nodes."""
+    """A certificate that has expired or expires soon. `of` is "the service" or a list of node names."""
 
     of: str
     at: datetime
@@ -38,24 +41,24 @@ class Expiring:
 
 
 def expiring_certificates(context: ReadOnlyContext) -> tuple[Expiring, ...]:
-    """The certificates that members should renew now, the service's first; of the nodes the one that ends first."""
-    return _ending_within(context, LONGEST_NOTICE)
+    """Return the certificates that members should renew now: the service's, then one entry for all affected nodes."""
+    return _expiring_within(context, LONGEST_NOTICE)
 
 
-def _ending_within(context: ReadOnlyContext, notice: timedelta) -> tuple[Expiring, ...]:
-    """Those in the last third of their life that end within `notice`."""
+def _expiring_within(context: ReadOnlyContext, notice: timedelta) -> tuple[Expiring, ...]:
+    """Return the certificates that are in the last third of their validity period and expire within `notice`."""
     certificates = context.spec.certificates
     found: list[Expiring] = []
-    ends = _service_ends(context)
-    if ends is not None and _is_due(ends, certificates.service_validity_days, notice, context.now):
+    expiry = _service_expiry(context)
+    if expiry is not None and _is_due(expiry, certificates.service_validity_days, notice, context.now):
         found.append(
             Expiring(
-                "the service", ends, ActionName.SET_SERVICE_CERTIFICATE_VALIDITY, certificates.service_validity_days
+                "the service", expiry, ActionName.SET_SERVICE_CERTIFICATE_VALIDITY, certificates.service_validity_days
             )
         )
     due = sorted(
         (at, name)
-        for name, at in _node_ends(context.status)
+        for name, at in _node_expiries(context.status)
         if _is_due(at, certificates.node_validity_days, notice, context.now)
     )
     if due:
@@ -67,29 +70,35 @@ def _ending_within(context: ReadOnlyContext, notice: timedelta) -> tuple[Expirin
 
 
 def certificate_ends(context: ReadOnlyContext) -> dict[str, datetime]:
-    """When the certificate of the `service` runs out, and the first of those of its `nodes`, as far as it is known."""
-    service, nodes = _service_ends(context), [at for _, at in _node_ends(context.status)]
-    ends = {"service": service, "nodes": min(nodes, default=None)}
-    return {of: at for of, at in ends.items() if at is not None}
+    """Return the known expiry times of the `service` certificate and of the earliest certificate of the `nodes`."""
+    service, nodes = _service_expiry(context), [at for _, at in _node_expiries(context.status)]
+    expiry = {"service": service, "nodes": min(nodes, default=None)}
+    return {of: at for of, at in expiry.items() if at is not None}
 
 
 def describe_expiry(context: ReadOnlyContext, found: tuple[Expiring, ...]) -> str:
-    """What runs out when, and the proposal that renews it, as JSON (CCF facts §6.4)."""
-    ends = "; ".join(
-        f"the certificate of {one.of} {'ran' if one.at <= context.now else 'runs'} out at {one.at:%Y-%m-%d %H:%M} UTC"
+    """Return a message about what expires when, and how it is renewed. It can end with a proposal (CCF facts §6.4)."""
+    expiries = " ".join(
+        f"{_subject(one)} {'expired' if one.at <= context.now else 'expires'} at {one.at:%Y-%m-%d %H:%M} UTC."
         for one in found
     )
     proposal = json.dumps({"actions": renewals(context)})
-    how = f"Members: propose and vote {proposal}"
+    how = f"The members must submit and vote for this proposal: {proposal}"
     if operator_renews(context.status):
-        how = f"The operator proposes to renew them{renewal_provisos(context.status)}"
-    return f"{ends}; nodes cannot join then. {how}"
+        how = f"The operator proposes the renewal automatically. {renewal_provisos(context.status)}".rstrip()
+    return f"{expiries} Nodes cannot join while a certificate is expired. {how}"
+
+
+def _subject(expiring: Expiring) -> str:
+    if expiring.action is ActionName.SET_SERVICE_CERTIFICATE_VALIDITY:
+        return "The service certificate"
+    return f"The earliest node certificate ({expiring.of})"
 
 
 def operator_renews(status: NetworkStatus) -> bool:
-    """Whether the operator's own member proposes to renew certificates, so that nobody else has to.
+    """Return whether the operator member proposes certificate renewals, so that no other member has to.
 
-    In a recovery it does while that waits for the members, and for nothing else.
+    During a recovery, it does so only while the attempt is waiting for the members and for nothing else.
     """
     own, attempt = status.operator_member, status.attempt
     may_propose = attempt is None or (attempt.phase is AttemptPhase.AWAITING_MEMBERS and not attempt.reason)
@@ -97,26 +106,29 @@ def operator_renews(status: NetworkStatus) -> bool:
 
 
 def renewal_provisos(status: NetworkStatus) -> str:
-    """What the operator's renewal may wait for in a recovery, as the end of a sentence; empty outside of one."""
+    """Return sentences about what can delay the operator's renewal during a recovery, or "" if there is no recovery."""
     if status.attempt is None:
         return ""
     proposals = status.governance.proposals if status.governance is not None else []
     is_held = any(one.opens and one.ballots for one in proposals)
-    held = "; that of the service stays until the vote on its opening is over, which names it" if is_held else ""
-    return f"; members vote where the constitution asks for it{held}"
+    held = (
+        " The service certificate is renewed only after the vote to open the service, because that proposal contains "
+        "the certificate."
+    )
+    return f"The members must vote if the constitution requires it.{held if is_held else ''}"
 
 
 def renewals(context: ReadOnlyContext) -> tuple[Action, ...]:
-    """The actions that renew what members should renew now.
+    """Return the actions that renew the certificates that members should renew now.
 
-    They are the same all day long, but for certificates of a day or two.
+    The actions stay the same for a whole day, unless the validity period is two days or less.
     """
     return _actions(context.observation, expiring_certificates(context))
 
 
 def early_renewals(context: ReadOnlyContext) -> tuple[Action, ...]:
-    """The same for all that have two thirds of their life behind them: what the operator's own member proposes."""
-    return _actions(context.observation, _ending_within(context, timedelta.max))
+    """Return the actions that the operator member proposes, for certificates in the last third of their validity."""
+    return _actions(context.observation, _expiring_within(context, timedelta.max))
 
 
 def _actions(observation: Observation, found: tuple[Expiring, ...]) -> tuple[Action, ...]:
@@ -138,7 +150,7 @@ def _is_due(at: datetime, days: int, notice: timedelta, now: datetime) -> bool:
     return at - now <= min(notice, timedelta(days=days) / 3)
 
 
-def _service_ends(context: ReadOnlyContext) -> datetime | None:
+def _service_expiry(context: ReadOnlyContext) -> datetime | None:
     try:
         return expires_at(_service_certificate(context) or "")
     except BadCertificate:
@@ -146,7 +158,7 @@ def _service_ends(context: ReadOnlyContext) -> datetime | None:
 
 
 def _service_certificate(context: ReadOnlyContext) -> str | None:
-    """The certificate that the primary shows, else the last one known."""
+    """Return the service certificate that the primary reports, or else the last known one."""
     attempt, service = context.status.attempt, context.status.service
     winner = attempt.winner if attempt is not None else None
     key = winner.public_key if winner is not None else service.public_key
@@ -156,8 +168,8 @@ def _service_certificate(context: ReadOnlyContext) -> str | None:
     return winner.service_certificate if winner is not None else service.certificate
 
 
-def _node_ends(status: NetworkStatus) -> Iterator[tuple[str, datetime]]:
-    """Living nodes of the current configuration: only of trusted nodes are certificates renewed."""
+def _node_expiries(status: NetworkStatus) -> Iterator[tuple[str, datetime]]:
+    """Yield the expiry time of each live node in the configuration. CCF renews only trusted nodes' certificates."""
     configuration = current_configuration(status)
     trusted = set(configuration.nodes) if configuration is not None else set()
     for record in status.live_nodes():

@@ -1,4 +1,4 @@
-"""What the members have done of what is awaited of them: whom to ask about it, and what is kept in the status."""
+"""Chooses the node to query about members and proposals, and builds `status.governance` from its response."""
 
 from __future__ import annotations
 
@@ -24,29 +24,29 @@ from ccf_operator.domain.recovery.recovered_network import recovering_view, were
 from ccf_operator.model.identity import called
 
 THE_OPERATOR = "the operator"
-"""How the member is called whose key the operator has; nobody waits for it, for it never votes."""
+"""The name shown for the operator member. It never votes, so it is never listed as a missing voter."""
 SHOWN = 10
-"""Open proposals that the status names: any member may make as many as it likes."""
-_NOT_NOW = (Reason.LOSS_DOUBTED, Reason.TWO_SERVICES)
-"""Reasons of an attempt for which members had better wait, though they have been asked."""
-LONGEST = 300
-"""Characters of what an action would do."""
+"""The most open proposals that the status lists. Any member can create an unlimited number of them."""
+_HOLD_REASONS = (Reason.LOSS_DOUBTED, Reason.TWO_SERVICES)
+"""The reasons of an attempt for which members should wait, even if they were already asked to act."""
+MAX_ACTION_LENGTH = 300
+"""The maximum number of characters in the description of an action."""
 
 
 def are_members_awaited(status: NetworkStatus, awaits: AwaitedStep | None) -> bool:
-    """Whether the service waits for its members. `awaits`: what a recovered one awaits, None where nobody says so."""
+    """Return whether the service is waiting for its members. `awaits` is a recovered service's next step, if known."""
     attempt = status.attempt
     if attempt is not None:
-        waits = attempt.phase is AttemptPhase.AWAITING_MEMBERS and attempt.reason not in _NOT_NOW
+        waits = attempt.phase is AttemptPhase.AWAITING_MEMBERS and attempt.reason not in _HOLD_REASONS
         return waits and awaits in (None, AwaitedStep.ACCEPT_SERVICE, AwaitedStep.RECOVERY_SHARES)
     return status.phase is Phase.AWAITING_OPEN and status.service.opened_at is None
 
 
 def governance_target(observation: Observation) -> NodeRecord | None:
-    """The node to be asked about members and proposals: the primary that the nodes agree on in this very pass.
+    """Return the node to query about members and proposals, which is the agreed primary in this reconcile.
 
-    None where there is none, or nothing rests on what it would say. What it says completes the observation: the status
-    is still that of the pass before.
+    Return None if there is no primary or no decision needs the response. The response becomes part of the observation,
+    so this function still sees the status from the previous reconcile.
     """
     context = ReadOnlyContext(observation, observation.status)
     observed = _service_with_members(context)
@@ -71,7 +71,7 @@ def _service_with_members(context: ReadOnlyContext) -> ServiceView | None:
 
 
 def _may_have_to_withdraw(context: ReadOnlyContext, awaits: AwaitedStep | None) -> bool:
-    """Whether the operator's member may have proposed what members had better not vote for now."""
+    """Return whether the operator member may have an open proposal that members should not vote for now."""
     asked = were_members_asked(context.attempt) and awaits is AwaitedStep.ACCEPT_SERVICE
     return asked and context.spec.governance.operator_member is not None
 
@@ -79,7 +79,7 @@ def _may_have_to_withdraw(context: ReadOnlyContext, awaits: AwaitedStep | None) 
 def updated_governance(
     context: ReadOnlyContext, observed: ServiceView, recovering: ServiceView | None
 ) -> GovernanceStatus | None:
-    """What the members have done of what is awaited of them; what was known stays where nobody could be asked."""
+    """Return the new `status.governance`. If no node could be queried, keep the previous information."""
     service = recovering or observed
     awaits = awaited_step(recovering) if recovering is not None else None
     if not are_members_awaited(context.status, awaits):
@@ -87,8 +87,8 @@ def updated_governance(
     known = context.status.governance
     if known is not None and known.service != service.key:
         known = None
-    said = context.observation.governance
-    current = _as_status(context, said, service.key) if said is not None and fits(said, service) else known
+    state = context.observation.governance
+    current = _as_status(context, state, service.key) if state is not None and fits(state, service) else known
     if current is None or awaits is not AwaitedStep.RECOVERY_SHARES:
         return current
     reports = [report for report in context.observation.share_reports if report.service == service.key]
@@ -98,26 +98,29 @@ def updated_governance(
     return current.model_copy(update={"shares": shares})
 
 
-def fits(said: GovernanceState, service: ServiceView) -> bool:
-    """Whether all was read, and of the service as it is in this pass: a proposal that has just been accepted is not
-    open any more, and it must not be said then that nobody has made one."""
+def fits(state: GovernanceState, service: ServiceView) -> bool:
+    """Return whether `state` is complete and matches the service's status in this reconcile.
+
+    A proposal that was just accepted is no longer open. Without this check, the status could report that no proposal
+    was made.
+    """
     network = service.leader.network if service.leader is not None else None
-    return not said.problem and network is not None and said.service_status == network.service_status
+    return not state.problem and network is not None and state.service_status == network.service_status
 
 
-def _as_status(context: ReadOnlyContext, said: GovernanceState, service: str) -> GovernanceStatus:
+def _as_status(context: ReadOnlyContext, state: GovernanceState, service: str) -> GovernanceStatus:
     own = context.observation.operator_member.member_id if context.observation.operator_member is not None else None
     names = {**names_of(context.observation.inputs.members), **({own: THE_OPERATOR} if own is not None else {})}
-    people = [member for member in said.members if member.member_id != own]
-    active = [member for member in people if member.status == MemberStatus.ACTIVE]
-    proposals = [_proposal(context.status, one, active, names, service) for one in said.proposals]
+    others = [member for member in state.members if member.member_id != own]
+    active = [member for member in others if member.status == MemberStatus.ACTIVE]
+    proposals = [_proposal(context.status, one, active, names, service) for one in state.proposals]
     return GovernanceStatus(
         service=service,
-        recovery_threshold=said.recovery_threshold,
+        recovery_threshold=state.recovery_threshold,
         members=MembersStatus(
             active=len(active),
-            total=len(people),
-            not_active=named((m.member_id for m in people if m.status != MemberStatus.ACTIVE), names),
+            total=len(others),
+            not_active=named((m.member_id for m in others if m.status != MemberStatus.ACTIVE), names),
             recovery=named((m.member_id for m in active if _has_share(m)), names),
         ),
         open_proposals=len(proposals),
@@ -133,7 +136,7 @@ def _proposal(
     status: NetworkStatus, one: ProposalState, active: list[MemberState], names: Mapping[str, str], service: str
 ) -> ProposalStatus:
     known = {**status.node_names(), **names}
-    sentences = [_legible(sentence[:LONGEST]) for sentence in describe_actions(one.actions[:SHOWN], known)]
+    sentences = [_printable(sentence[:MAX_ACTION_LENGTH]) for sentence in describe_actions(one.actions[:SHOWN], known)]
     if len(one.actions) > SHOWN:
         sentences.append(f"and {len(one.actions) - SHOWN} more")
     return ProposalStatus(
@@ -147,14 +150,17 @@ def _proposal(
     )
 
 
-def _legible(text: str) -> str:
-    """The text with a mark for all that is no character to read: what a member writes must neither steer the terminals
-    of those who read the status, nor be what no status can hold (half a surrogate pair)."""
+def _printable(text: str) -> str:
+    """Replace each unprintable character with U+FFFD.
+
+    Text from a member must not control the terminal of someone who reads the status. It also must not contain anything
+    that the status cannot store, such as half of a surrogate pair.
+    """
     return "".join(character if character.isprintable() else "\ufffd" for character in text)
 
 
 def _opens(attempt: Attempt | None, action: Action, service: str) -> bool:
-    """Whether it opens the service with this key, and as the one that goes on from the service that was lost."""
+    """Return whether the action opens this service. In a recovery, it must also name the correct previous service."""
     args = action.get("args")
     if (
         action["name"] != ActionName.TRANSITION_SERVICE_TO_OPEN
@@ -166,7 +172,7 @@ def _opens(attempt: Attempt | None, action: Action, service: str) -> bool:
 
 
 def names_of(members: Iterable[MemberFiles]) -> Mapping[str, str]:
-    """The spec's members by their ids in CCF; one whose certificate does not parse is left out."""
+    """Return the names of the spec's members by CCF member ID. Skip a member whose certificate cannot be parsed."""
     found = {}
     for member in members:
         try:
@@ -177,5 +183,5 @@ def names_of(members: Iterable[MemberFiles]) -> Mapping[str, str]:
 
 
 def named(members: Iterable[str], names: Mapping[str, str]) -> list[str]:
-    """Names of members given by id, sorted; of one that the spec does not have, the beginning of its id."""
+    """Return the sorted names for these member IDs. A member that is not in the spec appears as a shortened ID."""
     return sorted(called(member, names) for member in members)

@@ -1,7 +1,8 @@
-"""What the operator's member signs: what is due, what of it is open already, and how soon it is signed again.
+"""Decides what the operator member signs next, and when it retries.
 
-Nothing is remembered of what was signed but the last message, in the status, written before it is sent: whether a
-proposal was made is seen by what is open, and whether it was applied by the nodes and the service.
+The status records only the last signed message, and it is written before that message is sent. The operator learns from
+the open proposals whether it already made a proposal. It learns from the nodes and the service whether a proposal was
+applied.
 """
 
 from __future__ import annotations
@@ -55,7 +56,7 @@ from ccf_operator.model.backoff import Backoff
 from ccf_operator.model.digests import digest
 
 RENEWALS = frozenset({ActionName.SET_SERVICE_CERTIFICATE_VALIDITY, ActionName.SET_ALL_NODES_CERTIFICATE_VALIDITY})
-OURS = frozenset(
+OPERATOR_ACTIONS = frozenset(
     {
         ActionName.TRANSITION_SERVICE_TO_OPEN,
         ActionName.TRANSITION_NODE_TO_TRUSTED,
@@ -64,49 +65,55 @@ OURS = frozenset(
         *RENEWALS,
     }
 )
-"""The actions of all that the operator ever proposes."""
+"""All the actions that the operator ever proposes."""
 
-STALE = timedelta(days=30)
-"""How long ago a certificate may begin, for it to be proposed so: it ends a while after."""
-BREATH = timedelta(seconds=1)
-"""Least time between two messages of whatever kind."""
+MAX_VALID_FROM_AGE = timedelta(days=30)
+"""The maximum age of `valid_from` in an acceptable proposal. An older start would make the certificate expire early."""
+MIN_SIGNING_INTERVAL = timedelta(seconds=1)
+"""The minimum time between any two signed messages."""
 SIGNING_BACKOFF = Backoff(timedelta(seconds=5), timedelta(minutes=5))
 """The delay before the operator signs the same message again."""
 
 
 @dataclass(frozen=True)
-class _Due:
-    """Where something may be signed now: at a node of a service; and what should be proposed there, if anything.
+class _WantedProposal:
+    """The node and the service to which the operator member can send messages now, and the actions to propose, if any.
 
-    `fair` is what may be part of a proposal that is open: a node that is silent for a pass makes nothing wrong, and
-    members' ballots would be lost with what was withdrawn for it.
+    `still_valid` has further actions that an open proposal may contain. A node that is unresponsive for one reconcile
+    does not make a proposal wrong, and withdrawing the proposal would discard the members' ballots.
     """
 
     through: str
     service: str
     actions: tuple[Action, ...] = ()
-    fair: tuple[Action, ...] = ()
+    still_valid: tuple[Action, ...] = ()
     after: tuple[str, ...] = ()
-    """What tells this proposal from an earlier one of the same actions, which has been carried out."""
+    """Values that distinguish this proposal from an earlier, already applied one with the same actions."""
     renewals: tuple[Action, ...] = ()
-    """What is proposed on its own once `actions` are: neither waits for the members' votes on the other."""
+    """Actions for a separate proposal after `actions`, so that neither proposal waits for the votes on the other."""
 
 
 def sign_what_is_due(
     context: ReadOnlyContext, observed: ServiceView, recovering: ServiceView | None, asked: MembershipChanges
 ) -> tuple[OperatorMemberStatus | None, list[Effect | Event]]:
-    """How the operator's member stands, with what it signs now. `asked` is what is to be decided of nodes."""
-    own, how, said = context.status.operator_member, member_standing(context), context.observation.governance
-    if how is None or own is None or how.member is None or said is None or not fits(said, recovering or observed):
+    """Return the operator member's new status and the message to sign now. `asked` has the pending node changes."""
+    own, standing, state = context.status.operator_member, member_standing(context), context.observation.governance
+    if (
+        standing is None
+        or own is None
+        or standing.member is None
+        or state is None
+        or not fits(state, recovering or observed)
+    ):
         return own, []
     due = (
         _opening(context, recovering) if context.status.attempt is not None else _node_change(context, observed, asked)
     )
     member = own.model_copy()
-    member.proposal = _awaited(context.status, said, due, how.member, context.now) if due is not None else None
+    member.proposal = _awaited(context.status, state, due, standing.member, context.now) if due is not None else None
     if due is None:
         return member, []
-    if (message := _next_message(due, said, how.member, context.now)) is not None:
+    if (message := _next_message(due, state, standing.member, context.now)) is not None:
         return _sign(context.status, member, message, context.now)
     if member.last_signed is not None:
         member.last_signed = member.last_signed.model_copy(update={"refusal": None})
@@ -114,7 +121,7 @@ def sign_what_is_due(
 
 
 def member_with_refusal(context: ReadOnlyContext) -> OperatorMemberStatus | None:
-    """What is on record of the member, with what CCF had against what was signed last."""
+    """Return the operator member's status, updated with CCF's error if CCF rejected the last signed message."""
     observed, own = context.observation.operator_member, context.status.operator_member
     last = own.last_signed if own is not None else None
     if observed is None or own is None or last is None:
@@ -130,36 +137,36 @@ def member_with_refusal(context: ReadOnlyContext) -> OperatorMemberStatus | None
 
 
 def updated_operator_member(context: ReadOnlyContext) -> OperatorMemberStatus | None:
-    """Whose key it is and whether it can be used; for a moment in which the service was not asked, as it was."""
-    observed, before, how = (
+    """Return the operator member's ID and whether it is usable. If the service was not queried, keep the old values."""
+    observed, before, standing = (
         context.observation.operator_member,
         context.status.operator_member,
         member_standing(context),
     )
-    if observed is None or how is None:
+    if observed is None or standing is None:
         return None
-    usable = how.reason is MemberReason.USABLE
+    usable = standing.reason is MemberReason.USABLE
     if before is None:
         return OperatorMemberStatus(member_id=observed.member_id, usable=usable)
-    as_it_was = how.reason is MemberReason.NOT_ASKED and before.member_id == observed.member_id
+    unchanged = standing.reason is MemberReason.NOT_ASKED and before.member_id == observed.member_id
     return OperatorMemberStatus(
         member_id=observed.member_id,
-        usable=before.usable if as_it_was else usable,
-        proposal=before.proposal if as_it_was else None,
+        usable=before.usable if unchanged else usable,
+        proposal=before.proposal if unchanged else None,
         last_signed=before.last_signed,
         snapshot=before.snapshot,
     )
 
 
 def _awaited(
-    status: NetworkStatus, said: GovernanceState, due: _Due, member: MemberState, now: datetime
+    status: NetworkStatus, state: GovernanceState, due: _WantedProposal, member: MemberState, now: datetime
 ) -> AwaitedProposal | None:
-    """The open proposal of what is due about nodes, whoever made it; else the member's own of a part of it."""
+    """Return the open proposal, from any member, for the wanted change. Otherwise return our own for a part of it."""
     if status.attempt is not None:
         return None
-    whole = (one for one in said.proposals if _does_just(one, due, now))
-    part = (one for one in _own(said, member) if not _is_outdated(one, due, now))
-    found = next(whole, None) or next(part, None)
+    exact = (one for one in state.proposals if _matches_exactly(one, due, now))
+    partial = (one for one in _own_proposals(state, member) if not _is_outdated(one, due, now))
+    found = next(exact, None) or next(partial, None)
     if found is None or any(trust_objections(status, found.actions)):
         return None
     return AwaitedProposal(
@@ -169,69 +176,74 @@ def _awaited(
     )
 
 
-def _own(said: GovernanceState, member: MemberState) -> list[ProposalState]:
-    """What the member has proposed, as far as the operator would."""
-    proposed = (it for it in said.proposals if it.proposer_id == member.member_id and it.actions)
-    return [it for it in proposed if all(action.get("name") in OURS for action in it.actions)]
+def _own_proposals(state: GovernanceState, member: MemberState) -> list[ProposalState]:
+    """Return the member's open proposals that contain only actions that the operator uses."""
+    proposed = (it for it in state.proposals if it.proposer_id == member.member_id and it.actions)
+    return [it for it in proposed if all(action.get("name") in OPERATOR_ACTIONS for action in it.actions)]
 
 
-def _next_message(due: _Due, said: GovernanceState, member: MemberState, now: datetime) -> SignAsMember | None:
+def _next_message(
+    due: _WantedProposal, state: GovernanceState, member: MemberState, now: datetime
+) -> SignAsMember | None:
     if member.status == MemberStatus.ACCEPTED:
         token = digest([due.service, member.member_id, "ack"])
         return AcknowledgeState(due.through, member.member_id, token)
     if due.renewals:
-        renewing = tuple(p for p in said.proposals if all(action.get("name") in RENEWALS for action in p.actions))
-        others = tuple(p for p in said.proposals if p not in renewing)
-        first, second = replace(due, renewals=()), _Due(due.through, due.service, due.renewals)
-        message = _next_message(first, replace(said, proposals=others), member, now)
-        return message or _next_message(second, replace(said, proposals=renewing), member, now)
-    own = _own(said, member)
+        renewing = tuple(p for p in state.proposals if all(action.get("name") in RENEWALS for action in p.actions))
+        others = tuple(p for p in state.proposals if p not in renewing)
+        first, second = replace(due, renewals=()), _WantedProposal(due.through, due.service, due.renewals)
+        message = _next_message(first, replace(state, proposals=others), member, now)
+        return message or _next_message(second, replace(state, proposals=renewing), member, now)
+    own = _own_proposals(state, member)
     if (outdated := next((p for p in own if _is_outdated(p, due, now)), None)) is not None:
         token = digest([due.service, member.member_id, "withdraw", outdated.proposal_id])
         return Withdraw(due.through, member.member_id, token, outdated.proposal_id)
-    if not due.actions or own or any(_does_just(p, due, now) for p in said.proposals):
+    if not due.actions or own or any(_matches_exactly(p, due, now) for p in state.proposals):
         return None
     token = digest([due.service, member.member_id, "propose", *sorted(map(canonical, due.actions)), *due.after])
     return Propose(due.through, member.member_id, token, due.actions)
 
 
-def _does_just(proposal: ProposalState, due: _Due, now: datetime) -> bool:
-    """Whether it does what is due, and nothing else."""
-    return bool(due.actions) and _meanings(proposal.actions, now) == _meanings(due.actions, now)
+def _matches_exactly(proposal: ProposalState, due: _WantedProposal, now: datetime) -> bool:
+    """Return whether the proposal contains exactly the wanted actions."""
+    return bool(due.actions) and _normalized_actions(proposal.actions, now) == _normalized_actions(due.actions, now)
 
 
-def _meanings(actions: Sequence[Action], now: datetime) -> set[str]:
-    return {_meaning(action, now) for action in actions}
+def _normalized_actions(actions: Sequence[Action], now: datetime) -> set[str]:
+    return {_normalized(action, now) for action in actions}
 
 
-def _meaning(action: Action, now: datetime) -> str:
-    """What two actions share that do the same, wherever the operator could have proposed either.
+def _normalized(action: Action, now: datetime) -> str:
+    """Return a string that is equal for two actions if the operator could have proposed either one.
 
-    It never would have a certificate begin at a time that is not there yet, or long past: it would not be valid.
+    `valid_from` is ignored unless it is in the future or long past. The operator never proposes such a time, because
+    the certificate would not be valid.
     """
     args = action.get("args")
     if action.get("name") not in {ActionName.TRANSITION_NODE_TO_TRUSTED, *RENEWALS} or not isinstance(args, dict):
         return canonical(action)
     begins = certificate_seconds(args.get("valid_from"))
-    in_order = begins is not None and 0 <= now.timestamp() - begins <= STALE.total_seconds()
+    is_plausible = begins is not None and 0 <= now.timestamp() - begins <= MAX_VALID_FROM_AGE.total_seconds()
     undated = canonical({**action, "args": {key: value for key, value in args.items() if key != "valid_from"}})
-    return undated if in_order else f"{undated}, from an odd time"
+    return undated if is_plausible else f"{undated}, implausible valid_from"
 
 
-def _is_outdated(proposal: ProposalState, due: _Due, now: datetime) -> bool:
-    """Whether something in it is not right any more, or it could say more; what members have voted for is left as long
-    as it is right."""
-    wanted = _meanings(due.actions, now)
-    fair = wanted | _meanings(due.fair, now)
-    proposed = _meanings(proposal.actions, now)
-    return not proposed <= fair or not (wanted <= proposed or proposal.ballots)
+def _is_outdated(proposal: ProposalState, due: _WantedProposal, now: datetime) -> bool:
+    """Return whether the proposal should be withdrawn because it has an action that is no longer valid or lacks one.
+
+    A proposal that only lacks actions is kept if members have already voted on it.
+    """
+    wanted = _normalized_actions(due.actions, now)
+    still_valid = wanted | _normalized_actions(due.still_valid, now)
+    proposed = _normalized_actions(proposal.actions, now)
+    return not proposed <= still_valid or not (wanted <= proposed or proposal.ballots)
 
 
-def _opening(context: ReadOnlyContext, recovering: ServiceView | None) -> _Due | None:
-    """The opening of the winner's service, once the members may be asked for it (rule 10); never of another.
+def _opening(context: ReadOnlyContext, recovering: ServiceView | None) -> _WantedProposal | None:
+    """Return the proposal that opens the winner's service, after the members may be asked to open it (rule 10).
 
-    Nothing while a loss is doubted or a person must choose: with whatever tool members vote, they then find nothing of
-    the operator's to vote for.
+    The operator never proposes to open any other service. It proposes nothing while the quorum loss is in doubt or an
+    administrator must choose. Members then find no proposal of the operator to vote for, whichever tool they use.
     """
     attempt = context.status.attempt
     if attempt is None or attempt.winner is None or recovering is None or recovering.primary is None:
@@ -240,24 +252,31 @@ def _opening(context: ReadOnlyContext, recovering: ServiceView | None) -> _Due |
         return None
     step = awaited_step(recovering)
     if step is AwaitedStep.RECOVERY_SHARES and not attempt.reason and (due := early_renewals(context)):
-        return _Due(recovering.primary, recovering.key, due)  # who would join aborts once they have run out
+        # Joiners abort if the certificates have expired.
+        return _WantedProposal(recovering.primary, recovering.key, due)
     if step is not AwaitedStep.ACCEPT_SERVICE:
         return None
     if attempt.reason or attempt.phase is not AttemptPhase.AWAITING_MEMBERS:
-        return _Due(recovering.primary, recovering.key)
+        return _WantedProposal(recovering.primary, recovering.key)
     leader = recovering.leader
     if leader is None or leader.network is None:
         return None
     if leader.previous_identity is None or leader.previous_identity_key != attempt.base_service:
         return None
     action = transition_service_to_open(leader.network.service_certificate, leader.previous_identity)
-    return _Due(recovering.primary, recovering.key, (action,), renewals=_renewals_beside_opening(context, action))
+    return _WantedProposal(
+        recovering.primary, recovering.key, (action,), renewals=_renewals_during_opening(context, action)
+    )
 
 
-def _renewals_beside_opening(context: ReadOnlyContext, opening: Action) -> tuple[Action, ...]:
-    """An opening names the service's certificate: that stays once members have begun to vote, or they vote in vain."""
-    said = context.observation.governance
-    voted = (action for one in (said.proposals if said is not None else ()) if one.ballots for action in one.actions)
+def _renewals_during_opening(context: ReadOnlyContext, opening: Action) -> tuple[Action, ...]:
+    """Return the renewals to propose alongside the opening.
+
+    The opening contains the service certificate. After voting starts, that certificate is not renewed, because the
+    ballots would be wasted.
+    """
+    state = context.observation.governance
+    voted = (action for one in (state.proposals if state is not None else ()) if one.ballots for action in one.actions)
     has_ballots = canonical(opening) in map(canonical, voted)
     return tuple(
         one
@@ -266,46 +285,48 @@ def _renewals_beside_opening(context: ReadOnlyContext, opening: Action) -> tuple
     )
 
 
-def _node_change(context: ReadOnlyContext, observed: ServiceView, asked: MembershipChanges) -> _Due | None:
-    """The next change of the nodes of a service that is open and well; to one not yet open nothing is proposed.
+def _node_change(context: ReadOnlyContext, observed: ServiceView, asked: MembershipChanges) -> _WantedProposal | None:
+    """Return the next proposal for an open, healthy service. Nothing is proposed before the service is open.
 
-    Certificates are renewed when no node waits: a constitution may let the operator replace nodes without the members,
-    and renew nothing. The rows of terminated joiners are removed last.
+    Certificates are renewed only when no node change is pending, because a constitution may accept node replacements
+    automatically but require votes for renewals. The entries of terminated joiners are removed last.
     """
     leader = observed.leader
     if leader is None or observed.primary is None or leader.node_id is None:
         return None
     if context.status.service.opened_at is None:
-        return _Due(observed.primary, observed.key)
-    well = context.status.quorum.verdict in (Verdict.HEALTHY, Verdict.DEGRADED) and observed.is_open()
-    if not well or len(observed.configs) != 1 or context.status.start is not None:
+        return _WantedProposal(observed.primary, observed.key)
+    healthy = context.status.quorum.verdict in (Verdict.HEALTHY, Verdict.DEGRADED) and observed.is_open()
+    if not healthy or len(observed.configs) != 1 or context.status.start is not None:
         return None
     now = current_membership(context, observed)
     if now is None:
         return None
-    able = (record for record in asked.waiting if trust_objection(context.status, record) is None)
-    waiting = [record.node_id for record in able if record.node_id is not None and _is_alive(context, record)]
+    trustable = (record for record in asked.waiting if trust_objection(context.status, record) is None)
+    waiting = [record.node_id for record in trustable if record.node_id is not None and _is_alive(context, record)]
     due = _actions(leader, _next_step(context.spec, now, waiting, asked), context.now)
-    fair = _actions(leader, _fair(context.spec, now, asked), context.now)
-    if not due and not fair:
+    still_valid = _actions(leader, _change_if_all_responsive(context.spec, now, asked), context.now)
+    if not due and not still_valid:
         due = early_renewals(context)
         if not due and is_snapshot_wanted(context):
-            fair = (trigger_snapshot(),)
-            due = fair if is_snapshot_due(context, observed.primary) else ()
-    if not due and not fair:
+            still_valid = (trigger_snapshot(),)
+            due = still_valid if is_snapshot_due(context, observed.primary) else ()
+    if not due and not still_valid:
         due = tuple(remove_node(node) for node in asked.abandoned)
-    return _Due(observed.primary, observed.key, due, fair, last_snapshot(context.status) if due == fair else ())
+    return _WantedProposal(
+        observed.primary, observed.key, due, still_valid, last_snapshot(context.status) if due == still_valid else ()
+    )
 
 
-def _fair(spec: CCFNetworkSpec, now: Membership, asked: MembershipChanges) -> NodeChange:
-    """The change, if all that have not provably ended were heard in this pass, and had all that is committed."""
-    all_heard = replace(now, following=now.trusted - now.ended, behind=frozenset())
+def _change_if_all_responsive(spec: CCFNetworkSpec, now: Membership, asked: MembershipChanges) -> NodeChange:
+    """Return the change to make if every node that is not proven terminated responded and was caught up."""
+    all_responsive = replace(now, following=now.trusted - now.ended, behind=frozenset())
     waiting = [record.node_id for record in asked.waiting if record.node_id is not None]
-    return _next_step(spec, all_heard, waiting, asked)
+    return _next_step(spec, all_responsive, waiting, asked)
 
 
 def _next_step(spec: CCFNetworkSpec, now: Membership, waiting: Sequence[str], asked: MembershipChanges) -> NodeChange:
-    """Nodes that are missing or too many come before those that are replaced."""
+    """Return the next node change. Correcting the number of nodes takes priority over replacing nodes."""
     change = next_change(now, waiting, asked.spare, spec.nodes)
     if change != NodeChange():
         return change
@@ -322,11 +343,11 @@ def _actions(leader: NodeAnswers, change: NodeChange, now: datetime) -> tuple[Ac
 
 
 def _is_alive(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Whether a joiner has said in this very pass, proving its id, that it waits to be trusted."""
-    pod, said = context.pod(record), context.answers(record)
-    if pod is None or pod.deleting or not pod.ccf.running or said is None:
+    """Return whether a joiner proved its ID in this reconcile and reported that it is waiting to be trusted."""
+    pod, answers = context.pod(record), context.answers(record)
+    if pod is None or pod.deleting or not pod.ccf.running or answers is None:
         return False
-    return said.node_id == record.node_id and context.startup_state(record) == StartupState.PENDING
+    return answers.node_id == record.node_id and context.startup_state(record) == StartupState.PENDING
 
 
 def next_signature_at(last: LastSigned) -> datetime:
@@ -338,33 +359,33 @@ def _sign(
     status: NetworkStatus, member: OperatorMemberStatus, message: SignAsMember, now: datetime
 ) -> tuple[OperatorMemberStatus, list[Effect | Event]]:
     before = member.last_signed
-    again = before if before is not None and before.token == message.token else None
-    if before is not None and now < (next_signature_at(again) if again is not None else before.at + BREATH):
+    retried = before if before is not None and before.token == message.token else None
+    if before is not None and now < (
+        next_signature_at(retried) if retried is not None else before.at + MIN_SIGNING_INTERVAL
+    ):
         return member, []
-    what = _in_words(status, message)
+    what = _describe_message(status, message)
     own = member.model_copy()
     own.last_signed = LastSigned(
         token=message.token,
         what=what,
         at=now,
-        tries=again.tries + 1 if again else 1,
-        refusal=again.refusal if again else None,
+        tries=retried.tries + 1 if retried else 1,
+        refusal=retried.refusal if retried else None,
     )
     if isinstance(message, Propose) and trigger_snapshot() in message.actions:
         own.snapshot = proposed_snapshot(status.high_water_mark, now)
-    if again is not None:
+    if retried is not None:
         return own, [message]
-    return own, [
-        message,
-        Event(EventReason.OPERATOR_MEMBER_SIGNS, f"as member {message.member_id[:8]}…: {'; '.join(what)}"),
-    ]
+    text = f"The operator signs this request as member {message.member_id[:8]}…: {'; '.join(what)}."
+    return own, [message, Event(EventReason.OPERATOR_MEMBER_SIGNS, text)]
 
 
-def _in_words(status: NetworkStatus, message: SignAsMember) -> list[str]:
+def _describe_message(status: NetworkStatus, message: SignAsMember) -> list[str]:
     match message:
         case AcknowledgeState():
             return ["acknowledge the service's state"]
         case Withdraw(proposal_id=proposal_id):
-            return [f"withdraw proposal {proposal_id[:8]}…, which is not right any more"]
+            return [f"withdraw the outdated proposal {proposal_id[:8]}…"]
         case Propose(actions=actions):
             return describe_actions(actions, status.node_names())

@@ -1,9 +1,11 @@
-"""When the operator has a snapshot made: for a backup, for a rollout, for a ledger that has grown by many bytes, and
-for nodes that make none by time themselves.
+"""Decides when the operator triggers a CCF snapshot: for a backup, for a rollout, after ledger growth, or by time.
 
-A snapshot closes the chunk that nodes write (CCF facts §4.1), so that a backup can take it. Nodes that make none by
-time are of a version that cannot (CCF facts §5), or were planned while the spec let snapshots wait for longer.
-The operator's member proposes it; without one the primary is asked, where its version can be.
+A snapshot closes the open ledger chunk (CCF facts §4.1), so that a backup can include it. The operator triggers
+snapshots by time only if the primary does not. That happens if its CCF version lacks the feature (CCF facts §5), or if
+it was planned when the spec had a longer interval.
+
+The operator member proposes the snapshot. Without an operator member, the operator requests it from the primary, if the
+primary's version supports that.
 """
 
 from __future__ import annotations
@@ -32,35 +34,37 @@ from ccf_operator.model.durations import milliseconds
 from ccf_operator.model.labels import AWAITED_SEQNO
 
 LEAST = 20
-"""Transactions that must have been committed since the last one: the proposal itself makes some."""
+"""The minimum number of transactions between two snapshots. The snapshot proposal itself creates a few."""
 
-MOST_UNPROVEN = 3
-"""With so many on a volume that its ledger does not prove, more would only fill it."""
+MAX_UNPROVEN_SNAPSHOTS = 3
+"""If a volume has this many snapshots without evidence in its ledger, more snapshots would only fill it."""
 
-OPEN_FOR_GROWTH = timedelta(minutes=1)
-"""How long a proposal for growth stays open: nobody has asked for it, so it is not left to wait for members' votes."""
+GROWTH_PROPOSAL_LIFETIME = timedelta(minutes=1)
+"""How long a snapshot proposal for ledger growth stays open. No user requested it, so it does not wait for votes."""
 
 
 def is_snapshot_wanted(context: ReadOnlyContext) -> bool:
-    """Whether a proposal of one may stay open: members are not asked to vote for a backup that is over."""
-    if context.spec.snapshots.time_interval or _awaited_seqnos(context.observation) or _is_of_use_to_rollout(context):
+    """Return whether a snapshot proposal may stay open. Members should not be asked to vote for a finished backup."""
+    if context.spec.snapshots.time_interval or _awaited_seqnos(context.observation) or _helps_rollout(context):
         return True
     own = context.status.operator_member
     last = own.snapshot if own is not None else None
-    is_recent = last is not None and context.now - last.at < OPEN_FOR_GROWTH
+    is_recent = last is not None and context.now - last.at < GROWTH_PROPOSAL_LIFETIME
     return _is_due_by_growth(context, None if is_recent else last)
 
 
 def _awaited_seqnos(observation: Observation) -> list[int]:
-    """Of the transactions that copiers want in a closed chunk."""
+    """Return the seqnos that copier pods need in a closed chunk."""
     copiers = own_pods(observation, Kind.COPIER)
     awaited = (pod.labels.get(AWAITED_SEQNO, "") for pod in copiers if not pod.deleting)
     return [int(seqno) for seqno in awaited if seqno.isdecimal()]
 
 
 def is_snapshot_due(context: ReadOnlyContext, primary: str) -> bool:
-    """Whether what was committed since the last snapshot proposed is awaited by a backup or a rollout, is many
-    bytes, or has waited for as long as the spec lets it, unless the primary, a node's name, sees to that by itself.
+    """Return whether the operator member should propose a snapshot now.
+
+    A snapshot is due if a backup or a rollout needs one, if the ledger has grown by many bytes, or if the interval in
+    the spec has elapsed. The interval does not apply if the node named `primary` creates snapshots by time itself.
     """
     own = context.status.operator_member
     mark, opened_at = context.status.high_water_mark, context.status.service.opened_at
@@ -68,15 +72,17 @@ def is_snapshot_due(context: ReadOnlyContext, primary: str) -> bool:
         return False
     last = own.snapshot if own.snapshot is not None and own.snapshot.at >= opened_at else None
     closed = last.committed.seqno if last is not None else 0
-    # Not before the mark has reached it: by the mark it is known afterwards that this one was proposed.
+    # Wait until the high-water mark reaches the seqno. The recorded mark later shows that this snapshot was proposed.
     if any(closed < seqno <= mark.tx_id.seqno for seqno in _awaited_seqnos(context.observation)):
         return True
     return _is_due(context, primary, last)
 
 
 def snapshot_request(context: ReadOnlyContext, service: ServiceView) -> CreateSnapshot | None:
-    """One that is due by time, by growth or for a rollout, and that no member of the operator proposes. It is to be
-    recorded as `status.requestedSnapshot`: one that fails is not asked for again before the next is due.
+    """Return a direct snapshot request if one is due by time, growth or rollout and no operator member is usable.
+
+    The caller must record it in `status.requestedSnapshot`. A failed request is not retried until the next snapshot is
+    due.
     """
     status = context.status
     if status.operator_member is not None and status.operator_member.usable:
@@ -90,13 +96,13 @@ def snapshot_request(context: ReadOnlyContext, service: ServiceView) -> CreateSn
 
 
 def can_be_asked_for_snapshot(record: NodeRecord) -> bool:
-    """Whether a node's version makes one on request, without a proposal."""
+    """Return whether the node's CCF version can create a snapshot on request, without a proposal."""
     version = version_or_none(record.ccf_version)
     return version is not None and supports(version, Capability.SNAPSHOT_CREATION)
 
 
 def makes_snapshots_within(record: NodeRecord, interval: timedelta) -> bool:
-    """Whether a node that leads makes them by time itself, and no less often than this."""
+    """Return whether the node, as primary, creates snapshots automatically at least once per `interval`."""
     return record.snapshot_interval_ms is not None and record.snapshot_interval_ms <= milliseconds(interval)
 
 
@@ -110,57 +116,62 @@ def _is_due(context: ReadOnlyContext, primary: str, last: ProposedSnapshot | Non
 
 
 def _is_due_by_growth(context: ReadOnlyContext, last: ProposedSnapshot | None) -> bool:
-    """Whether entries are so large that `txCount` leaves a joiner too many bytes, as far as scrubbing has measured.
+    """Return whether transactions are so large that `txCount` would leave a joiner too many bytes to replay.
 
-    `last` is the last one that the operator had made. Nobody knows how large the next will be: the state may have grown
-    by as much as the ledger. So few are made between two scrubbings, and none that might fill a volume.
+    The sizes come from scrubbing. `last` is the last snapshot that the operator triggered. The size of the next one is
+    unknown, because the state may have grown as much as the ledger. The operator therefore triggers only a few between
+    two scrubs, and none that could fill a volume.
     """
     mark, opened_at = context.status.high_water_mark, context.status.service.opened_at
     checks = [it for record in context.status.live_nodes() if (it := present_check(context.status, record)) is not None]
     if mark is None or opened_at is None or not checks:
         return False
     spacing = max(LEAST, *(snapshot_spacing(context.spec.snapshots, it) for it in checks))
-    made = last.committed.seqno if last is not None and last.at >= opened_at else 0
+    triggered = last.committed.seqno if last is not None and last.at >= opened_at else 0
     scrubbed = max(it.up_to.seqno if it.up_to is not None else 0 for it in checks)
-    if spacing >= context.spec.snapshots.tx_count or made > scrubbed + spacing:
+    if spacing >= context.spec.snapshots.tx_count or triggered > scrubbed + spacing:
         return False
     since_measured = mark.tx_id.seqno - max(it.newest_snapshot or 0 for it in checks)
-    if any(room is not None and room < 2 * since_measured for room in map(transactions_left, checks)):
+    if any(capacity is not None and capacity < 2 * since_measured for capacity in map(transactions_left, checks)):
         return False
-    return min(since_measured, mark.tx_id.seqno - made) >= spacing
+    return min(since_measured, mark.tx_id.seqno - triggered) >= spacing
 
 
 def _is_due_for_rollout(context: ReadOnlyContext, last: ProposedSnapshot | None) -> bool:
-    """Once: each new node copies what came after its snapshot, while it counts in the quorum already."""
+    """Return whether a rollout still needs its one snapshot.
+
+    Each new node replays the entries after its snapshot while it already counts toward the quorum.
+    """
     rollout = context.status.rollout
-    return rollout is not None and _is_of_use_to_rollout(context) and (last is None or last.at < rollout.started_at)
+    return rollout is not None and _helps_rollout(context) and (last is None or last.at < rollout.started_at)
 
 
 def _is_due_again_for_upgrade(context: ReadOnlyContext, primary: str, last: ProposedSnapshot | None) -> bool:
-    """Whether an upgrade still waits though the primary's volume has been scrubbed since the last one was proposed.
+    """Return whether an upgrade is still waiting although the primary's volume was scrubbed after the last snapshot.
 
-    That proposal was dropped, or the digest is in the open chunk, which in a quiet network only another one closes.
+    Either that proposal was dropped, or the snapshot's digest is in the open chunk. In an idle network, only another
+    snapshot closes that chunk.
     """
     leader = context.status.node(primary)
     check = present_check(context.status, leader) if leader is not None else None
     if last is None or check is None or check.problem is not None or check.at <= last.at:
         return False
-    return len(check.unproven_snapshots) < MOST_UNPROVEN and _is_awaited_by_upgrade(context)
+    return len(check.unproven_snapshots) < MAX_UNPROVEN_SNAPSHOTS and _is_awaited_by_upgrade(context)
 
 
-def _is_of_use_to_rollout(context: ReadOnlyContext) -> bool:
-    return _would_spare_joiner(context) or _is_awaited_by_upgrade(context)
+def _helps_rollout(context: ReadOnlyContext) -> bool:
+    return _would_speed_up_joiner(context) or _is_awaited_by_upgrade(context)
 
 
 def _is_awaited_by_upgrade(context: ReadOnlyContext) -> bool:
-    """Whether a rollout waits because nodes of the next major version have none to start from."""
+    """Return whether a rollout is waiting because nodes of the next major version need a snapshot to start from."""
     rollout = context.status.rollout
     refused = joiner_refusal(context) if rollout is not None and rollout.phase is RolloutPhase.WAITING else None
     return refused is not None and refused.why is Refusal.NEEDS_SNAPSHOT
 
 
-def _would_spare_joiner(context: ReadOnlyContext) -> bool:
-    """Whether a rollout starts a node, and the ledger is long enough for nodes to start from snapshots."""
+def _would_speed_up_joiner(context: ReadOnlyContext) -> bool:
+    """Return whether a rollout is starting a node and the ledger is long enough for nodes to start from snapshots."""
     rollout, mark = context.status.rollout, context.status.high_water_mark
     least = least_snapshot(context.status, context.spec)
     starts_node = rollout is not None and rollout.phase is RolloutPhase.STARTING_NODE
@@ -182,11 +193,11 @@ def _is_due_by_time(context: ReadOnlyContext, primary: str, last: ProposedSnapsh
 
 
 def proposed_snapshot(mark: HighWaterMark | None, now: datetime) -> ProposedSnapshot | None:
-    """That one is proposed or requested in this pass, for the status."""
+    """Return the status record for a snapshot that this reconcile proposes or requests."""
     return ProposedSnapshot(at=now, committed=mark.tx_id) if mark is not None else None
 
 
 def last_snapshot(status: NetworkStatus) -> tuple[str, ...]:
-    """What was committed when the last one was proposed; nothing where none was."""
+    """Return the commit point at the time of the last snapshot proposal, or an empty tuple if there was none."""
     own = status.operator_member
     return (str(own.snapshot.committed),) if own is not None and own.snapshot is not None else ()

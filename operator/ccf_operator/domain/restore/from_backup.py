@@ -1,7 +1,7 @@
-"""A new network that is to go on from a backup: the backup is put on a volume, which is then shown like one of an
-earlier network.
+"""Restores the backup in `spec.restore` to a new volume, and then presents that volume as an orphaned volume.
 
-From there on all is as for orphaned volumes: a person approves what may be missing, and a recovery follows.
+The remaining steps are those for any orphaned volume: an administrator accepts the possible data loss, and the operator
+recovers the service.
 """
 
 from __future__ import annotations
@@ -24,15 +24,15 @@ from ccf_operator.model.identity import BadCertificate, key_fingerprint
 
 
 def awaits_backup(context: ReadOnlyContext) -> bool:
-    """Whether a backup is to be put on a volume before anything else is done for the network.
+    """Return whether the operator must restore a backup to a volume before it does anything else for the network.
 
-    Volumes of an earlier network come first. Whoever leaves those alone wants the backup; whoever leaves the backup's
-    own volume alone wants a new service.
+    Orphaned volumes take priority. If an administrator ignores them, the backup is restored. If an administrator
+    ignores the restored volume, a new service starts.
     """
     if context.spec.restore is None or has_begun(context.status) or orphaned_claims(context):
         return False
-    shown = context.observation.claims.get(names.restored_volume(context.name, context.uid))
-    return shown is None or shown.uid not in context.status.ignored
+    restored = context.observation.claims.get(names.restored_volume(context.name, context.uid))
+    return restored is None or restored.uid not in context.status.ignored
 
 
 def restore_changes(context: ReadOnlyContext) -> Iterator[Effect]:
@@ -51,32 +51,33 @@ def restore_changes(context: ReadOnlyContext) -> Iterator[Effect]:
 
 
 def describe_restore(observation: Observation) -> tuple[str, bool]:
-    """How far the restore is, in a sentence, and whether it has failed for now."""
+    """Return a message about the progress of the restore, and whether the latest attempt failed."""
     pod = _restorer(observation)
     if pod is None:
-        return "a volume is being made for the backup", False
+        return "The operator is creating a volume to restore the backup to.", False
     report, outcome = _report(pod), classify(Kind.RESTORER, pod, observation.now, observation.spec.recovery)
     if report is not None and report.annotation is not None:
-        return "the backup is on a volume, and whole", False
+        return "The backup is restored to a volume and verified.", False
     if (ended := outcome.exit) is not None:
-        said = "; ".join(report.problems) if report is not None else ended.message[-300:] or f"exit {ended.exit_code}"
-        return f"the backup could not be restored, and is tried again: {said}", True
+        why = (
+            " ".join(report.problems) if report is not None else ended.message[-300:] or f"exit code {ended.exit_code}"
+        )
+        return f"The operator could not restore the backup and will retry: {why}", True
     if outcome.state is State.RUNNING:
-        return f"{pod.name} fetches the backup, and verifies it", False
+        return f"Pod {pod.name} is downloading and verifying the backup.", False
     waits = pod.unschedulable or pod.scanner.waiting_message or pod.scanner.waiting_reason
-    return f"{pod.name} is to fetch the backup{f': {waits}' if waits else ''}", False
+    return f"Pod {pod.name}, which restores the backup, has not started yet{f': {waits}' if waits else '.'}", False
 
 
 def is_recovering_adopted(status: NetworkStatus) -> bool:
-    """Whether a person has adopted volumes, restored or found, and no winner is chosen yet."""
+    """Return whether an attempt is recovering adopted volumes (restored or orphaned) and has no winner yet."""
     attempt = status.attempt
     return status.adopted is not None and attempt is not None and attempt.winner is None
 
 
 @dataclass(frozen=True)
 class LedgerOrigin:
-    """Whose the ledger of a backup is: UIDs of the networks that it was written for, and keys of its last service and
-    of its first."""
+    """Identifies a backup's ledger by the UIDs of the networks that wrote it and its last and first service keys."""
 
     network_uids: Set[str | None]
     key: str
@@ -84,20 +85,20 @@ class LedgerOrigin:
 
 
 def continues_ledger(network_uid: str, status: NetworkStatus, origin: LedgerOrigin) -> bool:
-    """Whether a network goes on from a ledger, however many recoveries and restores lie between them.
+    """Return whether a network continues this ledger, after any number of recoveries and restores.
 
-    One whose nodes have all ended does, too: it may be recovered at any time.
+    A network whose nodes have all terminated also counts, because it can be recovered at any time.
     """
     service, key = status.service, origin.key
     if origin.first_key is not None and service.first_key == origin.first_key:
         return True
-    # What an earlier operator has recovered does not know its first service.
+    # A network that a previous operator release recovered has no record of its first service.
     if origin.network_uids & {network_uid, *(service.adopted_from or ())} or service.public_key == key:
         return True
     try:
         return service.previous_certificate is not None and key_fingerprint(service.previous_certificate) == key
     except BadCertificate:
-        return True  # nobody can tell
+        return True  # The answer is unknown, so assume the case that blocks the restore.
 
 
 def _restorer(observation: Observation) -> PodView | None:

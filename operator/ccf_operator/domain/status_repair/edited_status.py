@@ -1,7 +1,7 @@
-"""What somebody has written into the status that cannot be so: taken back for what nodes and kubelets say.
+"""Detects edits to the status that contradict what the nodes and the kubelets report, so that they can be reverted.
 
-A record that says that a node has ended, or is to end, licenses what destroys; a mark that nobody has reached keeps
-every ledger from being chosen.
+Such edits are dangerous. A false record that a node terminated, or must stop, allows destructive actions. A high-water
+mark that no node has reached prevents a recovery from choosing any ledger.
 """
 
 from __future__ import annotations
@@ -25,31 +25,36 @@ from ccf_operator.domain.recovery.tokens import numbered_token
 from ccf_operator.model.txid import TxID
 
 SETTLED = timedelta(seconds=10)
-"""How old what was seen of a service must be before a later answer that falls short of it counts against it: answers of
-one pass are of different age."""
+"""The minimum age of a recorded value before a lower response disproves it.
+
+The responses in one reconcile are from slightly different times.
+"""
 
 
 def is_without_service_and_nodes(status: NetworkStatus) -> bool:
-    """Whether volumes, or something under way, are on record without a service or a node: all is as good as gone then.
+    """Return whether the status has volumes or work in progress, but no service and no nodes.
 
-    A network that has begun has its first node on record until it has met the service.
+    Such a status is treated as lost. A valid status records the first node at least until it records the service.
     """
-    under_way = (status.attempt, status.start, status.paused, status.configuration)
-    left = bool(status.volumes or status.prior_networks) or any(one is not None for one in under_way)
+    in_progress = (status.attempt, status.start, status.paused, status.configuration)
+    left = bool(status.volumes or status.prior_networks) or any(one is not None for one in in_progress)
     return left and status.service.public_key is None and not status.nodes
 
 
 def corrected_lineage(context: ReadOnlyContext, volume: VolumeRecord) -> list[int]:
-    """The generations of a volume's ledger: they follow one another, and end in none that neither the status nor the
-    claim knows to have been given away. What a recovered node has written is no whole ledger without its ancestors.
+    """Return the corrected list of the generations that make up a volume's ledger.
+
+    The generations must be in ascending order. The PVC's annotation replaces the list if the last generation was never
+    assigned, or if the list lacks the ancestors of a recovered node. A recovered node's ledger is incomplete without
+    them.
     """
     lineage, claim = sorted({*volume.lineage}), context.claim(volume.name)
     annotation = annotation_on(claim) if claim is not None else None
     if annotation is None or annotation.service_key != volume.service or not lineage:
         return lineage
-    never_given = lineage[-1] >= max(volume.next_generation, annotation.next_generation or 0)
+    never_assigned = lineage[-1] >= max(volume.next_generation, annotation.next_generation or 0)
     lacks_ancestors = annotation.lineage[-1] == lineage[-1] and _lacks_ancestors(context.status, volume.name, lineage)
-    return list(annotation.lineage) if never_given or lacks_ancestors else lineage
+    return list(annotation.lineage) if never_assigned or lacks_ancestors else lineage
 
 
 def _lacks_ancestors(status: NetworkStatus, volume: str, lineage: list[int]) -> bool:
@@ -67,18 +72,21 @@ def why_adoption_is_over(status: NetworkStatus) -> str | None:
     nodes = sorted(record.name for record in status.nodes if record.attempt is None)
     if status.adopted is None or not nodes:
         return None
-    return f"what {status.adopted.decision} has adopted was open again since: {', '.join(nodes)} are nodes of it"
+    return (
+        f"The operator removed the adoption by decision {status.adopted.decision} from the status. The adopted "
+        f"service has already been reopened and has these nodes: {', '.join(nodes)}."
+    )
 
 
 def corrected_node_ids(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, str]]:
-    """A node that is on record with an id that nobody knows has the one that its service, or its claim, knows it by.
+    """Yield each node whose recorded ID is unknown, with the ID that the service or the PVC annotation has for it.
 
-    Whoever answers as such a node would be taken for an impostor for ever, and the node for no part of its service.
-    One without an id may just not have answered yet; but if its claim knows the id, it has, and its end proves nothing
-    without it.
+    With a wrong ID, the operator would permanently treat the node's responses as an impostor's, and the node as outside
+    its service. A node without an ID may not have responded yet. But if its PVC has the ID, the node did respond, and
+    its termination proves nothing without that ID.
     """
-    matters = relevant_node_ids(context.status)
-    unknown = [record for record in context.status.nodes if record.node_id not in matters]
+    relevant = relevant_node_ids(context.status)
+    unknown = [record for record in context.status.nodes if record.node_id not in relevant]
     if not unknown:
         return
     on_claims = _ids_on_claims(context)
@@ -86,12 +94,12 @@ def corrected_node_ids(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, s
     taken = {record.node_id for record in context.status.nodes}
     for record in unknown:
         node_id = (ids if record.node_id is not None else on_claims).get(record.name)
-        if node_id is not None and node_id in matters and node_id not in taken:
+        if node_id is not None and node_id in relevant and node_id not in taken:
             yield record, node_id
 
 
 def _ids_on_claims(context: ReadOnlyContext) -> dict[str, str]:
-    """By the names of nodes, the ids that claims tell of: a generation is written by one node."""
+    """Return the node IDs in the PVC annotations by node name. Only one node writes each generation."""
     found = dict[str, str]()
     for record in context.status.nodes:
         claim = context.claim(record.volume)
@@ -110,10 +118,10 @@ def why_not_to_start(status: NetworkStatus, network_uid: str, start: Start) -> s
     """
     decided = ((one.name, one.action, one.state) for one in status.decisions)
     if (start.decision, Action.START, DecisionState.APPLIED) not in decided:
-        return f"no decision on record has started attempt {start.attempt}"
+        return f"The status has no applied decision that started attempt {start.attempt}."
     done = start.attempt in {past.number for past in status.history}
     if done or start.token != numbered_token(network_uid, start.attempt, status.service.public_key or ""):
-        return f"attempt {start.attempt}, which {start.decision} has started, is over"
+        return f"Attempt {start.attempt}, which decision {start.decision} started, is already over."
     return None
 
 
@@ -127,19 +135,19 @@ def sign_of_life(context: ReadOnlyContext, record: NodeRecord, ended: Ended) -> 
     if pod is None or pod.ccf.terminated is not None:
         return None
     if ended.evidence in MACHINE_EVIDENCE:
-        back = pod.ccf.running and _reports_from_the_same_boot(context.observation.machines, record, pod)
-        return "its machine is there, has not booted since, and reports that it runs" if back else None
+        back = pod.ccf.running and _is_ready_without_reboot(context.observation.machines, record, pod)
+        return "Its Kubernetes node is ready, has not rebooted, and reports that the pod is running." if back else None
     if answers is not None and answers.reached:
-        return "it answers"
-    return "its kubelet reports that it runs" if pod.ccf.running else None
+        return "The node responds to requests."
+    return "The kubelet reports that its pod is running." if pod.ccf.running else None
 
 
-def _reports_from_the_same_boot(machines: Mapping[str, MachineView] | None, record: NodeRecord, pod: PodView) -> bool:
+def _is_ready_without_reboot(machines: Mapping[str, MachineView] | None, record: NodeRecord, pod: PodView) -> bool:
     known, machine = record.machine, (machines or {}).get(pod.machine or "")
     if known is None or machine is None or known.boot_id is None:
         return False
-    there = machine.ready and not machine.out_of_service
-    return there and (machine.uid, machine.boot_id) == (known.uid, known.boot_id)
+    available = machine.ready and not machine.out_of_service
+    return available and (machine.uid, machine.boot_id) == (known.uid, known.boot_id)
 
 
 def mistaken_stops(context: ReadOnlyContext, observed: ServiceView) -> Iterator[tuple[NodeRecord, StopReason]]:
@@ -152,15 +160,15 @@ def mistaken_stops(context: ReadOnlyContext, observed: ServiceView) -> Iterator[
     needed, attempt = _needed(context.status, observed), context.status.attempt
     for record in context.status.live_nodes():
         pod = context.pod(record)
-        mine = record.attempt == (attempt.number if attempt is not None else None)
-        if record.stop is None or not mine or record.node_id is None or record.node_id not in needed:
+        is_current = record.attempt == (attempt.number if attempt is not None else None)
+        if record.stop is None or not is_current or record.node_id is None or record.node_id not in needed:
             continue
         if pod is not None and not pod.deleting:
             yield record, record.stop
 
 
 def _needed(status: NetworkStatus, observed: ServiceView) -> set[str]:
-    """CCF node ids of those that are part of the service, or of the one that is being recovered."""
+    """Return the CCF node IDs of the nodes in the service, or in the service that is being recovered."""
     known = status.configuration
     if status.attempt is not None:
         network = status.attempt.network
@@ -191,13 +199,14 @@ def why_configuration_is_wrong(configuration: Configuration | None, observed: Se
     age = now - configuration.seen_at
     if has_committed(leader) and configuration.seqno > leader.commit.seqno and not timedelta(0) <= age < SETTLED:
         return (
-            f"the configuration was not set at seqno {configuration.seqno}: the primary has committed {leader.commit}"
+            f"The recorded configuration cannot have been committed at seqno {configuration.seqno}, because the "
+            f"primary has only committed up to {leader.commit}."
         )
     return None
 
 
 def has_committed(leader: NodeAnswers) -> bool:
-    """Whether a primary has committed in its own view, and so knows all that was committed before."""
+    """Return whether a primary has committed in its own view. Only then does it know all earlier commits."""
     consensus, commit = leader.consensus, leader.commit
     return consensus is not None and commit is not None and commit.view == consensus.view
 
@@ -206,5 +215,5 @@ def _all_answer(configuration: Configuration | None, observed: ServiceView) -> b
     leader = observed.leader
     if leader is None or configuration is None or not has_committed(leader):
         return False
-    heard = {answers.node_id for answers in observed.answers.values() if answers.commit is not None}
-    return set(configuration.nodes).union(*configuration.pending) <= heard
+    responding = {answers.node_id for answers in observed.answers.values() if answers.commit is not None}
+    return set(configuration.nodes).union(*configuration.pending) <= responding

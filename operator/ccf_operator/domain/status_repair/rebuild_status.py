@@ -1,7 +1,8 @@
-"""A network whose status is gone, or is older than what runs: it is rebuilt from what its nodes and claims say.
+"""Rebuilds a lost or outdated status from the running nodes and the PVC annotations.
 
-Only where nothing is in doubt: its own pods show one service, open on a quorum, and no claim or pod hints at a later
-one. Anything else is shown to a person, like the volumes of an earlier network (`domain.adoption.orphaned_volumes`).
+This happens only if the evidence is clear: the network's own pods show one service that is open with a quorum, and no
+PVC or pod suggests a later service. In all other cases, an administrator decides, as for orphaned volumes (see
+`domain.adoption.orphaned_volumes`).
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ from ccf_operator.model.labels import BACKFILL, COMMAND, NETWORK_UID, ROLE, Role
 
 
 def records_from_pods(pods: Iterable[PodView], owner_uid: str) -> list[NodeRecord]:
-    """The nodes that pods of a network tell of; pods whose labels do not say what they are tell of none."""
+    """Return node records built from a network's pods. Skip pods that lack the labels of a node."""
     return [
         NodeRecord(
             name=pod.name,
@@ -60,14 +61,14 @@ def records_from_pods(pods: Iterable[PodView], owner_uid: str) -> list[NodeRecor
 
 
 def runs_without_status(context: ReadOnlyContext) -> bool:
-    """Whether pods of this very network are there, though its status knows of none."""
+    """Return whether this network has running pods although its status is empty."""
     own = (pod for pod in context.observation.pods.values() if pod.owner_uid == context.uid and not only_reads(pod))
     return not has_begun(context.status) and any(pod.ccf.running for pod in own)
 
 
 @dataclass(frozen=True)
 class RebuiltStatus:
-    """What takes the place of all that a status has said of its service; the fields are those of the status."""
+    """The values that replace the status fields of the same names, and the event that reports the rebuild."""
 
     service: ServiceStatus
     recoveries: int
@@ -80,9 +81,9 @@ class RebuiltStatus:
 
 
 def rebuild_status(context: ReadOnlyContext) -> RebuiltStatus | None:
-    """What is known of a network that runs, if it shows that beyond doubt.
+    """Return the rebuilt status of a running network, or None if no rebuild is needed or the evidence is unclear.
 
-    So it is where the status is gone, in whole or in part, and where it is older than what runs.
+    A rebuild is needed if the status is completely or partly lost, or if it is older than the running network.
     """
     if (
         (has_begun(context.status) and context.status.outdated is None)
@@ -92,11 +93,16 @@ def rebuild_status(context: ReadOnlyContext) -> RebuiltStatus | None:
         return None
     records = _records(context)
     observed = _open_service(context, records)
-    if observed is None or observed.leader is None or observed.leader.network is None or _says_more(observed.leader):
+    if (
+        observed is None
+        or observed.leader is None
+        or observed.leader.network is None
+        or _awaits_previous_identity(observed.leader)
+    ):
         return None
     claims = _own_claims(context, records)
     annotated = {claim.name: known for claim in claims if (known := annotation_on(claim)) is not None}
-    if not _fits(observed, annotated.values()) or is_newer_than(
+    if not _matches_annotations(observed, annotated.values()) or is_newer_than(
         context, observed.leader.network.recovery_count, observed.key
     ):
         return None
@@ -106,22 +112,22 @@ def rebuild_status(context: ReadOnlyContext) -> RebuiltStatus | None:
     return _rebuilt(context, observed, observed.leader.network, volumes, records, annotated)
 
 
-def _says_more(leader: NodeAnswers) -> bool:
-    """Whether the certificate of the service before is on its way: clients go on being told of it."""
+def _awaits_previous_identity(leader: NodeAnswers) -> bool:
+    """Return whether the request for the previous service's certificate is pending. Clients must keep receiving it."""
     recovered = leader.network is not None and leader.network.recovery_count > 0
     return recovered and leader.previous_identity is None and leader.awaited
 
 
 def _records(context: ReadOnlyContext) -> list[NodeRecord]:
-    """The nodes that pods tell of, with what the status knows of these very pods.
+    """Return the node records from the pods, merged with the status records of the same pods.
 
-    Those that `stage` has refused to start never were, and what they were told is out of date.
+    Skip the pods that `stage` refused to start. They never ran CCF, and their plans are out of date.
     """
     pods = [p for p in context.observation.pods.values() if not read_claims(p.stage.terminated)]
-    return [_known(context, record) for record in records_from_pods(pods, context.uid)]
+    return [_merge_with_status(context, record) for record in records_from_pods(pods, context.uid)]
 
 
-def _known(context: ReadOnlyContext, found: NodeRecord) -> NodeRecord:
+def _merge_with_status(context: ReadOnlyContext, found: NodeRecord) -> NodeRecord:
     known = context.status.node(found.name)
     if known is None or known.pod_uid != found.pod_uid:
         return found
@@ -131,9 +137,9 @@ def _known(context: ReadOnlyContext, found: NodeRecord) -> NodeRecord:
 
 
 def _open_service(context: ReadOnlyContext, records: list[NodeRecord]) -> ServiceView | None:
-    """The one service that the pods show, if it is open on a quorum and no candidate may be of another."""
-    said = {record.name: context.answers(record) for record in records}
-    keys = {answers.network.service_key for answers in said.values() if answers is not None and answers.network}
+    """Return the pods' only service if it is open with a quorum and no candidate could belong to another service."""
+    responses = {record.name: context.answers(record) for record in records}
+    keys = {answers.network.service_key for answers in responses.values() if answers is not None and answers.network}
     own = sum(p.owner_uid == context.uid and not only_reads(p) for p in context.observation.pods.values())
     unlabelled = own - len(records)
     if len(keys) != 1 or unlabelled:
@@ -144,7 +150,10 @@ def _open_service(context: ReadOnlyContext, records: list[NodeRecord]) -> Servic
 
 
 def _own_claims(context: ReadOnlyContext, records: list[NodeRecord]) -> list[ClaimView]:
-    """Claims made for this network, or used by its nodes; a network that runs has been told to leave others alone."""
+    """Return the PVCs that were created for this network or that it uses.
+
+    The network is running, so an administrator must have chosen to ignore any other PVCs.
+    """
     used = {record.volume for record in records} | {volume.name for volume in context.status.volumes}
     return [
         claim
@@ -155,8 +164,8 @@ def _own_claims(context: ReadOnlyContext, records: list[NodeRecord]) -> list[Cla
     ]
 
 
-def _fits(observed: ServiceView, annotated: Iterable[VolumeAnnotation]) -> bool:
-    """Whether all that the claims say is of this service, or of one that it has come from."""
+def _matches_annotations(observed: ServiceView, annotated: Iterable[VolumeAnnotation]) -> bool:
+    """Return whether every annotation describes this service or one that it was recovered from."""
     leader = observed.leader
     if leader is None or leader.network is None:
         return False
@@ -175,7 +184,7 @@ def _volume(
     records: list[NodeRecord],
     observed: ServiceView,
 ) -> VolumeRecord:
-    """What is known of a volume; a generation that may have been given away is never given again."""
+    """Return the rebuilt record of a volume. A generation that may already be assigned is never assigned again."""
     written = [record.generation for record in records if record.volume == claim.name]
     known = status.volume(claim.name)
     lineage = _lineage(claim, annotation, records, observed)
@@ -197,9 +206,9 @@ def _volume(
 def _lineage(
     claim: ClaimView, annotation: VolumeAnnotation | None, records: list[NodeRecord], observed: ServiceView
 ) -> list[int]:
-    """The generations that hold the service's ledger: as the claim says, or what its winner has added to that.
+    """Return the generations that hold the service's ledger: those in the annotation, plus the winner's if needed.
 
-    The generations of joiners are whole copies, and found as ever (`quorum.service.updated_volumes`).
+    A joiner's generation is a complete copy, and `quorum.service.updated_volumes` finds it as usual.
     """
     if annotation is None:
         return []
@@ -214,7 +223,7 @@ def _lineage(
 
 
 def _have_lineages(volumes: list[VolumeRecord], records: list[NodeRecord], observed: ServiceView) -> bool:
-    """Whether the ledger of each node that has recovered is known with its ancestors: it is not whole without."""
+    """Return whether the lineage of every recovered node is known. Its ledger is incomplete without the ancestors."""
     known = {volume.name for volume in volumes if volume.lineage}
     return all(
         record.volume in known
@@ -231,18 +240,18 @@ def _rebuilt(
     records: list[NodeRecord],
     annotated: dict[str, VolumeAnnotation],
 ) -> RebuiltStatus:
-    status, gone = context.status, not has_begun(context.status)
-    left = [
+    status, was_lost = context.status, not has_begun(context.status)
+    without_pod = [
         record.model_copy(update={"attempt": None})
         for record in status.nodes
-        if _still_matters(context.uid, record, records, annotated, observed)
+        if _must_keep_record(context.uid, record, records, annotated, observed)
     ]
     others = [claim.uid for claim in orphaned_claims(context) if claim.name not in {v.name for v in volumes}]
     counters = counters_above_all_seen(context)
     next_attempt = max(counters.next_attempt, network.recovery_count + GAP)
     annotated_mark = annotated_high_water_mark(observed.key, annotated.values(), context.now)
     found = describe_evidence(status.outdated.evidence) if status.outdated is not None else ""
-    what = "the status was gone" if gone else f"the status was out of date ({found})"
+    problem, evidence = ("lost", "") if was_lost else ("out of date", f" {found}")
     return RebuiltStatus(
         service=ServiceStatus(
             public_key=observed.key,
@@ -260,15 +269,15 @@ def _rebuilt(
                 _completed(context.observation.pods, record, annotated.get(record.volume), observed)
                 for record in records
             ),
-            *left,
+            *without_pod,
         ],
-        high_water_mark=_greatest(observed.key, annotated_mark, status.high_water_mark),
+        high_water_mark=_highest_mark(observed.key, annotated_mark, status.high_water_mark),
         counters=counters.model_copy(update={"next_attempt": next_attempt}),
-        ignored=[*status.ignored, *others] if gone else status.ignored,
+        ignored=[*status.ignored, *others] if was_lost else status.ignored,
         event=Event(
             EventReason.STATUS_RESUMED,
-            f"{what}; {observed.primary} leads the open service, and the status is rebuilt from what its "
-            "nodes and their claims say",
+            f"The status was {problem}, so the operator rebuilt it from the running nodes and their PVCs. The service "
+            f"is open, and node {observed.primary} is the primary.{evidence}",
             warning=True,
         ),
     )
@@ -277,7 +286,7 @@ def _rebuilt(
 def _completed(
     pods: Mapping[str, PodView], found: NodeRecord, annotation: VolumeAnnotation | None, observed: ServiceView
 ) -> NodeRecord:
-    """A node with the id that its claim tells of, and with whom it asks if it still joins."""
+    """Return the record with the node ID from the PVC annotation, and with a join target if it is still joining."""
     record = found.model_copy()
     if record.node_id is None and annotation is not None and annotation.lineage[-1] == record.generation:
         record.node_id = annotation.node_id
@@ -286,16 +295,16 @@ def _completed(
     return record
 
 
-def _still_matters(
+def _must_keep_record(
     network_uid: str,
     old: NodeRecord,
     records: list[NodeRecord],
     annotated: dict[str, VolumeAnnotation],
     observed: ServiceView,
 ) -> bool:
-    """Whether a node that has no pod stays on record: it is part of the service, or its end was never seen.
+    """Return whether to keep the record of a node without a pod: it is in the service, or not known to be terminated.
 
-    Where a later node was given its volume, its end had been proven by then.
+    If a later node received its volume, its termination was already proven.
     """
     if any(record.name == old.name for record in records) or old.pod_uid is None:
         return False
@@ -308,7 +317,7 @@ def _still_matters(
     return max(later, default=-1) <= old.generation
 
 
-def _greatest(key: str, *marks: HighWaterMark | None) -> HighWaterMark | None:
-    """Of what was seen committed of the service with this key, the greatest."""
+def _highest_mark(key: str, *marks: HighWaterMark | None) -> HighWaterMark | None:
+    """Return the highest valid high-water mark for the service with this key."""
     own = [mark for mark in marks if mark is not None and mark.service == key]
     return max((it for it in own if not isinstance(it.tx_id, MalformedTxID)), key=lambda it: it.tx_id, default=None)

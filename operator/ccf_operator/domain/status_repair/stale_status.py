@@ -1,8 +1,8 @@
-"""Whether the status is older than what volumes, claims and running pods show, and by what that is seen.
+"""Finds evidence that the status is older than the volumes, the PVCs and the running pods.
 
-A restored etcd, an old status put back or one that somebody has edited: whatever is decided from such a status may end
-healthy nodes or recover what clients have long gone beyond. The status is always written before anything is done on its
-strength, so nothing of ours can be ahead of it unless it is not the newest there was.
+This happens if etcd is restored, or if someone applies an old status or edits it. Acting on such a status could stop
+healthy nodes or recover a ledger that lacks committed transactions. The operator always writes the status before it
+acts, so any object that is ahead of the status proves that the status is out of date.
 """
 
 from __future__ import annotations
@@ -34,38 +34,39 @@ from ccf_operator.model.labels import NETWORK_UID, ROLE, Role
 from ccf_operator.model.plurals import counted
 from ccf_operator.model.txid import TxID
 
-SHOWN = 6
-"""Pieces of evidence that are told in a sentence."""
+MAX_EVIDENCE_IN_MESSAGE = 6
+"""The most findings that one message lists."""
 
-KEPT = 50
-"""Pieces of evidence that are kept in the status."""
+MAX_EVIDENCE_IN_STATUS = 50
+"""The most findings that the status stores."""
 
-_OUTSIDE = frozenset({StartupState.INITIALIZED, StartupState.PENDING})
-"""States of a node that is no part of any service."""
+_NOT_JOINED = frozenset({StartupState.INITIALIZED, StartupState.PENDING})
+"""The states of a node that is not part of any service."""
 _NOT_OPEN = frozenset(ServiceState) - {ServiceState.OPEN}
-"""Known statuses only: a status that this operator does not know may be an open service."""
+"""The known states of a service that is not open. An unknown state is excluded, because it may mean open."""
 
 
 @dataclass(frozen=True)
 class Evidence:
-    """Something that is newer than the status: where it was found, and what."""
+    """A finding that shows that the status is out of date. `where` names an object, and `what` is a sentence."""
 
     where: str
     what: str
 
 
 def staleness_events(before: Outdated | None, found: list[Evidence]) -> Iterator[Event]:
-    """That the status is out of date, or is not any more."""
+    """Yield an event when the status becomes out of date or becomes current again."""
     if found and before is None:
-        yield Event(
-            EventReason.STATUS_OUTDATED, f"nothing is decided from it: {describe_evidence(found)}", warning=True
-        )
+        message = f"The status is out of date, so the operator does not act on it. {describe_evidence(found)}"
+        yield Event(EventReason.STATUS_OUTDATED, message, warning=True)
     elif before is not None and not found:
-        yield Event(EventReason.STATUS_CURRENT, "nothing is found any more that is newer than the status: it goes on")
+        yield Event(
+            EventReason.STATUS_CURRENT, "The status is no longer out of date. The operator resumes normal operation."
+        )
 
 
 def updated_staleness(status: NetworkStatus, found: list[Evidence], now: datetime) -> Outdated | None:
-    """What shows that the status is out of date, and what it knew of numbers when that was found out; None: nothing."""
+    """Return the new `status.outdated`, or None without evidence. It keeps the counters from the first detection."""
     if not found:
         return None
     known = status.outdated or Outdated(
@@ -74,76 +75,82 @@ def updated_staleness(status: NetworkStatus, found: list[Evidence], now: datetim
         next_volume=status.counters.next_volume,
         next_generations={volume.name: volume.next_generation for volume in status.volumes},
     )
-    evidence = [OutdatedEvidence(where=one.where, what=one.what) for one in found[:KEPT]]
+    evidence = [OutdatedEvidence(where=one.where, what=one.what) for one in found[:MAX_EVIDENCE_IN_STATUS]]
     return known.model_copy(update={"evidence": evidence})
 
 
 def describe_evidence(found: list[Evidence] | list[OutdatedEvidence]) -> str:
-    """The evidence in a sentence, the first of it."""
-    said = [f"{one.where}: {one.what}" for one in found[:SHOWN]]
-    more = len(found) - len(said)
-    return "; ".join([*said, *([f"and {more} more"] if more > 0 else [])])
+    """Return the first few findings as sentences, each preceded by the object that it is about."""
+    findings = [f"{one.where}: {one.what}" for one in found[:MAX_EVIDENCE_IN_MESSAGE]]
+    more = len(found) - len(findings)
+    return " ".join([*findings, *([f"The operator found {counted(more, 'more difference')}."] if more > 0 else [])])
 
 
 def find_evidence(context: ReadOnlyContext) -> list[Evidence]:
-    """All that is newer than the status; nothing is where it knows of nothing that could be old."""
+    """Return all evidence that the status is out of date. An empty status cannot be out of date."""
     known = has_begun(context.status) or context.status.nodes
     return list(dict.fromkeys(_evidence(context, view_recorded_service(context)))) if known else []
 
 
 def _evidence(context: ReadOnlyContext, observed: ServiceView) -> Iterator[Evidence]:
-    """`observed` is the service on record as its own nodes show it."""
-    yield from _of_transaction_ids(context.status)
-    yield from _of_pods(context)
-    yield from _of_config_maps(context)
-    yield from _of_volumes(context)
-    yield from _of_services(context)
-    yield from _of_nodes(context.status)
-    yield from _of_an_attempt(context.status)
-    if context.status.adopted is None:  # else a person has decided about just these
-        yield from _of_claims(context, observed)
-        yield from _of_the_identity(context, observed)
-        yield from _of_missing_records(context.status, observed)
-        yield from _of_members(context.status, observed)
+    """Run all checks. `observed` is the recorded service as its own nodes report it."""
+    yield from _check_transaction_ids(context.status)
+    yield from _check_pods(context)
+    yield from _check_config_maps(context)
+    yield from _check_volumes(context)
+    yield from _check_services(context)
+    yield from _check_nodes(context.status)
+    yield from _check_attempt(context.status)
+    # After an adoption, an administrator has already decided about these differences.
+    if context.status.adopted is None:
+        yield from _check_annotations(context, observed)
+        yield from _check_identity(context, observed)
+        yield from _check_missing_records(context.status, observed)
+        yield from _check_configuration_nodes(context.status, observed)
 
 
-# Pods and what belongs to them
+# Pods and their ConfigMaps
 
 
-def _of_pods(context: ReadOnlyContext) -> Iterator[Evidence]:
+def _check_pods(context: ReadOnlyContext) -> Iterator[Evidence]:
     next_node = _next_node(context.status)
     for name, pod in sorted(context.observation.pods.items()):
         if pod.owner_uid != context.uid or only_reads(pod):
             continue
         if is_on_record(context.status, pod):
-            yield from _of_a_winner(context.status, pod)
+            yield from _check_winner(context.status, pod)
             continue
         number = names.node_counter(name, context.name, context.uid)
         if number is not None and number >= next_node:
-            yield Evidence(f"Pod {name}", f"a node of that number was never planned: the next is {next_node}")
-        elif may_run_ccf(context.observation.machines, pod, context.now) and not _is_of_no_account(context, pod):
-            yield Evidence(f"Pod {name}", "it runs, and no node of this pod is on record")
+            yield Evidence(f"Pod {name}", _never_planned(next_node))
+        elif may_run_ccf(context.observation.machines, pod, context.now) and not _is_outside_service(context, pod):
+            yield Evidence(f"Pod {name}", "The pod may be running CCF, but the status has no node for it.")
         elif (wrote := describe_written_ledger(context.status, pod)) is not None:
-            yield Evidence(f"Pod {name}", f"it wrote {wrote}, which is on record, and no node of this pod is")
+            yield Evidence(f"Pod {name}", f"The pod wrote {wrote}, but the status has no node for it.")
+
+
+def _never_planned(next_node: int) -> str:
+    return f"The status never planned a node with this number. Its next node number is {next_node}."
 
 
 def is_on_record(status: NetworkStatus, pod: PodView) -> bool:
-    """Whether this very pod is that of a node on record."""
+    """Return whether the status has a node for this pod, with the same name and no different UID."""
     record = status.node(pod.name)
     return record is not None and record.pod_uid in (None, pod.uid)
 
 
 def may_run_ccf(machines: Mapping[str, MachineView] | None, pod: PodView, now: datetime) -> bool:
-    """Whether a pod's CCF has started, and its end is not proven."""
+    """Return whether the pod's CCF container has started and is not proven to have terminated."""
     started = pod.ccf.running or pod.ccf.started_at is not None
     return started and prove_pod_termination(None, pod, machines, now) is None
 
 
 def describe_written_ledger(status: NetworkStatus, pod: PodView) -> str | None:
-    """What a pod has written of the ledger of the service on record: its node is on record for as long as it is there.
+    """Return a noun phrase for the generation of the current ledger that this pod wrote, or None.
 
-    However it ended: that is proof of a node's end only where a record keeps it. Where a person has adopted the volumes
-    of a network whose status was gone, nodes of before are on no record.
+    The status must have a node for such a pod as long as the pod exists, even if it terminated, because a termination
+    counts as proof only in a node's record. The exception is an adoption after a lost status, which has no records of
+    the earlier nodes.
     """
     volume = status.volume(pod.volume or "")
     if status.adopted is not None or volume is None or not _may_have_run(pod):
@@ -154,16 +161,16 @@ def describe_written_ledger(status: NetworkStatus, pod: PodView) -> str | None:
 
 
 def _may_have_run(pod: PodView) -> bool:
-    """Whether its kubelet says that a pod has run, or has given it up without a word of its containers."""
-    said = pod.ccf.running or pod.ccf.started_at is not None or pod.ccf.terminated is not None
-    return said or (pod.phase in FINAL_PHASES and pod.stage.terminated is None)
+    """Return whether the kubelet reports that CCF ran, or the pod finished without any container status."""
+    reported = pod.ccf.running or pod.ccf.started_at is not None or pod.ccf.terminated is not None
+    return reported or (pod.phase in FINAL_PHASES and pod.stage.terminated is None)
 
 
-def _is_of_no_account(context: ReadOnlyContext, pod: PodView) -> bool:
-    """Whether a node says itself that it is no part of any service that counts.
+def _is_outside_service(context: ReadOnlyContext, pod: PodView) -> bool:
+    """Return whether a node itself reports that it is not part of any relevant service.
 
-    A node that is forgotten may be created late, by an operator that was held up; then it is outside of its service for
-    good, or has recovered a ledger for an attempt that is over.
+    A delayed operator can create the pod of a node that the status has already dropped. That node either never joins
+    its service, or has recovered a ledger for an attempt that is over.
     """
     answers = context.observation.answers.get(pod.name)
     if answers is None or not answers.reached or answers.node_id in relevant_node_ids(context.status):
@@ -171,113 +178,129 @@ def _is_of_no_account(context: ReadOnlyContext, pod: PodView) -> bool:
     attempt = context.status.attempt
     if attempt is not None and pod.name in {candidate.node for candidate in attempt.candidates}:
         return False
-    if answers.startup_state(Command.JOIN if pod.join_target is not None else None) in _OUTSIDE:
+    if answers.startup_state(Command.JOIN if pod.join_target is not None else None) in _NOT_JOINED:
         return True
     return answers.network is not None and answers.network.service_status in _NOT_OPEN and answers.ready_app is False
 
 
-def _of_a_winner(status: NetworkStatus, pod: PodView) -> Iterator[Evidence]:
-    """A candidate is marked as the winner once that is written, and then stays so."""
+def _check_winner(status: NetworkStatus, pod: PodView) -> Iterator[Evidence]:
+    """Detect a pod with the winner label that the status does not record as the winner.
+
+    The operator sets that label only after it writes the status, and never removes it from a candidate.
+    """
     attempt, record = status.attempt, status.node(pod.name)
     if attempt is None or record is None or pod.labels.get(ROLE) != Role.WINNER.value:
         return
     chosen = attempt.winner.node if attempt.winner is not None else None
     if pod.name in {candidate.node for candidate in attempt.candidates} and pod.name != chosen:
-        yield Evidence(f"Pod {pod.name}", f"it was chosen in attempt {attempt.number}, which knows nothing of that")
+        yield Evidence(
+            f"Pod {pod.name}",
+            f"The pod is labeled as the winner of attempt {attempt.number}, but the status does not record that.",
+        )
 
 
-def _of_config_maps(context: ReadOnlyContext) -> Iterator[Evidence]:
+def _check_config_maps(context: ReadOnlyContext) -> Iterator[Evidence]:
     next_node = _next_node(context.status)
     for name in sorted(context.observation.config_maps):
         number = names.node_counter(name, context.name, context.uid)
         if number is not None and number >= next_node and context.status.node(name) is None:
-            yield Evidence(f"ConfigMap {name}", f"a node of that number was never planned: the next is {next_node}")
+            yield Evidence(f"ConfigMap {name}", _never_planned(next_node))
 
 
-# Volumes and their claims
+# Volumes and PVCs
 
 
-def _of_volumes(context: ReadOnlyContext) -> Iterator[Evidence]:
+def _check_volumes(context: ReadOnlyContext) -> Iterator[Evidence]:
     for volume in context.status.volumes:
         for claimed in volume.claimed:
-            who = claimed.node or "whoever left no manifest"
-            yield Evidence(f"volume of {volume.name}", f"gen-{claimed.generation} is claimed by {who}, of no record")
+            writer = f"node {claimed.node}" if claimed.node else "a node that left no manifest"
+            what = f"Directory gen-{claimed.generation} belongs to {writer}, but the status does not record that."
+            yield Evidence(f"volume of {volume.name}", what)
     known = {volume.name for volume in context.status.volumes}
     for name, claim in sorted(context.observation.claims.items()):
         ours = claim.labels.get(NETWORK_UID) == context.uid
         if ours and name not in known and claim.uid not in context.status.ignored:
-            yield Evidence(f"PersistentVolumeClaim {name}", "it was made for this network, and is not on record")
+            yield Evidence(
+                f"PersistentVolumeClaim {name}",
+                "The PVC was created for this network, but the status does not list it.",
+            )
 
 
-def _of_claims(context: ReadOnlyContext, observed: ServiceView) -> Iterator[Evidence]:
+def _check_annotations(context: ReadOnlyContext, observed: ServiceView) -> Iterator[Evidence]:
     for record in context.status.volumes:
         claim = context.claim(record.name)
         annotation = annotation_on(claim) if claim is not None else None
         if annotation is not None and annotation.network_uid == context.uid:
-            for what in _ahead(context.status, record, annotation, observed):
+            for what in _compare_annotation(context.status, record, annotation, observed):
                 yield Evidence(f"PersistentVolumeClaim {record.name}", what)
 
 
-def _ahead(
+def _compare_annotation(
     status: NetworkStatus, record: VolumeRecord, annotation: VolumeAnnotation, observed: ServiceView
 ) -> Iterator[str]:
-    """What a claim says of its volume that the status does not know.
+    """Yield a sentence for each fact in a PVC annotation that is newer than the status or contradicts it.
 
-    Another service of the same time is not believed over the one that serves in this very pass.
+    A different service with the same recovery count is ignored if the recorded service is open in this reconcile.
     """
     key = annotation.service_key or ""
     service, count = status.service, annotation.recovery_count
     if service.public_key is None:
-        yield f"service {key[:8]} was open, and no service is on record"
+        yield f"The annotation shows that service {key[:8]} was open, but the status has no service."
     elif not (record.service == key and record.lineage == annotation.lineage):
         another = count == service.recovery_count and key != service.public_key and not observed.is_open()
         if count > service.recovery_count or another:
             yield (
-                f"service {key[:8]}, recovered {counted(count, 'time')}, was open; on record is "
-                f"{service.public_key[:8]}, recovered {counted(service.recovery_count, 'time')}"
+                f"The annotation shows that service {key[:8]} (recovered {counted(count, 'time')}) was open, but the "
+                f"status has service {service.public_key[:8]} (recovered {counted(service.recovery_count, 'time')})."
             )
         elif key == service.public_key and annotation.lineage[-1] > max(record.lineage, default=-1):
-            yield f"the ledger goes on in gen-{annotation.lineage[-1]}; on record it does not"
+            yield (
+                f"The annotation shows that the ledger continues in gen-{annotation.lineage[-1]}, but the status does "
+                "not."
+            )
     edited = observed.primary is None and key == service.public_key
     if edited and count != service.recovery_count:
         yield (
-            f"service {key[:8]} was recovered {counted(count, 'time')}; on record it was "
-            f"{counted(service.recovery_count, 'time')}"
+            f"The annotation shows that service {key[:8]} was recovered {counted(count, 'time')}, but the status "
+            f"shows {counted(service.recovery_count, 'time')}."
         )
     if edited and service.opened_at is None:
-        yield f"service {key[:8]} was open; on record it was not"
+        yield f"The annotation shows that service {key[:8]} was open, but the status does not."
     unused = _next_generation(status, record)
     if not annotation.final and (annotation.next_generation or 0) > unused:
-        yield f"generations below {annotation.next_generation} were given away; on record those below {unused} are"
+        yield f"The next generation is {annotation.next_generation} in the annotation, but {unused} in the status."
     if (annotation.next_node or 0) > _next_node(status):
-        yield f"nodes below number {annotation.next_node} were planned; on record those below {_next_node(status)} are"
+        yield (
+            f"The next node number is {annotation.next_node} in the annotation, but {_next_node(status)} in the status."
+        )
     if (annotation.next_volume or 0) > _next_volume(status):
         known = _next_volume(status)
-        yield f"volumes below number {annotation.next_volume} were planned; on record those below {known} are"
+        yield f"The next volume number is {annotation.next_volume} in the annotation, but {known} in the status."
     if observed.primary is None and _is_later(annotation.configuration, status.configuration, service.public_key):
-        yield "a configuration is told of that was committed later than the one on record"
+        yield "The annotation has a newer node configuration than the status."
     if observed.primary is None and _contradicts(annotation.configuration, status.configuration):
-        yield "another configuration is told of than the one on record, which was committed at the same seqno"
+        yield "The annotation and the status have different node configurations for the same seqno."
 
 
 def _is_later(reported: Configuration | None, known: Configuration | None, service: str | None) -> bool:
-    """Whether a configuration was committed later in the service with this key than the one on record."""
+    """Return whether `reported` is a configuration of this service that was committed after `known`."""
     if reported is None or reported.service != service:
         return False
     return known is None or (known.service == service and reported.seqno > known.seqno)
 
 
 def _contradicts(reported: Configuration | None, known: Configuration | None) -> bool:
-    """Whether two configurations are told of that cannot both have been committed: there is one at each seqno."""
+    """Return whether two configurations have the same seqno but different nodes. Only one can have been committed."""
     if reported is None or known is None or (reported.service, reported.seqno) != (known.service, known.seqno):
         return False
     return {*reported.nodes} != {*known.nodes}
 
 
-def _of_the_identity(context: ReadOnlyContext, observed: ServiceView) -> Iterator[Evidence]:
-    """What clients were told of the service.
+def _check_identity(context: ReadOnlyContext, observed: ServiceView) -> Iterator[Evidence]:
+    """Detect an identity ConfigMap that shows clients a later or different service than the status.
 
-    It is not believed over a service that serves them in this very pass, nor where a person has given that one up.
+    The ConfigMap is ignored if the recorded service is open in this reconcile, or if an administrator chose to ignore
+    the service in the ConfigMap.
     """
     identity, service = context.observation.identity, context.status.service
     if identity is None or identity.fingerprint in context.status.ignored or observed.is_open():
@@ -286,120 +309,132 @@ def _of_the_identity(context: ReadOnlyContext, observed: ServiceView) -> Iterato
     if identity.recovery_count > service.recovery_count or (same_count and key not in (None, service.public_key)):
         yield Evidence(
             f"ConfigMap {names.identity_config_map(context.name)}",
-            f"clients were told of service {(key or '')[:8]}, recovered {counted(identity.recovery_count, 'time')}; on "
-            f"record is {(service.public_key or 'none')[:8]}, recovered {counted(service.recovery_count, 'time')}",
+            f"The ConfigMap publishes service {(key or '')[:8]} (recovered "
+            f"{counted(identity.recovery_count, 'time')}), but the status has service "
+            f"{(service.public_key or 'none')[:8]} (recovered {counted(service.recovery_count, 'time')}).",
         )
 
 
-# The status against itself, and against what nodes say
+# Contradictions within the status, and between the status and the nodes
 
 
-def _of_missing_records(status: NetworkStatus, observed: ServiceView) -> Iterator[Evidence]:
-    """A network that was open has nodes, volumes, certificate and configuration on record for as long as it lives.
+def _check_missing_records(status: NetworkStatus, observed: ServiceView) -> Iterator[Evidence]:
+    """Detect missing fields. After a service opens, its status always has nodes, volumes, certificate and
+    configuration.
 
-    Certificate and configuration are written anew from what a primary says, where there is one.
+    If there is a primary, the operator restores the certificate and the configuration from its responses instead.
     """
     if status.service.opened_at is None:
         return
     known = status.configuration
     is_recorded = known is not None and bool(known.nodes) and known.service == status.service.public_key
     if not is_recorded and observed.primary is None:
-        yield Evidence("status.configuration", "the service was open, and no configuration of it is on record")
+        yield Evidence("status.configuration", "The service was open, but the status has no configuration for it.")
     if status.service.certificate is None and observed.primary is None:
-        yield Evidence("status.service.certificate", "the service was open, and its certificate is not on record")
+        yield Evidence("status.service.certificate", "The service was open, but the status has no certificate for it.")
     if not status.nodes and status.attempt is None:
-        yield Evidence("status.nodes", "the service was open, and no node of it is on record")
+        yield Evidence("status.nodes", "The service was open, but the status lists no nodes.")
     if not status.volumes and status.attempt is None:
-        yield Evidence("status.volumes", "the service was open, and no volume of it is on record")
+        yield Evidence("status.volumes", "The service was open, but the status lists no volumes.")
 
 
-def _of_members(status: NetworkStatus, observed: ServiceView) -> Iterator[Evidence]:
-    """So few nodes of the configuration are on record that their ends could never prove a loss of quorum.
+def _check_configuration_nodes(status: NetworkStatus, observed: ServiceView) -> Iterator[Evidence]:
+    """Detect a status with so few of the configuration's nodes that their termination could never prove quorum loss.
 
-    A node that has not told its id may be one of the others. While a primary leads, the members can be asked to remove
-    those that nobody knows.
+    A node that has not reported its ID may be one of the missing nodes. While there is a primary, the members can
+    remove the unknown nodes instead.
     """
     known = status.configuration
     if known is None or known.service != status.service.public_key or status.attempt is not None or observed.primary:
         return
     unknown = sum(status.by_node_id(node) is None for node in known.nodes)
-    nameless = sum(record.node_id is None for record in status.nodes)
-    if len(known.nodes) - unknown + nameless <= len(known.nodes) - majority(len(known.nodes)):
-        yield Evidence("status.nodes", f"{unknown} of {counted(len(known.nodes), 'member')} are not on record")
+    without_id = sum(record.node_id is None for record in status.nodes)
+    if len(known.nodes) - unknown + without_id <= len(known.nodes) - majority(len(known.nodes)):
+        total = counted(len(known.nodes), "node")
+        yield Evidence("status.nodes", f"The configuration has {total}, but the status is missing {unknown} of them.")
 
 
-def _of_nodes(status: NetworkStatus) -> Iterator[Evidence]:
-    """What is on record of nodes, and cannot be so together.
+def _check_nodes(status: NetworkStatus) -> Iterator[Evidence]:
+    """Detect node records that contradict each other or the current attempt.
 
-    With the end of an attempt its nodes are told to stop, or are those of the service; a generation is given to one
-    node.
+    When an attempt ends, each of its nodes is either marked to stop or becomes a node of the service. Each generation
+    is assigned to only one node.
     """
     in_progress = {None, status.attempt.number if status.attempt is not None else None}
     given = dict[tuple[str, int], str]()
     for record in status.nodes:
         if record.attempt not in in_progress and record.stop is None:
-            yield Evidence("status.nodes", f"{record.name} is of attempt {record.attempt}, which is not in progress")
+            yield Evidence(
+                "status.nodes", f"Node {record.name} belongs to attempt {record.attempt}, which is not in progress."
+            )
         other = given.setdefault((record.volume, record.generation), record.name)
         if other != record.name:
             yield Evidence(
                 "status.nodes",
-                f"{other} and {record.name} are both said to write gen-{record.generation} of {record.volume}",
+                f"Nodes {other} and {record.name} are both assigned gen-{record.generation} of {record.volume}.",
             )
 
 
-def _of_an_attempt(status: NetworkStatus) -> Iterator[Evidence]:
-    """What an attempt is made of is on record for as long as it is in progress."""
+def _check_attempt(status: NetworkStatus) -> Iterator[Evidence]:
+    """Detect an attempt in progress whose candidates, nodes or volumes are missing from the status or inconsistent."""
     attempt = status.attempt
     if attempt is None:
         return
     if attempt.winner is not None and attempt.winner.volume not in {c.volume for c in attempt.candidates}:
-        yield Evidence("status.attempt.candidates", f"{attempt.winner.volume} was chosen, and is not among them")
+        yield Evidence(
+            "status.attempt.candidates", f"Volume {attempt.winner.volume} is the winner, but it is not a candidate."
+        )
     for candidate in attempt.candidates:
         if not _is_lineage([*candidate.lineage, *([] if candidate.generation is None else [candidate.generation])]):
             found = ", ".join(map(str, candidate.lineage))
             yield Evidence(
                 f"status.attempt.candidates[{candidate.volume}].lineage",
-                f"generations {found} do not follow one another up to gen-{candidate.generation}",
+                f"Generations {found} are not in ascending order up to gen-{candidate.generation}.",
             )
     nodes = {candidate.node for candidate in attempt.candidates} | {attempt.winner.node if attempt.winner else None}
     for node in sorted(name for name in nodes if name is not None and status.node(name) is None):
-        yield Evidence("status.nodes", f"{node} is of attempt {attempt.number}, and not on record")
-    if status.adopted is None and attempt.base_attempt is None:  # else their nodes need not be on record
+        yield Evidence("status.nodes", f"Attempt {attempt.number} uses node {node}, but the status does not list it.")
+    if status.adopted is None and attempt.base_attempt is None:  # Otherwise, the status need not list these nodes.
         for node in sorted(node for node in attempt.node_volumes if status.by_node_id(node) is None):
-            yield Evidence("status.nodes", f"node {node[:8]} is of attempt {attempt.number}, and not on record")
+            yield Evidence(
+                "status.nodes",
+                f"Attempt {attempt.number} refers to node ID {node[:8]}, but the status does not list it.",
+            )
     for volume in sorted(c.volume for c in attempt.candidates if status.volume(c.volume) is None):
-        yield Evidence("status.volumes", f"{volume} is of attempt {attempt.number}, and not on record")
+        yield Evidence(
+            "status.volumes", f"Attempt {attempt.number} uses volume {volume}, but the status does not list it."
+        )
 
 
 def _is_lineage(generations: list[int]) -> bool:
-    """Whether each was given away after the one before it."""
+    """Return whether the generations are in strictly ascending order."""
     return generations == sorted({*generations})
 
 
-def _of_services(context: ReadOnlyContext) -> Iterator[Evidence]:
-    """Nodes on record that are an open service which is not the one on record."""
+def _check_services(context: ReadOnlyContext) -> Iterator[Evidence]:
+    """Detect recorded nodes that form an open service other than the recorded service."""
     own, known = context.status.service_nodes(), context.status.service.public_key
     if known is None:
         return
-    said = (context.answers(record) for record in own)
-    keys = {a.network.service_key for a in said if a is not None and a.network is not None} - {known}
+    responses = (context.answers(record) for record in own)
+    keys = {a.network.service_key for a in responses if a is not None and a.network is not None} - {known}
     for key in sorted(keys):
         observed = view_service(context, key, own)
         if observed.is_open():
             yield Evidence(
                 f"nodes {', '.join(sorted(observed.answers))}",
-                f"they serve as service {key[:8]}; on record is {known[:8]}",
+                f"These nodes run service {key[:8]}, but the status has service {known[:8]}.",
             )
 
 
-def _of_transaction_ids(status: NetworkStatus) -> Iterator[Evidence]:
+def _check_transaction_ids(status: NetworkStatus) -> Iterator[Evidence]:
     for where, tx_id in _recorded_transaction_ids(status):
         if isinstance(tx_id, MalformedTxID):
-            yield Evidence(where, f"{tx_id.text[:40]!r} is no transaction id (view.seqno)")
+            yield Evidence(where, f"The value {tx_id.text[:40]!r} is not a valid TxID (view.seqno).")
 
 
 def _recorded_transaction_ids(status: NetworkStatus) -> Iterator[tuple[str, TxID | None]]:
-    """All that the status has, by their paths."""
+    """Yield each TxID in the status with its field path."""
     mark, attempt = status.high_water_mark, status.attempt
     yield "status.highWaterMark.txID", mark.tx_id if mark is not None else None
     if attempt is not None:
@@ -414,11 +449,11 @@ def _recorded_transaction_ids(status: NetworkStatus) -> Iterator[tuple[str, TxID
         yield f"status.priorNetworks[{prior.attempt}].baseHighWaterMark", prior.base_high_water_mark
 
 
-# Numbers
+# Counters
 
 
 def _next_node(status: NetworkStatus) -> int:
-    """The next node's number as the status had it when it was found to be out of date."""
+    """Return the next node number. If the status is out of date, use the value from when that was detected."""
     outdated = status.outdated
     return outdated.next_node if outdated is not None else status.counters.next_node
 
@@ -434,11 +469,11 @@ def _next_generation(status: NetworkStatus, volume: VolumeRecord) -> int:
     return known if known is not None else volume.next_generation
 
 
-# What `stage` has found
+# Findings of the `stage` container
 
 
 def foreign_claims(context: ReadOnlyContext, volume: VolumeRecord) -> list[ClaimedGeneration]:
-    """Generations of a volume that `stage` has found to be claimed by nodes which the status does not know."""
+    """Return the generations on a volume that, according to `stage`, belong to nodes that the status does not know."""
     known = list(volume.claimed)
     for record in context.status.nodes_on_volume(volume.name):
         pod = context.pod(record)
@@ -449,7 +484,7 @@ def foreign_claims(context: ReadOnlyContext, volume: VolumeRecord) -> list[Claim
 
 
 def read_claims(terminated: Terminated | None) -> list[ClaimedGeneration]:
-    """The claims of others that `stage` has found to be at or above its plan's; none where it has not ended so."""
+    """Return the generations that made `stage` exit as outdated: other nodes' generations at or above its own."""
     if terminated is None or terminated.exit_code != ExitCode.OUTDATED:
         return []
     report = parse_report(terminated.message)
@@ -464,7 +499,7 @@ def _claimed(found: GenerationClaim) -> ClaimedGeneration:
 
 
 def _is_unknown(status: NetworkStatus, record: NodeRecord, volume: VolumeRecord, claimed: ClaimedGeneration) -> bool:
-    """Whether this status knows nothing of a claim: each generation is given to one node, once."""
+    """Return whether the status cannot account for this generation. Each generation is assigned once, to one node."""
     if any(
         other.generation == claimed.generation and other.name == claimed.node and other is not record
         for other in status.nodes_on_volume(volume.name)
@@ -474,7 +509,7 @@ def _is_unknown(status: NetworkStatus, record: NodeRecord, volume: VolumeRecord,
 
 
 def is_newer_than(context: ReadOnlyContext, recoveries: int, key: str) -> bool:
-    """Whether anything found may be of a later service than the one with this key, after so many recoveries."""
+    """Return whether any evidence may come from a later service than the one with this key and recovery count."""
     identity = context.observation.identity
     if identity is not None:
         if identity.recovery_count > recoveries:

@@ -1,1 +1,1 @@
-"""The CCF side: asking nodes over TLS that proves who answers, governance messages, reading ledgers."""
+"""This package talks to CCF: it queries nodes over authenticated TLS, builds governance messages and reads ledgers."""

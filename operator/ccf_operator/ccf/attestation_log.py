@@ -1,7 +1,8 @@
-"""What a node attests, by the line that it logs as it starts (from 7.0.0-dev3 on, at level Info: CCF #7256).
+"""Reads a node's attestation values from the line that it logs at startup.
 
-A joiner that is refused ends at once, the refusal names no value, and `/node/quotes/self` answers for nodes of the
-service alone: the log is all that tells. Nothing is verified here.
+CCF logs this line at level Info from 7.0.0-dev3 (CCF #7256). The log is the only source for a rejected joiner: the
+joiner exits immediately, the rejection names no value, and `/node/quotes/self` works only for nodes in the service.
+This module does not verify the attestation.
 """
 
 from __future__ import annotations
@@ -12,23 +13,25 @@ import re
 from dataclasses import dataclass
 
 _LINE = re.compile(r'Initial node attestation \(\\?"(?P<format>\w+)\\?"\): (?P<quote>[\w-]+=*)', re.ASCII)
-"""As text, or in a line of JSON; the quote is base64url."""
+"""Matches the line in both the text and the JSON log format. The quote is encoded as base64url."""
 
 _SNP_REPORT_BYTES = 0x4A0
 _SNP_MEASUREMENT, _SNP_HOST_DATA = slice(0x90, 0xC0), slice(0xC0, 0xE0)
-"""Where they are in a report of SEV-SNP (CCF's `attestation_sev_snp.h`)."""
+"""The positions of these fields in an SEV-SNP report (CCF's `attestation_sev_snp.h`)."""
 
 
 @dataclass(frozen=True)
 class Attested:
-    """The values that members allow, in hexadecimal. Only SEV-SNP has a measurement that differs from node to node."""
+    """The values that members must allow, in hexadecimal. Only on SEV-SNP can the measurement differ between nodes."""
 
     host_data: str
     snp_measurement: str | None = None
 
 
 def attested_in(output: str) -> Attested | None:
-    """What the beginning of a node's log says; None where it has no such line, or of another platform."""
+    """Return the attestation values at the start of a node's log, or None if they are absent or for another
+    platform.
+    """
     line = _LINE.search(output)
     if line is None:
         return None
@@ -37,7 +40,7 @@ def attested_in(output: str) -> Attested | None:
         if line["format"] == "AMD_SEV_SNP_v1" and len(quote) == _SNP_REPORT_BYTES:
             return Attested(quote[_SNP_HOST_DATA].hex(), quote[_SNP_MEASUREMENT].hex())
         if line["format"] == "Insecure_Virtual":
-            # It becomes part of a command that people paste: nothing but digits may pass.
+            # The value becomes part of a command that users paste, so accept only hexadecimal digits.
             digest = bytes.fromhex(json.loads(quote)["host_data"])
             return Attested(digest.hex()) if len(digest) == 32 else None
     except (ValueError, KeyError, TypeError, RecursionError):

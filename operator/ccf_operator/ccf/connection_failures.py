@@ -1,6 +1,6 @@
-"""Why nothing was heard of a node, from how the connection to it failed.
+"""Classifies a failed connection to a node, so that the status can show why the node is unresponsive.
 
-How far it got is part of the cause: before a connection the network between is in doubt, after it the process.
+A failure before the connection is established points to the network. A later failure points to the node's process.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from ccf_operator.model.identity import BadCertificate
 
 WORDS_LIMIT = 200
 
-_NO_WAY = frozenset(
+_NO_ROUTE = frozenset(
     {
         errno.ENETUNREACH,
         errno.EHOSTUNREACH,
@@ -29,32 +29,35 @@ _NO_WAY = frozenset(
         errno.EACCES,
     }
 )
-"""Errors of `connect` by which the kernel says that there is no way, or that a firewall rule forbids it."""
+"""The `connect` errors that mean that there is no route, or that a firewall rule blocks the connection."""
 
 
 def connection_failure(error: BaseException, peer: PeerIdentity) -> ConnectionFailure:
-    """The cause of a failure (one of `http.CONNECTION_FAILURES`, or TimeoutError) to ask this peer."""
+    """Classify an error from a request to `peer`. The error is one of `http.CONNECTION_FAILURES`, or TimeoutError."""
     if isinstance(error, TimeoutError):
         if not peer.connected:
             return ConnectionFailure(SilenceCause.TIMED_OUT, "connection timed out")
-        return ConnectionFailure(SilenceCause.NO_REPLY, _where_it_stopped(peer))
+        return ConnectionFailure(SilenceCause.NO_REPLY, _describe_timeout(peer))
     if isinstance(error, socket.gaierror):
-        return ConnectionFailure(SilenceCause.NAME_UNKNOWN, _words(f"name does not resolve: {error.strerror or error}"))
+        return ConnectionFailure(
+            SilenceCause.NAME_UNKNOWN, _one_line(f"name does not resolve: {error.strerror or error}")
+        )
     if isinstance(error, BadCertificate):
-        return ConnectionFailure(SilenceCause.TLS, _words(f"TLS: certificate: {error}"))
+        return ConnectionFailure(SilenceCause.TLS, _one_line(f"TLS: certificate: {error}"))
     if isinstance(error, ssl.SSLError):
-        return ConnectionFailure(SilenceCause.TLS, _words(f"TLS: {getattr(error, 'reason', None) or error}"))
+        return ConnectionFailure(SilenceCause.TLS, _one_line(f"TLS: {getattr(error, 'reason', None) or error}"))
     if not peer.connected:
         return _not_connected(error)
     if peer.proven is None:
-        return ConnectionFailure(SilenceCause.TLS, "TLS: the connection was closed before the handshake was done")
+        return ConnectionFailure(SilenceCause.TLS, "TLS: the connection was closed during the handshake")
     return ConnectionFailure(
-        SilenceCause.PROTOCOL, _words(f"not the answer of a node: {error}" if str(error) else "closed")
+        SilenceCause.PROTOCOL,
+        _one_line(f"the response is not from a CCF node: {error}" if str(error) else "connection closed"),
     )
 
 
 def timed_out(peer: PeerIdentity) -> ConnectionFailure:
-    """The cause where time is up for this peer."""
+    """Describe a request to `peer` that timed out."""
     return connection_failure(TimeoutError(), peer)
 
 
@@ -62,17 +65,17 @@ def _not_connected(error: BaseException) -> ConnectionFailure:
     if isinstance(error, ConnectionRefusedError):
         return ConnectionFailure(SilenceCause.REFUSED, "connection refused")
     code = error.errno if isinstance(error, OSError) else None
-    said = os.strerror(code) if code is not None else str(error) or type(error).__name__
-    if code is None or code in _NO_WAY:
-        return ConnectionFailure(SilenceCause.UNREACHABLE, _words(f"unreachable: {said}"))
-    return ConnectionFailure(SilenceCause.UNREACHABLE, _words(f"no connection: {said}"))
+    detail = os.strerror(code) if code is not None else str(error) or type(error).__name__
+    if code is None or code in _NO_ROUTE:
+        return ConnectionFailure(SilenceCause.UNREACHABLE, _one_line(f"unreachable: {detail}"))
+    return ConnectionFailure(SilenceCause.UNREACHABLE, _one_line(f"no connection: {detail}"))
 
 
-def _where_it_stopped(peer: PeerIdentity) -> str:
+def _describe_timeout(peer: PeerIdentity) -> str:
     if peer.proven is None:
-        return "connected, then nothing: the TLS handshake was never done"
-    return "connected, then nothing: no answer to a request"
+        return "connected, but the TLS handshake timed out"
+    return "connected, but the request timed out"
 
 
-def _words(text: str) -> str:
+def _one_line(text: str) -> str:
     return " ".join(text.split())[:WORDS_LIMIT]

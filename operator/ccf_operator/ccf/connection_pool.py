@@ -1,7 +1,8 @@
-"""Connections that serve the next polls of a node, too, where those follow each other closely.
+"""Reuses connections between polls of a node that follow each other closely.
 
-A handshake costs both ends more than all the questions of a poll, and in a rollout each node is polled three times a
-second. None of those questions is passed on to the primary, after which CCF would pass on all of a connection's.
+A TLS handshake costs both sides more than all the requests of a poll, and during a rollout the operator polls each node
+three times a second. Reuse is safe because CCF forwards none of these requests to the primary. After one forwarded
+request, CCF would forward every later request on that connection.
 """
 
 from __future__ import annotations
@@ -16,8 +17,9 @@ from ccf_operator.ccf.http import NodeConnection
 from ccf_operator.ccf.pinned_tls import PeerIdentity
 
 LONGEST_USE = 2.0
-"""Seconds, at most, after a connection was made within which polls may begin on it. For so long a renewed
-certificate goes unnoticed, and so does a firewall that lets only connections through that it knows."""
+"""The maximum age, in seconds, of a connection on which a poll can start. For this long, the operator may not notice a
+renewed certificate, or a firewall that allows only established connections.
+"""
 
 
 @dataclass
@@ -27,10 +29,10 @@ class _Idle:
 
 
 class ConnectionPool:
-    """At most one idle connection for each node of a network.
+    """Keeps at most one idle connection for each node of a network.
 
-    All close by themselves, and together. Else, behind a firewall that has just been closed, a pass would hear some
-    nodes and not the others, and clients would be led away from nodes that are well.
+    All connections expire at the same time. Otherwise, just after a firewall starts to block traffic, a reconcile would
+    reach only some nodes, and the operator would route clients away from healthy ones.
     """
 
     def __init__(self, longest_use: float = LONGEST_USE) -> None:
@@ -40,8 +42,11 @@ class ConnectionPool:
 
     @contextmanager
     def connection(self, host: str, port: int, identity: PeerIdentity) -> Iterator[NodeConnection]:
-        """One to the node at host:port, for the caller alone. It is kept if the node has proven its id, and nothing
-        was raised; only who expects that very id gets it again."""
+        """Yield a connection to the node at host:port for the caller's exclusive use.
+
+        The pool keeps the connection if the node proved its ID and no exception was raised. Only a caller that expects
+        the same node ID gets it again.
+        """
         loop = asyncio.get_running_loop()
         if loop.time() >= self._until:
             self._until = loop.time() + self._longest_use
@@ -63,4 +68,4 @@ class ConnectionPool:
 
 
 NO_REUSE = ConnectionPool(longest_use=0)
-"""For who asks once: each connection is closed after its use."""
+"""A pool for one-time requests. It closes each connection after use."""

@@ -1,4 +1,4 @@
-"""Why a CCF process has ended, by the end of what it has printed (CCF facts §10)."""
+"""Extracts the reason why a CCF process exited from the end of its output (CCF facts §10)."""
 
 from __future__ import annotations
 
@@ -29,21 +29,21 @@ _STACK_TRACE = re.compile(r"\s+#\d+: |Stack trace:$|No throw-point stack trace a
 _LOG_LINE = re.compile(r"\S+Z [^[]*\[(?P<level>\w+) *\][^|]*\| (?P<text>.*)")
 _FAILURES = frozenset({"fail", "fatal"})
 _ASKED_TO_ABORT = "AdminMessage::fatal_error_msg"
-"""What a host logs right after it has written the reason to standard error, as for a joiner that is refused."""
+"""The host logs this right after it writes the reason to standard error, for example when a join is rejected."""
 
-_SAYS_NOTHING = re.compile(rf"{_ASKED_TO_ABORT}|instance of 'std::exception'|what\(\): +std::exception$")
-"""What follows the reason where a node asks its host to abort."""
+_NOISE = re.compile(rf"{_ASKED_TO_ABORT}|instance of 'std::exception'|what\(\): +std::exception$")
+"""The uninformative lines that follow the reason when a node tells its host to abort."""
 
 _STANDARD_ERROR = re.compile(r"terminate called |Could not (open|read) file |.* task failed with ")
-"""How the C++ runtime and CCF (`ds/files.h`, and failed tasks from 7.0.24 on) begin what they write there."""
+"""The first words that the C++ runtime and CCF (`ds/files.h`, and failed tasks from 7.0.24) write to stderr."""
 
 _CLOSING = re.compile(r"[}\]]$|-----END ")
-"""The last line of JSON and of PEM: a node logs its configuration, its environment and certificates."""
+"""The last line of a JSON or PEM block. A node logs its configuration, environment and certificates this way."""
 
 
 @dataclass
 class _Record:
-    """A record of the log, with the lines that follow it up to the next: its own, then those of standard error."""
+    """A log record and the lines up to the next record: first its continuation lines, then any standard error lines."""
 
     level: str
     text: str
@@ -51,38 +51,40 @@ class _Record:
 
 
 def failure_in(output: str) -> str:
-    """The failures that it has logged, then what it wrote to standard error: so the reason comes last.
+    """Return the logged failures followed by the standard error lines, so that the reason comes last.
 
-    `output` is both streams as a kubelet reports them, beginning anywhere. Where it holds neither, all of it.
+    `output` holds both streams as the kubelet reports them, and can start in the middle of a record. If it contains no
+    failures and no standard error lines, return all of it.
     """
     records = _records(output)
     failed = {record.text.partition("\n")[0] for record in records if record.level in _FAILURES}
     failures, errors = list[str](), list[str]()
     for record, after in zip_longest(records, records[1:]):
-        own = _own_lines(record, after, failed)
+        own = _continuation_lines(record, after, failed)
         errors += record.following[len(own) :]
         if record.level in _FAILURES:
             failures += [*record.text.splitlines(), *own]
-    said = (*(line for line in failures if line not in errors), *errors)
-    return "\n".join(line for line in said if not _SAYS_NOTHING.search(line) and not _STACK_TRACE.match(line)) or output
+    lines = (*(line for line in failures if line not in errors), *errors)
+    return "\n".join(line for line in lines if not _NOISE.search(line) and not _STACK_TRACE.match(line)) or output
 
 
 def _records(output: str) -> list[_Record]:
-    """The first stands for the one whose beginning is cut off."""
+    """Split the output into records. The first record is a placeholder for the one whose start was cut off."""
     records = [_Record("", "")]
     for line in filter(None, output.splitlines()):
-        if (record := _logged(line)) is not None:
+        if (record := _parse_record(line)) is not None:
             records.append(record)
         else:
             records[-1].following.append(line)
     return records
 
 
-def _own_lines(record: _Record, after: _Record | None, failed: Set[str]) -> list[str]:
-    """The later lines of a record. Nothing marks them, and a kubelet may report the two streams in any order.
+def _continuation_lines(record: _Record, after: _Record | None, failed: Set[str]) -> list[str]:
+    """Return the continuation lines of a record, without the lines from standard error.
 
-    Standard error is known by its words, which may repeat a failure, or by its place: a process that goes on logging
-    has not said its last words. Where it may have, a record reaches as far as JSON, PEM or indented lines do.
+    Nothing marks a continuation line, and the kubelet can interleave the two streams in any order. A standard error
+    line is recognized by its text, which can repeat a logged failure, or by its position. If the process logged another
+    record, it had not yet written its exit reason. Otherwise, the record includes only JSON, PEM and indented lines.
     """
     lines = list(takewhile(lambda line: line not in failed and not _STANDARD_ERROR.match(line), record.following))
     if after is not None and _ASKED_TO_ABORT not in after.text:
@@ -91,29 +93,29 @@ def _own_lines(record: _Record, after: _Record | None, failed: Set[str]) -> list
     return [*lines[:closed], *takewhile(lambda line: line[0].isspace(), lines[closed:])]
 
 
-def refused_attestation(said: str) -> RefusedAttestation | None:
-    """What the service has not allowed, by a joiner's last words; None where it has ended for another reason."""
-    if _CODE_NOT_ALLOWED.search(said) is None:
+def refused_attestation(output: str) -> RefusedAttestation | None:
+    """Return what the service rejected, based on a joiner's last output, or None if it exited for another reason."""
+    if _CODE_NOT_ALLOWED.search(output) is None:
         return None
-    if "uvm" in said.lower():
+    if "uvm" in output.lower():
         return RefusedAttestation.UVM_ENDORSEMENT
-    return RefusedAttestation.MEASUREMENT if "measurement" in said.lower() else RefusedAttestation.OTHER
+    return RefusedAttestation.MEASUREMENT if "measurement" in output.lower() else RefusedAttestation.OTHER
 
 
-def suggests_full_disk(said: str) -> bool:
+def suggests_full_disk(output: str) -> bool:
     """Return whether a node's last messages report a failed write (CCF facts §14.6).
 
     Use this only to word a message. The text changes between releases, and a failing disk produces it too.
     """
-    return _WRITE_FAILED.search(said) is not None
+    return _WRITE_FAILED.search(output) is not None
 
 
-def _logged(line: str) -> _Record | None:
-    """The record that a line begins, in either format of the log; None of any other line."""
+def _parse_record(line: str) -> _Record | None:
+    """Parse the record that a line starts, in either log format. Return None for any other line."""
     if (found := _LOG_LINE.fullmatch(line)) is not None:
         return _Record(found["level"], found["text"])
     try:
-        said = json.loads(line)
-        return _Record(str(said["level"]), str(said["msg"]).rstrip())
+        fields = json.loads(line)
+        return _Record(str(fields["level"]), str(fields["msg"]).rstrip())
     except (ValueError, KeyError, TypeError, RecursionError):
         return None

@@ -1,4 +1,4 @@
-"""Requests to one CCF node, and how they fail: what everything that asks a node rests on."""
+"""A minimal HTTP client for requests to one CCF node, and the errors that these requests can raise."""
 
 from __future__ import annotations
 
@@ -18,25 +18,25 @@ from ccf_operator.model.identity import BadCertificate
 from ccf_operator.model.text import printable_line
 
 TAKEN_OVER_SECONDS = 1.0
-"""How long the first answer on a connection of an earlier use is waited for: a firewall or proxy may have lost it."""
+"""How long to wait for the first response on a reused connection, which a firewall or proxy may have dropped."""
 CONNECTION_FAILURES = (OSError, BadCertificate, httptools.HttpParserError, httptools.HttpParserUpgrade)
-"""How a node fails to answer."""
+"""The errors that mean that a node did not respond."""
 
 
 class Response(NamedTuple):
-    """What a node answered."""
+    """The status code and the body of a node's response."""
 
     status: int
     text: bytes
 
     def json(self) -> object:
-        """The body. Raises Unreadable if it is not JSON."""
+        """Parse the body. Raises Unreadable if it is not JSON."""
         try:
             return limits.load_json(self.text, "the answer")
         except limits.LimitExceeded as error:
             raise response_parsing.Unreadable(str(error)) from error
         except ValueError as error:
-            raise response_parsing.Unreadable("not JSON") from error
+            raise response_parsing.Unreadable("the body is not JSON") from error
 
 
 def answer_limit(path: str) -> limits.Limit:
@@ -45,33 +45,37 @@ def answer_limit(path: str) -> limits.Limit:
 
 
 class NodeConnection:
-    """Requests to the node at host:port, one at a time; `identity` admits each connection before it is used.
+    """Sends requests to the node at host:port, one at a time. `identity` verifies each connection before it is used.
 
-    `host` is an IP address, or a name that has one of IPv4. Nodes are asked thousands of short questions in a rollout,
-    and all the time at rest: with `httpx` those took two fifths of the operator's processor time.
+    `host` is an IP address, or a name with an IPv4 address. The operator polls nodes continuously, and sends thousands
+    of short requests during a rollout. This class exists because `httpx` would spend two fifths of the operator's CPU
+    time on them.
     """
 
     def __init__(self, host: str, port: int, identity: PeerIdentity) -> None:
         self._host, self._port, self._identity = host, port, identity
         self._streams: tuple[asyncio.StreamReader, asyncio.StreamWriter] | None = None
         self._certificate: bytes | None = None
-        """What the peer showed in the handshake (DER)."""
+        """The certificate (DER) that the peer presented in the handshake."""
         self._is_taken_over = False
-        """Whether the connection is of an earlier use, and the node has not been heard on it since."""
+        """Whether the connection is reused and the node has not responded on it yet."""
 
     def take_over(self, earlier: NodeConnection) -> None:
-        """Go on with the connection of an earlier use, to the node that is expected now, for requests that may be
-        repeated. That it is open proves nothing: `identity` learns of it with the first answer."""
+        """Reuse an earlier connection to the same node. Use it only for requests that are safe to repeat.
+
+        An open connection does not prove that the node is alive, so `identity` is updated only after the first
+        response.
+        """
         self._streams, self._certificate, self._is_taken_over = earlier._streams, earlier._certificate, True
         earlier._streams = None
 
     @property
     def is_open(self) -> bool:
-        """Whether there is a connection that the node has not closed."""
+        """Whether a connection exists and the node has not closed it."""
         return self._streams is not None and not self._streams[0].at_eof() and not self._streams[1].is_closing()
 
     async def open(self) -> None:
-        """Connect, unless it is open. Raises NotTheNode and CONNECTION_FAILURES."""
+        """Connect, unless the connection is already open. Raises NotTheNode and CONNECTION_FAILURES."""
         if self.is_open:
             return
         self.close()
@@ -96,18 +100,18 @@ class NodeConnection:
         self._streams = reader, writer
 
     async def get(self, path: str) -> Response:
-        """GET. Raises what `request` does."""
+        """Send a GET request. Raises the same errors as `request`."""
         answer = await self.request("GET", path)
         if answer.status == 500 and b"SessionConsistencyLost" in answer.text:
-            # The view changed under the connection; CCF closes it, and the next one is good (CCF facts §1).
+            # The view changed. CCF closes this connection, and a new one works (CCF facts §1).
             self.close()
             answer = await self.request("GET", path)
         return answer
 
     async def request(self, method: str, path: str) -> Response:
-        """One request without a body. Raises Unreadable for an answer without end, NotTheNode, CONNECTION_FAILURES."""
+        """Send a request without a body. Raises NotTheNode, CONNECTION_FAILURES, and Unreadable if oversized."""
         if self._is_taken_over and self.is_open:
-            with suppress(*CONNECTION_FAILURES):  # a new connection tells better what has become of the node
+            with suppress(*CONNECTION_FAILURES):  # retry on a new connection, which gives a more precise error
                 async with asyncio.timeout(TAKEN_OVER_SECONDS):
                     answer = await self._round_trip(method, path)
                 self._is_taken_over = False
@@ -120,24 +124,24 @@ class NodeConnection:
     async def _round_trip(self, method: str, path: str) -> Response:
         assert self._streams is not None
         reader, writer = self._streams
-        # Paths hold ids that nodes have told.
+        # Paths contain IDs that came from nodes, so they must be quoted.
         target, host = quote(path, safe="/:?=", errors="replace"), names.authority(self._host, self._port)
         writer.write(f"{method} {target} HTTP/1.1\r\nhost: {host}\r\ncontent-length: 0\r\n\r\n".encode())
         try:
             return await read_response(reader, answer_limit(path))
-        except BaseException:  # what is left of this answer would pass for the next
+        except BaseException:  # the rest of this response would be mistaken for the next one
             self.close()
             raise
 
     def close(self) -> None:
-        """End the connection at once; the next request makes another."""
+        """Close the connection immediately. The next request opens a new one."""
         if self._streams is not None:
             self._streams[1].transport.abort()
         self._streams, self._is_taken_over = None, False
 
 
 class _Message:
-    """What `httptools` has parsed of a response; it calls these methods by their names."""
+    """Collects a response as `httptools` parses it. The parser calls these methods by name."""
 
     def __init__(self) -> None:
         self.body = bytearray()
@@ -164,11 +168,11 @@ async def read_response(reader: asyncio.StreamReader, limit: limits.Limit) -> Re
 
 
 def refusal(answer: Response) -> str:
-    """An answer that is none of those expected, in a sentence."""
+    """Describe an unexpected response as a phrase with its status code and the start of its body."""
     return f"status {answer.status}: {printable_line(answer.text[:200].decode(errors='replace'), 200)}"
 
 
 def why(error: BaseException) -> str:
-    """An exception in a sentence."""
+    """Describe an exception as its type followed by its message."""
     text = str(error)
     return f"{type(error).__name__}: {text}" if text else type(error).__name__

@@ -1,7 +1,7 @@
-"""Asking a CCF node, over TLS that proves which node answers.
+"""Queries a CCF node over a TLS connection that proves which node responds.
 
-The node id of the peer is read from the certificate of the very connection that is used, before a single byte of a
-request is sent on it. Expired certificates are no reason not to look.
+The client reads the peer's node ID from the certificate of the same connection, before it sends any request. It accepts
+expired certificates, so that the operator can still observe such nodes.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ class RemoveRefused(RequestFailed):
 
 
 class SnapshotRefused(RequestFailed):
-    """The node makes no snapshot."""
+    """The node did not create a snapshot."""
 
 
 async def ask(
@@ -37,15 +37,15 @@ async def ask(
     port: int,
     *,
     expected_node_id: str | None,
-    timeout: float = 2.0,  # noqa: ASYNC109 — what has been obtained when time is up is kept
+    timeout: float = 2.0,  # noqa: ASYNC109 — partial results are kept after a timeout
     so_far: Callable[[NodeAnswers], None] = lambda _answers: None,
     pool: ConnectionPool = NO_REUSE,
 ) -> NodeAnswers:
-    """One poll of the node that serves its `Node`-endorsed interface at host:port, within `timeout` seconds.
+    """Poll the Node-endorsed interface at host:port once, within `timeout` seconds.
 
-    With `expected_node_id` None the peer is trusted at this first contact and its id reported. `so_far` is told what
-    has been obtained, after each answer. Never raises for a bad node: what could not be obtained is None or empty, and
-    `problem` says why.
+    If `expected_node_id` is None, trust the peer on first use and report its ID. `so_far` is called with the partial
+    result after each response. A faulty node never causes an exception. Fields that could not be read are None or
+    empty, and `problem` gives the reason.
     """
     identity = PeerIdentity(expected_node_id)
     found: dict[str, Any] = {}
@@ -61,7 +61,7 @@ async def ask(
                     found |= reading.fields
                     problems += filter(None, [reading.problem])
                     unusable += filter(None, [reading.unusable])
-                    if not _denies_itself(found, identity):
+                    if not _reports_wrong_id(found, identity):
                         so_far(_answers(identity, found, problems, unusable))
     except NotTheNode as error:
         impostor = True
@@ -74,16 +74,16 @@ async def ask(
         silence = connection_failure(error, identity)
     if silence is not None and found:
         unusable.append(UnusableAnswer.of(f"GET {path}", None, problems[-1]))
-    if _denies_itself(found, identity):
-        claim = f"says it is node {found['state'].node_id[:8]}"
+    if _reports_wrong_id(found, identity):
+        claim = f"the node reports ID {found['state'].node_id[:8]}, which does not match its certificate"
         problems.append(f"/node/state: {claim}")
         unusable = [UnusableAnswer.of("GET /node/state", 200, claim)]
         found.clear()
-    said = replace(_answers(identity, found, problems, unusable), silence=silence if not found else None)
-    return replace(said, reached=False, impostor=True, certificate_expires_at=None) if impostor else said
+    answers = replace(_answers(identity, found, problems, unusable), silence=silence if not found else None)
+    return replace(answers, reached=False, impostor=True, certificate_expires_at=None) if impostor else answers
 
 
-def _denies_itself(found: Mapping[str, Any], identity: PeerIdentity) -> bool:
+def _reports_wrong_id(found: Mapping[str, Any], identity: PeerIdentity) -> bool:
     state = found.get("state")
     return state is not None and state.node_id != identity.proven
 
@@ -110,7 +110,7 @@ async def remove_row(
 ) -> None:
     """Delete the row of a completely retired node (`DELETE /node/network/nodes/{id}`, CCF facts §7.2).
 
-    A row that does not exist (any more) is success. Raises RemoveRefused with the reason otherwise.
+    The call succeeds if the row does not exist. Raises RemoveRefused with the reason for any other failure.
     """
     request = _Command("DELETE", f"/node/network/nodes/{node_id}")
     failure = await _send(request, host, port, expected_node_id, timeout)
@@ -129,9 +129,10 @@ async def create_snapshot(
     expected_node_id: str,
     timeout: float = 2.0,  # noqa: ASYNC109 — the whole exchange, connection included
 ) -> None:
-    """Have a primary make a snapshot at its next signature, which closes the open chunk (`POST /node/snapshot:create`).
+    """Request a snapshot at the primary's next signature, which also closes the open chunk.
 
-    Raises SnapshotRefused with the reason, also where the interface lacks the feature `SnapshotCreate`.
+    This calls `POST /node/snapshot:create`. Raises SnapshotRefused with the reason, for example if the interface lacks
+    the `SnapshotCreate` feature.
     """
     request = _Command("POST", "/node/snapshot:create")
     if (failure := await _send(request, host, port, expected_node_id, timeout)) is not None:
@@ -146,7 +147,7 @@ class _Command(NamedTuple):
 async def _send(
     command: _Command, host: str, port: int, expected_node_id: str, seconds: float
 ) -> UnusableAnswer | None:
-    """Why the node has not done it; None if it has."""
+    """Send a command, and return the failure or None on success."""
     endpoint = " ".join(command)
     try:
         with closing(NodeConnection(host, port, PeerIdentity(expected_node_id))) as connection:
@@ -160,7 +161,7 @@ async def _send(
 
 
 class Reading(NamedTuple):
-    """What one response adds to a poll."""
+    """The fields and problems that one response adds to a poll."""
 
     fields: Mapping[str, Any]
     unusable: UnusableAnswer | None = None
@@ -203,7 +204,7 @@ def _is_store_not_ready(answer: Response) -> bool:
 def _reading(
     name: str, parse: Callable[[object], object], *nothing_yet: int
 ) -> Callable[[Response], Mapping[str, Any]]:
-    """A reader of 200 answers; a status in `nothing_yet` is a node's way of saying that it has none."""
+    """Build a reader for 200 responses. A status in `nothing_yet` means that the node has no value yet."""
 
     def read(answer: Response) -> Mapping[str, Any]:
         if answer.status in nothing_yet:

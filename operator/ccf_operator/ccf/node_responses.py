@@ -1,9 +1,8 @@
-"""What a CCF node says of itself and its service: frozen data, None or empty where nothing was obtained.
+"""Immutable data that a CCF node reports about itself and its service.
 
-Shapes and meanings: CCF facts §1.1 and §1.2. Public keys are the lower-case hex SHA-256 of the DER
-SubjectPublicKeyInfo of a certificate, as node ids are.
-
-The annotations also tell `response_parsing.parse` how to fill these classes from the JSON of an answer.
+A field is None or empty if it could not be read. CCF facts §1.1 and §1.2 describe the fields. Like a node ID, a public
+key is the lower-case hex SHA-256 of a certificate's DER SubjectPublicKeyInfo. The annotations tell
+`response_parsing.parse` how to fill these classes from a JSON response.
 """
 
 from __future__ import annotations
@@ -34,7 +33,7 @@ from ccf_operator.model.txid import TxID
 
 @dataclass(frozen=True)
 class NodeState:
-    """`/node/state`. `last_signed_seqno` is the newest signature present, committed or not."""
+    """The response of `/node/state`. `last_signed_seqno` is the newest signature, committed or not."""
 
     node_id: str
     state: Word
@@ -47,7 +46,7 @@ class NodeState:
 
 @dataclass(frozen=True)
 class NetworkInfo:
-    """`/node/network`. A node in `ReadingPublicLedger` gives the old service's values (CCF facts §0.4)."""
+    """The response of `/node/network`. In `ReadingPublicLedger`, it describes the old service (CCF facts §0.4)."""
 
     service_status: Word
     service_certificate: str
@@ -83,7 +82,7 @@ class NodeRow:
 
 @dataclass(frozen=True)
 class ConsensusConfig:
-    """A configuration that is active: committed, or set and not committed yet."""
+    """An active consensus configuration, which may not be committed yet."""
 
     seqno: Annotated[Count, key("idx")]
     reconfiguration_id: Annotated[IntOrZero, key("rid")]
@@ -93,7 +92,7 @@ class ConsensusConfig:
 
 @dataclass(frozen=True)
 class Ack:
-    """What the primary last heard from a peer; 0 on backups."""
+    """The last acknowledgement that the primary received from a peer. Backups report 0."""
 
     seqno: StrictInt
     last_received_ms: StrictInt
@@ -101,7 +100,7 @@ class Ack:
 
 @dataclass(frozen=True)
 class ConsensusDetails:
-    """`/node/consensus`. More than one config: a reconfiguration has not committed yet."""
+    """The response of `/node/consensus`. More than one config means that a reconfiguration is not committed yet."""
 
     configs: tuple[ConsensusConfig, ...]
     acks: OrEmpty[Ack]
@@ -114,7 +113,7 @@ class ConsensusDetails:
 
 @dataclass(frozen=True)
 class ConnectionFailure:
-    """Why nothing was heard of a node; `words` are for people."""
+    """The reason why a node did not respond. `words` is a short phrase for users."""
 
     cause: SilenceCause
     words: str
@@ -125,18 +124,19 @@ _STATE_BEFORE_SERVICE = {
     Command.JOIN: StartupState.PENDING,
     Command.RECOVER: StartupState.READING_PUBLIC_LEDGER,
 }
-"""What a node does until it is part of a service, by the command that it was started with."""
+"""The state of a node until it is part of a service, by the command that started it."""
 
 
 @dataclass(frozen=True)
 class NodeAnswers:
-    """One poll of one node.
+    """The result of one poll of one node.
 
-    `reached`: a peer answered over TLS that proved `node_id`. `impostor`: a peer proved another node id than the one
-    expected; nothing was asked of it. `awaited`: it has been asked for what is missing, and has not had its full time
-    for that since it was last heard, or first asked. `certificate_expires_at`: when the certificate it showed runs out.
-    `problem` says why something is missing, empty if nothing is. `silence`: why nothing at all was heard; None where
-    something was, or where it is not known yet.
+    `reached` is true if a peer proved `node_id` over TLS. `impostor` is true if a peer proved an unexpected node ID, in
+    which case no request was sent. `certificate_expires_at` is the expiry of the certificate that the peer presented.
+
+    `awaited` is true if the missing data was requested, and the node's time to respond has not passed since its last
+    response or the first request. `problem` explains why data is missing, and is empty if the poll is complete.
+    `silence` explains why there was no response at all. It is None if the node responded or the cause is not known yet.
     """
 
     reached: bool = False
@@ -182,5 +182,5 @@ class NodeAnswers:
 
     @property
     def may_yet_testify(self) -> bool:
-        """Whether what it says of its quorum is on its way, as far as can be known: nothing is destroyed before."""
+        """Whether the node's consensus state may still arrive. The operator takes no destructive action until then."""
         return self.awaited and self.consensus is None

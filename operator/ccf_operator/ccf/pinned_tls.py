@@ -1,9 +1,9 @@
-"""TLS connections to a CCF node that carry nothing until the peer has proven its node id.
+"""TLS connections to a CCF node that carry no data until the peer proves its node ID.
 
-A node's certificate is self-signed or signed by a service that may not be known yet, may be expired, and names a host
-the operator does not use: the ordinary checks are of no use. What identifies a node is its key. The handshake proves
-that the peer holds the key of the certificate it sent; the check of that key happens on the very connection, between
-handshake and first request.
+Standard certificate checks do not work here. A node's certificate is self-signed or signed by a service that may still
+be unknown, it may be expired, and it names a host that the operator does not use. A node is identified by its key
+instead. The handshake proves that the peer holds the key of its certificate, and this module checks that key on the
+same connection, before the first request.
 """
 
 # ruff: noqa: ASYNC109 — the timeouts are part of httpcore's interface
@@ -23,7 +23,7 @@ from ccf_operator.model.identity import BadCertificate, certificate_ends_at, end
 
 
 class NotTheNode(Exception):
-    """The peer proved another node id than the one expected."""
+    """The peer proved a node ID other than the expected one."""
 
     def __init__(self, expected: str, found: str) -> None:
         super().__init__(f"expected node {expected[:8]}, found node {found[:8]}")
@@ -36,17 +36,17 @@ class NotEndorsed(Exception):
 
 
 class Admission(Protocol):
-    """Decides whom a connection may be used with."""
+    """Decides whether a connection can be used with a peer."""
 
     def connect(self) -> None:
-        """Note that a connection has been made, of which nothing is known yet."""
+        """Record that a TCP connection was established to a peer that is not verified yet."""
 
     def admit(self, certificate: bytes | None) -> None:
         """Check the certificate (DER) of a finished handshake. Raises NotTheNode, NotEndorsed or BadCertificate."""
 
 
 class PeerIdentity:
-    """The node id that peers must prove; with None expected, the first peer fixes it."""
+    """The node ID that a peer must prove. If `expected` is None, the first peer's ID becomes the expected one."""
 
     def __init__(self, expected: str | None) -> None:
         self.expected = expected
@@ -55,7 +55,7 @@ class PeerIdentity:
         self.certificate_expires_at: datetime | None = None
 
     def connect(self) -> None:
-        """Note that a connection has been made."""
+        """Record that a TCP connection was established."""
         self.connected = True
 
     def admit(self, certificate: bytes | None) -> None:
@@ -71,9 +71,9 @@ class PeerIdentity:
 
 
 class EndorsedPeer:
-    """One node, under a certificate that the service whose certificate is given (PEM) has issued to it.
+    """Accepts one node, and only with a certificate that the given service (PEM) issued.
 
-    For the Service-endorsed interface: who is admitted has the node's key, and the service's key has vouched for it.
+    Use it for the Service-endorsed interface. An accepted peer holds the node's key, and the service has endorsed it.
     """
 
     def __init__(self, service_certificate: str, expected_node_id: str) -> None:
@@ -81,7 +81,7 @@ class EndorsedPeer:
         self._peer = PeerIdentity(expected_node_id)
 
     def connect(self) -> None:
-        """Note that a connection has been made."""
+        """Record that a TCP connection was established."""
         self._peer.connect()
 
     def admit(self, certificate: bytes | None) -> None:
@@ -89,11 +89,11 @@ class EndorsedPeer:
         self._peer.admit(certificate)
         assert certificate is not None
         if not endorsed_by(certificate, self._service):
-            raise NotEndorsed(f"node {self._peer.proven} shows a certificate of another service")
+            raise NotEndorsed(f"node {self._peer.proven} presented a certificate from another service")
 
 
 class ProvenTransport(httpx.AsyncBaseTransport):
-    """An httpx transport over one connection at a time, each admitted by `identity` before it is used."""
+    """An httpx transport that uses one connection at a time. `identity` verifies each one before it is used."""
 
     def __init__(self, identity: Admission) -> None:
         self._pool = httpcore.AsyncConnectionPool(
@@ -156,7 +156,7 @@ class _CheckingBackend(httpcore.AsyncNetworkBackend):
 
 
 class _Unproven(httpcore.AsyncNetworkStream):
-    """A TCP stream on which nothing can be sent but a TLS handshake."""
+    """A TCP stream that allows only a TLS handshake."""
 
     def __init__(self, stream: httpcore.AsyncNetworkStream, identity: Admission) -> None:
         self._stream = stream
@@ -175,10 +175,10 @@ class _Unproven(httpcore.AsyncNetworkStream):
         return stream
 
     async def read(self, max_bytes: int, timeout: float | None = None) -> bytes:
-        raise httpcore.UnsupportedProtocol("nothing is read before the peer is proven")
+        raise httpcore.UnsupportedProtocol("cannot read before the peer is verified")
 
     async def write(self, buffer: bytes, timeout: float | None = None) -> None:
-        raise httpcore.UnsupportedProtocol("nothing is sent before the peer is proven")
+        raise httpcore.UnsupportedProtocol("cannot send before the peer is verified")
 
     async def aclose(self) -> None:
         await self._stream.aclose()
@@ -186,7 +186,7 @@ class _Unproven(httpcore.AsyncNetworkStream):
 
 @cache
 def handshake_only() -> ssl.SSLContext:
-    """A TLS context that leaves it to the caller to check whom it has connected to, before anything is sent."""
+    """Return a TLS context without peer verification. The caller must verify the peer before it sends any data."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False
     # PeerIdentity decides instead; the handshake still proves possession of the key.

@@ -53,9 +53,9 @@ def _describe(error: ErrorDetails) -> str:
         return "a key is not valid Unicode"
     name = repr(error["loc"][-1])
     if kind == "missing" or error["input"] is None:
-        return f"no {name}"
+        return f"{name} is missing"
     if kind in _EXPECTED:
-        return f"{name} should be {_EXPECTED[kind]}, is {found}"
+        return f"{name} should be {_EXPECTED[kind]}, but is {found}"
     if kind in ("greater_than_equal", "less_than"):
         return f"{name} is out of range"
     return f"{name} {error['msg']}" if kind == "content" else f"{name} is not valid"
@@ -113,51 +113,51 @@ class _Transaction:
 
 
 def parse_state(body: object) -> NodeState:
-    """`GET /node/state`."""
+    """Parse the response to `GET /node/state`."""
     return parse(NodeState, body)
 
 
 def parse_error_code(body: object) -> str:
-    """The `code` of an error response from any endpoint."""
+    """Return the `code` of an error response from any endpoint."""
     return parse(_ErrorResponse, body).error.code
 
 
 def parse_network(body: object) -> NetworkInfo:
-    """`GET /node/network`."""
+    """Parse the response to `GET /node/network`."""
     return parse(NetworkInfo, body)
 
 
 def parse_nodes(body: object) -> tuple[NodeRow, ...]:
-    """`GET /node/network/nodes`."""
+    """Parse the response to `GET /node/network/nodes`."""
     return parse(_Nodes, body).nodes
 
 
 def parse_consensus(body: object) -> ConsensusDetails:
-    """`GET /node/consensus`."""
+    """Parse the response to `GET /node/consensus`."""
     return parse(_Consensus, body).details
 
 
 def parse_commit(body: object) -> TxID:
-    """`GET /node/commit`."""
+    """Parse the response to `GET /node/commit`."""
     return parse(_Commit, body).transaction_id
 
 
 def parse_removable(body: object) -> frozenset[str]:
-    """`GET /node/network/removable_nodes`: ids of nodes that are completely retired."""
+    """Return the IDs of the completely retired nodes from `GET /node/network/removable_nodes`."""
     return frozenset(row.node_id for row in parse(_RemovableNodes, body).nodes)
 
 
 def parse_version(body: object) -> str:
-    """`GET /node/version`."""
+    """Parse the response to `GET /node/version`."""
     return parse(_Version, body).ccf_version
 
 
 def parse_previous_identity(body: object) -> tuple[str, str]:
-    """`GET /node/service/previous_identity`: the PEM of the last recovered service, and its key's fingerprint."""
+    """Return the previous service's PEM certificate and key fingerprint from `GET /node/service/previous_identity`."""
     identity = parse(_PreviousIdentity, body)
     return identity.previous_service_identity, identity.public_key
 
 
 def parse_transaction_status(body: object) -> str:
-    """`GET /node/tx`."""
+    """Parse the response to `GET /node/tx`."""
     return parse(_Transaction, body).status

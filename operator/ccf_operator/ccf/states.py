@@ -1,7 +1,7 @@
-"""CCF's own words for the states that something here depends on (CCF facts §1 and §6).
+"""CCF's values for the states that the operator depends on (CCF facts §1 and §6).
 
-What CCF says is kept as the text it sent, and compared with these: a word that a later version adds is no error.
-Each enum lists every value that CCF has, because `unknown_values` reports any other one in the status.
+Parsers keep the text that CCF sent, and code compares it with these enums, so a value from a later CCF release is not
+an error. Each enum lists every value that CCF has, because `unknown_values` reports any other one in the status.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from enum import StrEnum
 
 
 class StartupState(StrEnum):
-    """How far a node is by its own word: `state` of `/node/state`."""
+    """The startup state that a node reports in `state` of `/node/state`."""
 
     UNINITIALIZED = "Uninitialized"
     INITIALIZED = "Initialized"
@@ -32,7 +32,7 @@ IN_A_SERVICE = frozenset(
 
 
 class ServiceState(StrEnum):
-    """How far a service is: `service_status` of `/node/network`."""
+    """The state of a service, from `service_status` of `/node/network`."""
 
     OPENING = "Opening"
     RECOVERING = "Recovering"
@@ -41,7 +41,7 @@ class ServiceState(StrEnum):
 
 
 class NodeStatus(StrEnum):
-    """What a node is to its service: `status` of a row of `/node/network/nodes`."""
+    """The status of a node in its service, from `status` in a row of `/node/network/nodes`."""
 
     PENDING = "Pending"
     TRUSTED = "Trusted"
@@ -49,14 +49,14 @@ class NodeStatus(StrEnum):
 
 
 class MembershipState(StrEnum):
-    """What a node is to its consensus: `membership_state` of `/node/consensus`."""
+    """A node's membership in consensus, from `membership_state` of `/node/consensus`."""
 
     ACTIVE = "Active"
     RETIRED = "Retired"
 
 
 class LeadershipState(StrEnum):
-    """Who leads: `leadership_state` of `/node/consensus`."""
+    """A node's role in consensus, from `leadership_state` of `/node/consensus`."""
 
     LEADER = "Leader"
     FOLLOWER = "Follower"
@@ -66,14 +66,14 @@ class LeadershipState(StrEnum):
 
 
 class MemberStatus(StrEnum):
-    """What a member is to its consortium; it becomes active by acknowledging the service's state."""
+    """The status of a member. A member becomes active by acknowledging the service's state."""
 
     ACCEPTED = "Accepted"
     ACTIVE = "Active"
 
 
 class VotingState(StrEnum):
-    """How far a proposal is: `proposalState`."""
+    """The state of a proposal, from `proposalState`."""
 
     OPEN = "Open"
     ACCEPTED = "Accepted"
@@ -84,7 +84,7 @@ class VotingState(StrEnum):
 
 
 class TransactionStatus(StrEnum):
-    """What became of a transaction: `status` of `/node/tx`."""
+    """The final outcome of a transaction, from `status` of `/node/tx`."""
 
     COMMITTED = "Committed"
     INVALID = "Invalid"

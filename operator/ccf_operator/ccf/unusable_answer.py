@@ -1,4 +1,4 @@
-"""An answer that did not give the operator what it asked a node for, as data that is safe to put in a status."""
+"""Describes a node's response that the operator could not use, as data that is safe to put in a status."""
 
 from __future__ import annotations
 

@@ -1,5 +1,6 @@
-"""What a node's init container runs: it claims a generation of the volume, and for a candidate surveys the old ledger
-and copies its uncommitted tail. It never changes an older generation.
+"""This package is the program that a node's init container runs to prepare the volume.
 
-Exit codes: see ExitCode. The report is the container's termination message; the full one stays in the generation.
+It claims a new generation. For a recovery candidate, it also surveys the old ledger and copies its uncommitted files.
+It never changes the ledger of an older generation. The container's termination message holds the report, and a
+candidate's full report is stored in the generation. `ExitCode` lists the exit codes.
 """

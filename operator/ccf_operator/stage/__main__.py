@@ -1,17 +1,16 @@
-"""`python -m ccf_operator.stage --plan FILE --volume DIR`, or `… scan`, `… scrub`, `… send`, `… survey` and so on.
+"""Prepare a volume for a CCF node: `python -m ccf_operator.stage --plan FILE --volume DIR`.
 
-`scan` says what a volume shows by itself, for a network whose object or status is gone, and changes nothing.
+The `scan` subcommand reports what a volume contains, for a network whose object or status was lost. It is read-only.
 
-`scrub` verifies the ledger on a volume beside the node that writes it.
+`scrub` verifies the ledger on a volume while its node is running.
 
-`compare` compares, beside a candidate, the files that were verified before and that its `stage` has had no time for.
+`compare` checks previously verified files that a candidate's `stage` container skipped to save time.
 
-`send` gives a joiner, whose plan it is told, what its volume lacks of the ledger that is on this one.
+`send` sends a joiner the ledger files from this volume that the joiner lacks.
 
-`backfill` receives the ledger before the snapshot that a joiner, whose plan it is told, has started from.
+`backfill` receives the part of the ledger before the snapshot that a joiner started from.
 
-`survey` is for people: it takes the ledger directories of one lineage, oldest first, prints what they hold, and changes
-nothing.
+`survey` is for manual use. It prints a report on the ledger directories of one lineage, and is read-only.
 """
 
 from __future__ import annotations
@@ -34,7 +33,7 @@ from ccf_operator.model.stored_formats import NewerFormat
 from ccf_operator.model.txid import TxID
 from ccf_operator.stage.comparison import Changed, compare
 from ccf_operator.stage.joining import HistoryRequest, Receive
-from ccf_operator.stage.json_log import say as _say
+from ccf_operator.stage.json_log import say as _log
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.room import report_failure
 from ccf_operator.stage.staging import stage
@@ -44,14 +43,14 @@ from ccf_operator.stage.termination import exit_on_sigterm
 TERMINATION_LOG = Path("/dev/termination-log")
 
 _DISK_ERRORS = (errno.EIO, errno.EBADMSG, 117)
-"""The last two are what file systems answer whose own structures are damaged; 117 is EUCLEAN, which only Linux has."""
+"""File systems return the last two if their metadata is corrupt. 117 is EUCLEAN, which exists only on Linux."""
 
 SCRUB_NICENESS = 5
-"""Nobody waits for a scrubber. Linux derives the priority of its reading from this, too (ioprio_set(2))."""
+"""A scrubber runs at low priority. Linux also derives its I/O priority from this value (ioprio_set(2))."""
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Run one of the forms; returns the exit code (a survey: 1 if the ledger is not sound)."""
+    """Run the command and return its exit code. `survey` returns 1 if the ledger is damaged."""
     others = {
         "survey": _survey,
         "scan": _scan,
@@ -63,41 +62,41 @@ def main(arguments: Sequence[str]) -> int:
     if arguments and arguments[0] in others:
         return others[arguments[0]](arguments[1:])
     parser = argparse.ArgumentParser(prog="python -m ccf_operator.stage", description=__doc__)
-    parser.add_argument("--plan", type=Path, required=True, help="the plan, JSON")
+    parser.add_argument("--plan", type=Path, required=True, help="path of the JSON plan")
     parser.add_argument("--volume", type=Path, required=True, help="root of the volume")
     parser.add_argument("--termination-log", type=Path, default=TERMINATION_LOG, help="where to write the report")
-    parser.add_argument("--progress", metavar="HOST:PORT", help="where to tell how far the reading has come")
+    parser.add_argument("--progress", metavar="HOST:PORT", help="address on which to serve progress")
     options = parser.parse_args(arguments)
     try:
         plan = parse_plan(options.plan.read_text())
     except (BadPlan, OSError, UnicodeDecodeError) as error:
-        report = Report(Outcome.BAD_PLAN, error=f"{options.plan}: {error}")
+        report = Report(Outcome.BAD_PLAN, error=f"The plan {options.plan} cannot be read: {error}")
     else:
         with _progress_server(reading := Reading(), options.progress if plan.recovers or plan.history else None):
-            report = stage(options.volume, plan, _say, reading, _receiver(plan, options.progress, reading))
-    _say("ended", **report.to_json())
+            report = stage(options.volume, plan, _log, reading, _receiver(plan, options.progress, reading))
+    _log("ended", **report.to_json())
     try:
         options.termination_log.write_text(termination_message(report))
     except OSError as error:
-        _say("no-termination-message", error=str(error))
+        _log("no-termination-message", error=str(error))
     return report.exit_code
 
 
 def _scan(arguments: Sequence[str]) -> int:
     parser = argparse.ArgumentParser(prog="python -m ccf_operator.stage scan", description=__doc__)
     parser.add_argument("--volume", type=Path, required=True, help="root of the volume")
-    parser.add_argument("--termination-log", type=Path, default=TERMINATION_LOG, help="where to write what was found")
-    parser.add_argument("--progress", metavar="HOST:PORT", help="where to tell how far the reading has come")
+    parser.add_argument("--termination-log", type=Path, default=TERMINATION_LOG, help="where to write the report")
+    parser.add_argument("--progress", metavar="HOST:PORT", help="address on which to serve progress")
     options = parser.parse_args(arguments)
-    from ccf_operator.contract import scan_report  # which takes long to import
+    from ccf_operator.contract import scan_report  # slow to import
     from ccf_operator.stage.scan import scan_volume
 
     try:
         with _progress_server(reading := Reading(), options.progress):
-            found = scan_volume(options.volume, _say, reading)
+            found = scan_volume(options.volume, _log, reading)
     except (NewerFormat, OSError) as error:
         return _fail(error, options.termination_log)
-    _say("scanned", **found.to_json())
+    _log("scanned", **found.to_json())
     options.termination_log.write_text(scan_report.dump_report(found))
     return ExitCode.STAGED
 
@@ -105,19 +104,24 @@ def _scan(arguments: Sequence[str]) -> int:
 def _scrub(arguments: Sequence[str]) -> int:
     parser = argparse.ArgumentParser(prog="python -m ccf_operator.stage scrub", description=__doc__)
     parser.add_argument("--volume", type=Path, required=True, help="root of the volume")
-    parser.add_argument("--writable", type=Path, required=True, help="where what may be changed of it is mounted")
-    parser.add_argument("--generation", type=int, required=True, help="the generation of the node that runs")
-    parser.add_argument("--keep-snapshots", type=int, required=True, help="how many of its snapshots stay")
+    parser.add_argument("--writable", type=Path, required=True, help="root of the volume's writable mounts")
+    parser.add_argument("--generation", type=int, required=True, help="generation of the running node")
+    parser.add_argument("--keep-snapshots", type=int, required=True, help="number of snapshots to keep")
     parser.add_argument(
-        "--whole", action="store_true", help="read from the first entry on, whatever was verified before"
+        "--whole", action="store_true", help="verify the whole ledger, including previously verified files"
     )
-    parser.add_argument("--remove", type=int, action="append", default=[], help="a generation whose files go")
-    parser.add_argument("--prune", type=int, action="append", default=[], help="a generation whose old snapshots go")
-    parser.add_argument("--at-least", type=TxID.parse, metavar="TXID", help="neither, if the ledger ends before this")
+    parser.add_argument("--remove", type=int, action="append", default=[], help="generation to empty")
+    parser.add_argument("--prune", type=int, action="append", default=[], help="generation to prune snapshots from")
     parser.add_argument(
-        "--snapshots-from", action="append", default=[], metavar="HOST:PORT", help="a node that may have a newer one"
+        "--at-least",
+        type=TxID.parse,
+        metavar="TXID",
+        help="skip --remove and --prune if the ledger ends before this TxID",
     )
-    parser.add_argument("--termination-log", type=Path, default=TERMINATION_LOG, help="where to write what was found")
+    parser.add_argument(
+        "--snapshots-from", action="append", default=[], metavar="HOST:PORT", help="node that may have a newer snapshot"
+    )
+    parser.add_argument("--termination-log", type=Path, default=TERMINATION_LOG, help="where to write the report")
     options = parser.parse_args(arguments)
     from ccf_operator.stage.scrub import ScrubOrder, scrub
 
@@ -131,7 +135,7 @@ def _scrub(arguments: Sequence[str]) -> int:
         options.at_least,
     )
     try:
-        report = scrub(options.volume, options.writable, order, _say)
+        report = scrub(options.volume, options.writable, order, _log)
     except NewerFormat as error:
         return _fail(error, options.termination_log)
     except OSError as error:
@@ -144,23 +148,23 @@ def _scrub(arguments: Sequence[str]) -> int:
 def _compare(arguments: Sequence[str]) -> int:
     parser = argparse.ArgumentParser(prog="python -m ccf_operator.stage compare", description=__doc__)
     parser.add_argument("--volume", type=Path, required=True, help="root of the volume")
-    parser.add_argument("--writable", type=Path, required=True, help="where what may be changed of it is mounted")
+    parser.add_argument("--writable", type=Path, required=True, help="root of the volume's writable mounts")
     parser.add_argument("--generation", type=int, required=True, help="the generation of the candidate")
-    parser.add_argument("--progress", metavar="HOST:PORT", help="where to tell how far the reading has come")
-    parser.add_argument("--termination-log", type=Path, default=TERMINATION_LOG, help="where to write why it failed")
+    parser.add_argument("--progress", metavar="HOST:PORT", help="address on which to serve progress")
+    parser.add_argument("--termination-log", type=Path, default=TERMINATION_LOG, help="where to write the error")
     options = parser.parse_args(arguments)
     try:
         with _progress_server(reading := Reading(), options.progress):
             compare(options.volume, options.writable, options.generation, reading)
     except (Changed, OSError, ValueError) as error:
         return _fail(error, options.termination_log)
-    _say("compared", bytes=reading.done)
+    _log("compared", bytes=reading.done)
     options.termination_log.write_text("")
     return ExitCode.STAGED
 
 
 def _receiver(plan: StagePlan, progress: str | None, reading: Reading) -> Receive:
-    """Receives where progress is told, at a port of its own."""
+    """Return a function that receives ledger files on the history port of the progress server's host."""
 
     def receive(request: HistoryRequest, generation: Path) -> bool:
         from ccf_operator.stage.transfer import Receiver
@@ -168,26 +172,26 @@ def _receiver(plan: StagePlan, progress: str | None, reading: Reading) -> Receiv
         if plan.history is None or not plan.history.token or progress is None:
             return False
         host = progress.rpartition(":")[0].strip("[]")
-        return Receiver(host, names.HISTORY_PORT, plan.history.token, _say, reading).receive(request, generation)
+        return Receiver(host, names.HISTORY_PORT, plan.history.token, _log, reading).receive(request, generation)
 
     return receive
 
 
 def _send(arguments: Sequence[str]) -> int:
     parser = argparse.ArgumentParser(prog="python -m ccf_operator.stage send", description=__doc__)
-    parser.add_argument("--plan", type=Path, required=True, help="the plan of the joiner, JSON")
-    parser.add_argument("--volume", type=Path, required=True, help="root of the volume that has what it lacks")
-    parser.add_argument("--generation", type=int, required=True, help="the newest generation of its ledger")
+    parser.add_argument("--plan", type=Path, required=True, help="path of the joiner's JSON plan")
+    parser.add_argument("--volume", type=Path, required=True, help="root of the source volume")
+    parser.add_argument("--generation", type=int, required=True, help="newest generation of the source ledger")
     parser.add_argument("--to", required=True, help="IP address of the joiner")
-    parser.add_argument("--termination-log", type=Path, default=TERMINATION_LOG, help="where to write why it failed")
+    parser.add_argument("--termination-log", type=Path, default=TERMINATION_LOG, help="where to write the error")
     options = parser.parse_args(arguments)
     from ccf_operator.stage.transfer import TransferFailed, send
 
     try:
         plan = parse_plan(options.plan.read_text())
         if plan.history is None or not plan.history.token:
-            raise BadPlan(f"{plan.node} is to be sent nothing")
-        send(options.volume, options.generation, plan.history.token, (options.to, names.HISTORY_PORT), _say)
+            raise BadPlan(f"The plan for node {plan.node} does not request a ledger transfer.")
+        send(options.volume, options.generation, plan.history.token, (options.to, names.HISTORY_PORT), _log)
     except (BadPlan, NewerFormat, TransferFailed, OSError) as error:
         return _fail(error, options.termination_log)
     options.termination_log.write_text("")
@@ -196,21 +200,21 @@ def _send(arguments: Sequence[str]) -> int:
 
 def _backfill(arguments: Sequence[str]) -> int:
     parser = argparse.ArgumentParser(prog="python -m ccf_operator.stage backfill", description=__doc__)
-    parser.add_argument("--plan", type=Path, required=True, help="the plan of the joiner, JSON")
-    parser.add_argument("--volume", type=Path, required=True, help="root of its volume")
-    parser.add_argument("--writable", type=Path, required=True, help="where what may be changed of it is mounted")
-    parser.add_argument("--progress", metavar="HOST:PORT", required=True, help="where to tell how far it has come")
-    parser.add_argument("--termination-log", type=Path, default=TERMINATION_LOG, help="where to write why it failed")
+    parser.add_argument("--plan", type=Path, required=True, help="path of the joiner's JSON plan")
+    parser.add_argument("--volume", type=Path, required=True, help="root of the joiner's volume")
+    parser.add_argument("--writable", type=Path, required=True, help="root of the volume's writable mounts")
+    parser.add_argument("--progress", metavar="HOST:PORT", required=True, help="address on which to serve progress")
+    parser.add_argument("--termination-log", type=Path, default=TERMINATION_LOG, help="where to write the error")
     options = parser.parse_args(arguments)
     from ccf_operator.stage.backfill import NotFilled, backfill
 
     try:
         plan = parse_plan(options.plan.read_text())
         with _progress_server(reading := Reading(), options.progress):
-            backfill(options.volume, options.writable, plan, _say, reading, _receiver(plan, options.progress, reading))
+            backfill(options.volume, options.writable, plan, _log, reading, _receiver(plan, options.progress, reading))
     except (BadPlan, NewerFormat, NotFilled, OSError) as error:
         if isinstance(error, OSError) and (report := report_failure(error, None)).outcome is Outcome.NO_ROOM:
-            _say("failed", **report.to_json())
+            _log("failed", **report.to_json())
             options.termination_log.write_text(termination_message(report))
             return report.exit_code
         return _fail(error, options.termination_log)
@@ -219,7 +223,7 @@ def _backfill(arguments: Sequence[str]) -> int:
 
 
 def _fail(error: Exception, termination_log: Path) -> int:
-    _say("failed", error=str(error) or type(error).__name__)
+    _log("failed", error=str(error) or type(error).__name__)
     if isinstance(error, NewerFormat):
         termination_log.write_text(str(error))
         return ExitCode.NEWER_FORMAT
@@ -241,10 +245,10 @@ def _survey(arguments: Sequence[str]) -> int:
 
 
 def _progress_server(reading: Reading, address: str | None) -> AbstractContextManager[None]:
-    """Tell a reading at an address, while the context lasts; nowhere if there is none."""
+    """Serve progress at `address` while the context is active. Do nothing if `address` is None."""
     if address is None:
         return nullcontext()
-    from ccf_operator.stage.progress import serve_progress  # joiners, which read nothing, do without
+    from ccf_operator.stage.progress import serve_progress  # imported late, because some nodes do not need it
 
     return serve_progress(reading, address)
 

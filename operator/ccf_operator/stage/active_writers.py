@@ -1,7 +1,8 @@
-"""Whether somebody still writes to the volume, or a node still answers that a person has said to have ended.
+"""Detects nodes that still write to the volume, or that still respond although they were declared terminated.
 
-A node whose end its kubelet has not reported may run on, whatever was said of its machine, and with others like it may
-commit. So the ledgers are read twice, and those nodes are called where they were last. Read-only.
+If the kubelet has not reported a node's exit, the node may still be running, and several such nodes can still commit.
+This module therefore lists the ledger files twice, and connects to those nodes at their last addresses. It changes
+nothing.
 """
 
 from __future__ import annotations
@@ -21,16 +22,16 @@ from ccf_operator.contract.stage_plan import Former, StagePlan
 from ccf_operator.stage.generations import MANIFEST
 
 SECONDS_BETWEEN = 2.0
-"""Seconds between the two passes, where the end of a former writer was not reported."""
+"""The minimum time between the two listings if the exit of a previous node was not reported."""
 CALL_SECONDS = 1.5
-"""How long a former node may take to show its certificate."""
+"""The time that a previous node has to present its certificate."""
 
 Footprint = dict[str, tuple[int, int]]
-"""Size and time of the last change (ns) of each ledger file on a volume but those of the plan's own generation."""
+"""The size and modification time (ns) of each ledger file on a volume, except in the plan's own generation."""
 
 
 class StillWritten(Exception):
-    """Somebody writes to the volume, or answers; `alive` names the nodes, as far as that is known."""
+    """A node still writes to the volume or still responds. `alive` holds the names of the nodes that are known."""
 
     def __init__(self, why: str, alive: Iterable[str]) -> None:
         super().__init__(why)
@@ -39,26 +40,29 @@ class StillWritten(Exception):
 
 @dataclass(frozen=True)
 class WrittenFiles:
-    """Ledger files as they were at the first pass."""
+    """The state of the ledger files at the first listing."""
 
     at: float
     files: Footprint
 
 
 def record_files(volume: Path, plan: StagePlan) -> WrittenFiles:
-    """What the ledgers look like now, for the first pass. Raises OSError."""
+    """Take the first listing of the ledger files. Raises OSError."""
     return WrittenFiles(time.monotonic(), _files(volume, plan))
 
 
 def refuse_what_lives(
     volume: Path, plan: StagePlan, first: WrittenFiles, sleep: Callable[[float], None] = time.sleep
 ) -> None:
-    """The second pass: some time after the first, unless all ends were reported. Raises StillWritten, OSError."""
+    """Raise StillWritten if a previous node responds, or if a ledger file changed since `first`. Raises OSError.
+
+    Unless the exit of every previous node was reported, wait until SECONDS_BETWEEN have passed since `first`.
+    """
     if plan.former:
         answering = _who_answers(plan.former)
         if answering:
             who = ", ".join(f"{one.node} ({one.address}:{one.port})" for one in answering)
-            raise StillWritten(f"{who} answers with its own key", [one.node for one in answering])
+            raise StillWritten(f"Node {who} still responds with its own key.", [one.node for one in answering])
         sleep(max(0.0, first.at + SECONDS_BETWEEN - time.monotonic()))
     now = _files(volume, plan)
     changed = sorted(name for name in {*first.files, *now} if first.files.get(name) != now.get(name))
@@ -66,7 +70,9 @@ def refuse_what_lives(
         generations = dict.fromkeys(name.partition("/")[0] for name in changed)
         alive = [node for name in generations if (node := _writer(volume / name)) is not None]
         size = f"{first.files.get(changed[0], (0, 0))[0]} to {now.get(changed[0], (0, 0))[0]} bytes"
-        raise StillWritten(f"{changed[0]} went from {size} while it was read: {' '.join(alive)} writes", alive)
+        raise StillWritten(
+            f"{changed[0]} went from {size} while it was read. Active writer: {', '.join(alive) or 'unknown'}.", alive
+        )
 
 
 def _files(volume: Path, plan: StagePlan) -> Footprint:
@@ -78,7 +84,7 @@ def _files(volume: Path, plan: StagePlan) -> Footprint:
         try:
             stat = path.stat()
         except FileNotFoundError:
-            continue  # renamed while it was listed: the new name is another file
+            continue  # renamed during the listing; the new name counts as a different file
         found[str(path.relative_to(volume))] = (stat.st_size, stat.st_mtime_ns)
     return found
 
@@ -92,12 +98,12 @@ def _writer(generation: Path) -> str | None:
 
 def _who_answers(former: tuple[Former, ...]) -> list[Former]:
     with ThreadPoolExecutor(max_workers=len(former)) as pool:
-        answers = list(pool.map(_answers, former))
+        answers = list(pool.map(_responds, former))
     return [one for one, answered in zip(former, answers, strict=True) if answered]
 
 
-def _answers(one: Former) -> bool:
-    """Whether a server that shows this node's key is there; whoever else got the address shows another."""
+def _responds(one: Former) -> bool:
+    """Return whether the server at the address presents this node's key. A pod that reuses the address has another."""
     from ccf_operator.model.identity import BadCertificate, node_id
 
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)

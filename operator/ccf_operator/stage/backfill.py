@@ -1,8 +1,8 @@
-"""Backfill: the ledger before the snapshot that a node has started from is put on its volume while it runs.
+"""Backfill adds the ledger before a node's starting snapshot to its volume while the node runs.
 
-CCF finds committed files that come into a read-only directory without a restart (CCF facts §14.1), and would serve
-whatever is in them. So they are received beside it, and get there only once the ledger's signatures have proven them.
-They are fetched from nodes that serve them; what none does, a sender sends.
+CCF picks up new committed files in a read-only directory without a restart, and serves their contents unchecked (CCF
+facts §14.1). Files are therefore received in a separate directory, and moved only after the ledger's signatures verify
+them. They are downloaded from nodes where possible, and a sender pod provides the rest.
 """
 
 from __future__ import annotations
@@ -29,14 +29,14 @@ from ccf_operator.stage.volume_check import check_volume
 
 
 class NotFilled(Exception):
-    """Nothing was received, or what was is not the ledger that the snapshot is of."""
+    """No files were received, or they are not the ledger that the snapshot belongs to."""
 
 
 def backfill(volume: Path, writable: Path, plan: StagePlan, say: Say, reading: Reading, receive: Receive) -> None:
-    """Make the ledger of a joiner's generation whole; one that is whole is left as it is.
+    """Complete the ledger of a joiner's generation. Do nothing if it is already complete.
 
-    The volume is read-only; its history and what was verified are found below `writable` by the same paths. A run that
-    was interrupted anywhere is gone on with. Raises NotFilled, OSError.
+    `volume` is read-only. The history and checkpoint directories are writable at the same relative paths under
+    `writable`. An interrupted run resumes on the next call. Raises NotFilled or OSError.
     """
     check_volume(volume)
     generation = volume / directory_name(plan.generation)
@@ -46,14 +46,14 @@ def backfill(volume: Path, writable: Path, plan: StagePlan, say: Say, reading: R
     will_copy_all = held.empty and not snapshots
     if not has_beginning and not will_copy_all:
         if not snapshots:
-            raise NotFilled("the snapshot that the node has started from is gone")
-        started_from = snapshots[-1]  # those that the node has made or fetched since are newer
+            raise NotFilled("The snapshot that the node started from no longer exists.")
+        started_from = snapshots[-1]  # any snapshot that the node created or fetched later is newer
         incoming = _Incoming(
             writable, history / INCOMING, started_from, plan.history or HistoryPlan(None), say, reading
         )
         chunks = incoming.fetched(generation / LEDGER, plan.service_certificate) or incoming.received(receive)
         for chunk in reversed(chunks):
-            if chunk.first == 1:  # it stands for all the others, also after a power cut
+            if chunk.first == 1:  # the first file marks the history as complete, so the others must be durable first
                 sync_directory(history)
             chunk.path.replace(history / chunk.path.name)
         sync_directory(history)
@@ -62,7 +62,7 @@ def backfill(volume: Path, writable: Path, plan: StagePlan, say: Say, reading: R
 
 @dataclass(frozen=True)
 class _Incoming:
-    """The directory to which the files up to a snapshot come, and those of the very ledger that proves it."""
+    """The directory that receives the ledger files up to a snapshot, and the later files that hold its evidence."""
 
     writable: Path
     directory: Path
@@ -72,10 +72,10 @@ class _Incoming:
     reading: Reading
 
     def fetched(self, own_ledger: Path, service_certificate: str | None) -> Sequence[LedgerFile] | None:
-        """The files, from nodes of this service (PEM); None: a sender is needed, which goes on from what has come.
+        """Download the files from nodes of this service (PEM). Return None if a sender must provide the rest.
 
-        `own_ledger` is what the volume's node writes: once it is trusted that has the evidence, which others serve only
-        when its file is closed.
+        `own_ledger` is the directory that this volume's node writes. It holds the snapshot's evidence as soon as the
+        node is trusted, while other nodes serve the evidence only after its file is closed.
         """
         if not self.plan.chunk_sources or service_certificate is None:
             return None
@@ -87,29 +87,29 @@ class _Incoming:
         if held_up_to(self.directory / HISTORY) < self.snapshot.seqno:
             return None
         served = read_lineage([self.directory / EVIDENCE]).committed_end
-        with suppress(FileNotFoundError):  # it had another name by then
+        with suppress(FileNotFoundError):  # the node renamed the file in the meantime
             for file in files_with_evidence(read_lineage([own_ledger]), request):
                 if file.first > served:
                     copy_file(file.path, self.directory / EVIDENCE / file.path.name)
         try:
-            return self._proven()
+            return self._verified_chunks()
         except NotFilled as error:
-            self.say("not-proven", why=str(error))
+            self.say("verification-failed", why=str(error))
             return None
 
     def received(self, receive: Receive) -> Sequence[LedgerFile]:
-        """The files, from a sender. Raises NotFilled.
+        """Receive the files from a sender. Raises NotFilled.
 
-        Where those that were there before may be why nothing is proven, all are sent, once: else a node that serves a
-        damaged one would spoil every try.
+        If verification fails and some files were already present, request all files once more. Otherwise, one damaged
+        file from a node would make every retry fail.
         """
         while True:
             request = self._request()
             with surveying_in_background(self.writable, self.directory / HISTORY, self.say):
                 if not receive(request, self.directory):
-                    raise NotFilled(f"no node has sent the ledger up to {self.snapshot.seqno}")
+                    raise NotFilled(f"No node sent the ledger up to seqno {self.snapshot.seqno}.")
             try:
-                return self._proven()
+                return self._verified_chunks()
             except NotFilled as error:
                 shutil.rmtree(self.directory)
                 if not request.after:
@@ -122,12 +122,14 @@ class _Incoming:
             held_up_to(before), self.snapshot.seqno, part=Part.CHUNKS, evidence=self.snapshot.evidence
         )
 
-    def _proven(self) -> Sequence[LedgerFile]:
-        """Raises NotFilled."""
+    def _verified_chunks(self) -> Sequence[LedgerFile]:
+        """Verify the received files against the snapshot, and return those up to its seqno. Raises NotFilled."""
         lineage = read_lineage([self.directory / HISTORY, self.directory / EVIDENCE])
         found = survey_and_remember(self.writable, lineage, self.say, self.reading)
         chunks = chunks_up_to(chain(lineage.committed), self.snapshot.seqno)
         if chunks is None or found.service_key != self.plan.joins or not is_proven(self.snapshot, found):
-            problems = "".join(f"; {problem}" for problem in found.problems)
-            raise NotFilled(f"what was received does not prove the snapshot at {self.snapshot.seqno}{problems}")
+            problems = "".join(f" {problem}" for problem in found.problems)
+            raise NotFilled(
+                f"The received ledger does not verify the snapshot at seqno {self.snapshot.seqno}.{problems}"
+            )
         return chunks

@@ -1,7 +1,7 @@
-"""Surveying the files of a ledger while later ones are still being received.
+"""Surveys the first files of a ledger while later files are still being received.
 
-It judges nothing. What it has verified is remembered on the volume, and the survey that follows passes over that as far
-as the files are still the same (`surveying`).
+This only saves time and decides nothing. It stores checkpoints on the volume, so that the final survey can skip the
+files that have not changed (see `surveying`).
 """
 
 from __future__ import annotations
@@ -23,14 +23,14 @@ from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.surveying import Say, survey_on_volume
 
 AT_A_TIME = 8
-"""Files of one step. The end of a step is waited for, and that is not told as progress."""
+"""The number of files in one step. The caller waits for the current step to finish, and reports no progress then."""
 _POLL_BACKOFF = Backoff(0.1, 1.0)
 """Seconds between two checks for new files while none arrive."""
 
 
 @contextmanager
 def surveying_in_background(volume: Path, directory: Path, say: Say) -> Iterator[None]:
-    """Survey the committed files that come into a directory of a volume while the context lasts. Raises OSError."""
+    """Survey the committed files that arrive in `directory` while the context is active. Raises OSError."""
     over, held = threading.Event(), len(_committed(directory))
     with ThreadPoolExecutor(1, thread_name_prefix="survey") as pool:
         surveyed = pool.submit(_follow, volume, directory, held, over, say)
@@ -38,13 +38,13 @@ def surveying_in_background(volume: Path, directory: Path, say: Say) -> Iterator
             yield
         finally:
             over.set()
-    with suppress(OSError):  # the next survey takes longer, no more
+    with suppress(OSError):  # a failure only makes the next survey slower
         if (verified := surveyed.result()) is not None:
             write_verified(volume / VERIFIED, verified)
 
 
 def _follow(volume: Path, directory: Path, read: int, over: threading.Event, say: Say) -> VerifiedLedger | None:
-    """What was found whole, once there are more files than `read`; it stops at the first that is not."""
+    """Survey files as they arrive after the first `read`, and return what was verified. Stop at any damage."""
     verified: VerifiedLedger | None = None
     files: Sequence[LedgerFile] = ()
     delays = iter(_POLL_BACKOFF)
@@ -62,7 +62,7 @@ def _follow(volume: Path, directory: Path, read: int, over: threading.Event, say
         if not found.sound:
             break
         verified = found.verified
-        say("surveyed-meanwhile", upTo=files[read - 1].path.name)
+        say("verified-in-background", upTo=files[read - 1].path.name)
     return verified
 
 

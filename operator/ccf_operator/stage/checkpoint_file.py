@@ -1,7 +1,7 @@
-"""What was verified of the ledger on a volume, kept there for whoever reads it next: `verified/ledger.json`.
+"""Stores the survey checkpoints of a volume in `verified/ledger.json`.
 
-Nothing depends on it but time: a file that is missing, torn or wrong is as good as none. So it is not synced either.
-A file that a later release wrote is neither used nor changed.
+The file only saves time. A missing, partial or invalid file is ignored, so it is not synced to disk. A file that a
+later release wrote is neither used nor changed.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ NAME = "ledger.json"
 
 
 def read_verified(volume: Path) -> VerifiedLedger:
-    """What the last survey of this volume's ledger has verified; nothing where that cannot be read."""
+    """Return what the last survey of this volume verified, or NOTHING if the checkpoint file is unreadable."""
     from ccf_operator.ccf.ledger.checkpoints import NOTHING
 
     try:
@@ -50,8 +50,10 @@ def _is_newer(directory: Path) -> bool:
 
 
 def forget_verified(volume: Path) -> None:
-    """Have the next survey of this volume read all. A full disk does not hinder that, and one that does lets no node
-    start either."""
+    """Delete the checkpoints, so that the next survey reads the whole ledger.
+
+    Errors are ignored. Deletion works on a full disk, and no node can start on a disk where it fails.
+    """
     if _is_newer(volume / VERIFIED):
         return
     with suppress(OSError):
@@ -59,7 +61,7 @@ def forget_verified(volume: Path) -> None:
 
 
 def write_verified(directory: Path, ledger: VerifiedLedger) -> None:
-    """Keep what was verified, in the directory `verified` of a volume. Raises OSError."""
+    """Store the checkpoints in `directory`, the `verified` directory of a volume. Raises OSError."""
     from ccf_operator.ccf.ledger.checkpoints import dump
 
     if _is_newer(directory):

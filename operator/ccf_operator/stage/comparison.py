@@ -1,6 +1,7 @@
-"""Comparing files that were verified before with their digests, beside a candidate whose `stage` had no time for it.
+"""Checks previously verified files against their digests while a candidate is already running.
 
-`stage` lists them in the candidate's generation. The list does not depend on what the volume remembers later.
+`stage` lists the files that it had no time to check in the candidate's generation. Later changes to the volume's
+checkpoints do not affect this list.
 """
 
 from __future__ import annotations
@@ -23,11 +24,11 @@ UNCOMPARED = "uncompared.json"
 
 
 class Changed(Exception):
-    """A file is not what it was when it was verified, or does not read; says which."""
+    """A file is unreadable or changed after it was verified. The message names the file."""
 
 
 def list_uncompared(volume: Path, generation: Path, files: Sequence[KnownFile]) -> None:
-    """Leave these files of a volume to the comparer of a generation. Raises OSError."""
+    """Record the files that the `compare` command must check for this generation. Raises OSError."""
     listed = [[str(one.path.relative_to(volume)), one.size, one.digest] for one in files]
     create_file(generation / UNCOMPARED, json.dumps(listed).encode())
 
@@ -35,9 +36,9 @@ def list_uncompared(volume: Path, generation: Path, files: Sequence[KnownFile]) 
 def compare(
     volume: Path, writable: Path, generation: int, reading: Reading, clock: Callable[[], float] = time.time
 ) -> None:
-    """Read every byte of the files that were left to it. Then the ledger is as good as just verified.
+    """Check every byte of the listed files. If they are unchanged, mark the ledger as just verified.
 
-    Raises Changed, after which nothing on the volume passes for verified; OSError or ValueError without their list.
+    Raises Changed after it deletes the volume's checkpoints. Raises OSError or ValueError if the list is unreadable.
     """
     check_layout(volume)
     began = clock()
@@ -47,6 +48,6 @@ def compare(
     for file in files:
         if not is_unchanged(file, reading):
             forget_verified(writable)
-            raise Changed(f"{file.path.name} is not what it was when it was verified")
-    with suppress(OSError):  # the next survey takes longer, no more
+            raise Changed(f"{file.path.name} is unreadable or has changed since it was verified.")
+    with suppress(OSError):  # a failure only makes the next survey slower
         write_verified(writable / layout.VERIFIED, replace(read_verified(volume), read_at=began))

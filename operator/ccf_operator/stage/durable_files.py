@@ -1,6 +1,6 @@
-"""Writing so that it is there after a power cut: files and the directories that name them are synced.
+"""Writes files so that they survive a power failure, by syncing each file and its directory.
 
-Everything is made for the owner alone, and nothing that exists is ever opened for writing.
+Only the owner can access new files and directories. An existing file is never opened for writing.
 """
 
 from __future__ import annotations
@@ -15,22 +15,22 @@ if TYPE_CHECKING:
     from typing_extensions import Buffer
 
 PIECE = 1 << 20
-"""Bytes that are copied at a time."""
+"""The number of bytes to copy at a time."""
 
 NO_LINKS = frozenset({errno.EPERM, errno.EOPNOTSUPP, errno.ENOSYS, errno.EMLINK, errno.EXDEV})
-"""What a file system answers that cannot make a link."""
+"""The errors that mean that a file system cannot create a link."""
 
 
 class Readable(Protocol):
-    """What bytes can be read from."""
+    """A source of bytes."""
 
     def read(self, size: int, /) -> bytes:
-        """At most so many bytes; none at the end."""
+        """Return up to `size` bytes, or empty bytes at the end."""
         ...
 
 
 def make_directory(path: Path) -> None:
-    """Make a directory and its name in its parent durable. Raises FileExistsError, OSError."""
+    """Create a directory, and sync it and its parent. Raises FileExistsError or OSError."""
     path.mkdir(mode=0o700)
     sync_directory(path)
     sync_directory(path.parent)
@@ -48,21 +48,21 @@ def create_file(path: Path, content: bytes) -> None:
 
 
 def copy_file(source: Path, target: Path) -> None:
-    """Copy to a file that must not exist; the caller syncs its directory. Raises FileExistsError, OSError."""
+    """Copy to a new file. The caller must sync its directory. Raises FileExistsError or OSError."""
     with source.open("rb") as reading:
         copy_stream(reading, None, target)
 
 
 def copy_stream(source: Readable, size: int | None, target: Path) -> int:
-    """Copy so many bytes (None: all) to a file that must not exist.
+    """Copy `size` bytes, or all bytes if it is None, to a new file, and return the number copied.
 
-    Returns how many there were; the caller syncs the file's directory. Raises FileExistsError, OSError.
+    The caller must sync the file's directory. Raises FileExistsError or OSError.
     """
     return write_pieces(_read_pieces(source, size), target)
 
 
 def copy_stream_unsynced(source: Readable, size: int, target: Path, progress: Callable[[int], None]) -> int:
-    """As `copy_stream`, telling how many bytes have been written; the caller syncs the file, too."""
+    """Like `copy_stream`, but report the bytes written to `progress`. The caller must also sync the file."""
     descriptor = _create(target)
     try:
         return _write_pieces(descriptor, _read_pieces(source, size), progress)
@@ -78,9 +78,9 @@ def _read_pieces(source: Readable, size: int | None) -> Iterator[bytes]:
 
 
 def write_pieces(pieces: Iterable[Buffer], target: Path) -> int:
-    """Write bytes as they come to a file that must not exist.
+    """Write the pieces to a new file, and return the number of bytes written.
 
-    Returns how many there were; the caller syncs the file's directory. Raises FileExistsError, OSError.
+    The caller must sync the file's directory. Raises FileExistsError or OSError.
     """
     descriptor = _create(target)
     try:
@@ -100,9 +100,9 @@ def _write_pieces(descriptor: int, pieces: Iterable[Buffer], progress: Callable[
 
 
 def link_file(source: Path, target: Path, otherwise: Callable[[Path, Path], None]) -> None:
-    """Give a file a second name, which must not exist; the caller syncs its directory.
+    """Create a hard link at `target`, which must not exist. The caller must sync its directory.
 
-    `otherwise(source, target)` is called where the file system has no hard links. Raises FileExistsError, OSError.
+    If the file system has no hard links, call `otherwise(source, target)`. Raises FileExistsError or OSError.
     """
     try:
         os.link(source, target, follow_symlinks=False)
@@ -113,12 +113,12 @@ def link_file(source: Path, target: Path, otherwise: Callable[[Path, Path], None
 
 
 def sync_directory(path: Path) -> None:
-    """Make the names in a directory durable. Raises OSError."""
+    """Flush a directory's entries to disk. Raises OSError."""
     _sync(os.open(path, os.O_RDONLY | os.O_DIRECTORY))
 
 
 def sync_file(path: Path) -> None:
-    """Make what a file holds durable. Raises OSError."""
+    """Flush a file's contents to disk. Raises OSError."""
     _sync(os.open(path, os.O_RDONLY))
 
 
@@ -134,7 +134,7 @@ def _create(path: Path) -> int:
 
 
 def _write(descriptor: int, content: Buffer) -> int:
-    """Write all of it; how many bytes that is."""
+    """Write all of `content` and return its size in bytes."""
     view = memoryview(content)
     size = view.nbytes
     while view:

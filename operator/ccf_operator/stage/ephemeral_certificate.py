@@ -1,4 +1,4 @@
-"""A self-signed certificate for one TLS connection."""
+"""Creates a self-signed certificate for a single ledger transfer over TLS."""
 
 from __future__ import annotations
 
@@ -11,19 +11,19 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
 _VALID = timedelta(days=1)
-"""Before and after now, for clocks differ; whoever connects knows it by its key."""
+"""The validity before and after the current time, to allow for clock skew. Peers identify the server by its key."""
 
 
 @dataclass(frozen=True)
 class EphemeralCertificate:
-    """The certificate (DER), and with its private key (PEM)."""
+    """`der` is the certificate alone. `pem` is the certificate followed by its private key."""
 
     der: bytes
     pem: bytes
 
 
 def ephemeral_certificate() -> EphemeralCertificate:
-    """Make one."""
+    """Generate a key and a self-signed certificate for it."""
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, "stage")])
     now = datetime.now(UTC)

@@ -1,7 +1,7 @@
-"""Fetching the committed files of a ledger from nodes that serve them (`LedgerChunkRead`).
+"""Downloads committed ledger files from nodes that enable `LedgerChunkRead`.
 
-A node serves only what is in the directory that it writes (source of CCF 7.0, `file_serving_handlers.h`): not the
-history before the snapshot that it has started from, and no file that is still open.
+A node serves only closed files from the directory that it writes (CCF 7.0, `file_serving_handlers.h`). It does not
+serve the history before the snapshot that it started from.
 """
 
 from __future__ import annotations
@@ -31,11 +31,13 @@ def fetch_chunks(
     say: Say,
     reading: Reading,
 ) -> None:
-    """Fetch what follows the files in a generation's history, up to the evidence of the snapshot at `request.least`.
+    """Download the files that follow a generation's history, up to the evidence of the snapshot at `request.least`.
 
-    It ends at the first file that none of the `sources` (`host:port`, asked in this order) serves under a certificate
-    that this service (PEM) has endorsed, and verifies no file. A file has its name only once it is whole. Raises
-    OSError; NoRoom before anything is written, if it will not fit.
+    `sources` are `host:port` addresses, tried in order. Each must present a certificate that this service (PEM)
+    endorsed. The download stops at the first file that no source serves. A file gets its final name only when it is
+    complete, and its contents are not verified here.
+
+    Raises OSError. Raises NoRoom before the first write if the files do not fit.
     """
     remove_what_is_replaced(generation)
     with ExitStack() as connections:
@@ -48,7 +50,7 @@ def fetch_chunks(
         require_room(generation, size)
         reading.expect(size)
         for node in nodes.values():
-            node.close()  # its turn may come later than it keeps an idle connection
+            node.close()  # the node may drop an idle connection before it is needed again
         for offer in offers:
             directory = generation / (HISTORY if offer.seqno <= request.least else EVIDENCE)
             partial = directory / (offer.name + PARTIAL)
@@ -56,7 +58,7 @@ def fetch_chunks(
                 nodes[offer.source].download(offer, partial, reading)
                 partial.replace(directory / offer.name)
             except NotToBeHad as error:
-                say("not-fetched", file=offer.name, source=offer.source, error=str(error))
+                say("fetch-failed", file=offer.name, source=offer.source, error=str(error))
                 break
             finally:
                 partial.unlink(missing_ok=True)
@@ -65,20 +67,20 @@ def fetch_chunks(
 
 
 def _offers(nodes: list[NodeFiles], after: int, up_to: int, say: Say) -> list[Offer]:
-    """Files of which each begins where the one before it ends; a node that does not answer is not asked again."""
+    """Find consecutive files from `after` to `up_to`. A node that does not respond is not queried again."""
     offers: list[Offer] = []
     while after < up_to:
         for node in list(nodes):
             try:
                 offer = _beginning_at(node, after + 1)
             except NotToBeHad as error:
-                say("not-answered", error=f"{node.source}: {error}")
+                say("source-unavailable", error=f"{node.source}: {error}")
                 nodes.remove(node)
                 continue
             if offer is not None:
                 break
         else:
-            say("not-served", seqno=after + 1)
+            say("chunk-unavailable", seqno=after + 1)
             break
         offers.append(offer)
         after = offer.seqno
@@ -86,7 +88,10 @@ def _offers(nodes: list[NodeFiles], after: int, up_to: int, say: Say) -> list[Of
 
 
 def _beginning_at(node: NodeFiles, first: int) -> Offer | None:
-    """Its redirect to another node is not followed: that may be gone, and those that are not are asked anyway."""
+    """Return the node's file that starts at `first`.
+
+    A redirect to another node is not followed. That node may be gone, and the running nodes are queried anyway.
+    """
     file = ledger_file(Path(node.find(_CHUNKS, f"?since={first}") or ""))
     if file is None or not file.settled or file.first != first or file.last is None:
         return None

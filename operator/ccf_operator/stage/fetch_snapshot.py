@@ -1,5 +1,8 @@
-"""Fetching a snapshot from a node that has it: only primaries make snapshots (CCF facts §14.3), and a volume without
-one makes its next node read or copy the whole ledger."""
+"""Downloads a snapshot from another node.
+
+Only a primary creates snapshots (CCF facts §14.3). On a volume without one, the next node must read or copy the whole
+ledger.
+"""
 
 from __future__ import annotations
 
@@ -20,17 +23,17 @@ if TYPE_CHECKING:
     from ccf_operator.ccf.ledger.survey import Survey
 
 CHOICES = 3
-"""So many of the newest snapshots are asked for: whoever made the last may be gone with it."""
-ROOM = 4
-"""So many times a snapshot's size is free before it is written: a node whose disk is full ends (CCF facts §14.6)."""
+"""The number of recent snapshots to request, because the node that holds the newest one may be gone."""
+FREE_SPACE_FACTOR = 4
+"""The free space required, as a multiple of the snapshot's size. A node exits on a full disk (CCF facts §14.6)."""
 _SNAPSHOTS = "/node/snapshot"
 
 
 @dataclass(frozen=True)
 class SnapshotFetcher:
-    """Fetches a snapshot into a directory from `sources`: `host:port` of nodes' interfaces that serve them.
+    """Downloads a snapshot into `directory` from `sources`, the `host:port` addresses of nodes that serve snapshots.
 
-    Its methods return the file; None if nobody has one that will do, or it cannot be written.
+    Each method returns the file, or None if no source has a suitable snapshot or it cannot be written.
     """
 
     sources: Sequence[str]
@@ -40,7 +43,9 @@ class SnapshotFetcher:
     reading: Reading = field(default_factory=Reading)
 
     def newest_proven(self, survey: Survey, after: int) -> SnapshotFile | None:
-        """The newest with a seqno greater than `after` that the surveyed ledger proves, and has closed files up to."""
+        """Fetch the newest snapshot after seqno `after` that the surveyed ledger verifies and has committed
+        files for.
+        """
         evidenced = (one for one in survey.verified.snapshots if one.seqno in survey.snapshots)
         newer = [one for one in evidenced if after < one.seqno <= survey.committed_end]
         wanted = sorted(newer, key=lambda one: one.seqno, reverse=True)[:CHOICES]
@@ -51,13 +56,13 @@ class SnapshotFetcher:
             )
             return [offer for offer in offers if offer is not None]
 
-        # Anybody may have it: a candidate that has lost is of another service.
+        # Accept any source, because a candidate that lost has the certificate of another service.
         return self._first(None, ask, lambda snapshot: is_proven(snapshot, survey)) if wanted else None
 
     def newest_signed(self, service_certificate: str, least: int) -> SnapshotFile | None:
-        """The primary's newest, if it is from the seqno `least` on and this service (PEM) has signed its receipt.
+        """Fetch the primary's newest snapshot if its seqno is at least `least` and this service (PEM) signed it.
 
-        Only a node of that service is asked: no receipt vouches for the seqnos in the name of the file.
+        Only nodes of that service are queried, because the receipt does not cover the seqnos in the file name.
         """
 
         def ask(node: NodeFiles) -> list[Offer]:
@@ -84,22 +89,22 @@ class SnapshotFetcher:
     def _fetch(
         self, offer: Offer, endorser: str | None, wanted: SnapshotFile, holds: Callable[[SnapshotFile], bool]
     ) -> bool:
-        """Fetch one snapshot from one node; whether it is there now, and holds."""
+        """Download one snapshot from one node, and return whether it was stored and is valid."""
         partial = replace(wanted, path=wanted.path.with_name(f".{offer.name}.part"))
-        partial.path.unlink(missing_ok=True)  # of a scrubber that was killed
+        partial.path.unlink(missing_ok=True)  # left by a scrubber that was killed
         try:
-            if (free := shutil.disk_usage(self.directory).free) < ROOM * offer.size:
-                raise NotToBeHad(f"it has {offer.size:,} bytes, and only {free:,} are free")
+            if (free := shutil.disk_usage(self.directory).free) < FREE_SPACE_FACTOR * offer.size:
+                raise NotToBeHad(f"the snapshot has {offer.size:,} bytes, and only {free:,} bytes are free")
             self.reading.expect(offer.size)
             with closing(NodeFiles(offer.source, AMPLE, endorser)) as node:
                 node.download(offer, partial.path, self.reading)
             if not holds(partial):
-                self.say("refused", snapshot=offer.name, source=offer.source, why="nothing proves it")
+                self.say("refused", snapshot=offer.name, source=offer.source, why="the snapshot failed verification")
                 return False
             partial.path.rename(wanted.path)
             sync_directory(self.directory)
-        except (NotToBeHad, OSError) as error:  # there is a slower way
-            self.say("not-fetched", snapshot=offer.name, source=offer.source, error=str(error))
+        except (NotToBeHad, OSError) as error:  # the caller can continue without the snapshot, only more slowly
+            self.say("fetch-failed", snapshot=offer.name, source=offer.source, error=str(error))
             return False
         finally:
             partial.path.unlink(missing_ok=True)

@@ -1,6 +1,6 @@
-"""Generations on a volume: `gen-<n>/{manifest.json,ledger,snapshots,history}` below the volume's root.
+"""Manages the generations on a volume, each stored in `gen-<n>/{manifest.json,ledger,snapshots,history}`.
 
-The manifest is the claim: whoever creates it owns the generation, and nobody else ever writes there again.
+A node claims a generation by creating its manifest. No other node ever writes to that generation.
 """
 
 from __future__ import annotations
@@ -23,22 +23,22 @@ MANIFEST = "manifest.json"
 SURVEY = "survey.json"
 
 CLAIMS = 8
-"""Claims that a report names: the newest tell how far a plan is behind."""
+"""The maximum number of claims in a report. The newest ones show how far the plan is behind the volume."""
 
 
 class Claimed(Exception):
-    """The generation belongs to someone: a node that ran, or a `stage` that was interrupted."""
+    """The generation is already claimed, by a node that ran or by a `stage` container that was interrupted."""
 
 
 class Outdated(Exception):
-    """The plan is older than the volume: others have claimed generations that it knows nothing of.
+    """The plan is older than the volume, because other nodes claimed generations that it does not include.
 
-    `claims`: theirs, the newest first.
+    `claims` lists those generations, newest first.
     """
 
     def __init__(self, claims: list[GenerationClaim]) -> None:
-        named = [f"gen-{it.generation} is claimed by {it.node or 'whoever left no manifest'}" for it in claims]
-        super().__init__(f"the volume is ahead of this plan: {', '.join(named)}")
+        named = [f"gen-{it.generation} is claimed by {it.node or 'an unknown node'}" for it in claims]
+        super().__init__(f"The plan is older than the volume: {', '.join(named)}.")
         self.claims = claims
 
 
@@ -47,10 +47,9 @@ class Missing(Exception):
 
 
 def claim(volume: Path, plan: StagePlan) -> Path:
-    """Claim the plan's generation; returns its directory. Raises Claimed, OSError.
+    """Claim the plan's generation and return its directory. Raises Claimed or OSError.
 
-    A claim that was interrupted at any point is a claim: what a second run found there it could not tell from the
-    work of a node.
+    An interrupted claim still counts, because a second run could not distinguish its files from those of a node.
     """
     directory = volume / directory_name(plan.generation)
     manifest = {**plan.recorded, "claimedAt": datetime.now(UTC).isoformat(timespec="seconds")}
@@ -68,10 +67,9 @@ def claim(volume: Path, plan: StagePlan) -> Path:
 
 
 def refuse_what_is_outdated(volume: Path, plan: StagePlan) -> None:
-    """See that nobody has claimed the plan's generation, or one above it, on the strength of a later plan.
+    """Raise Outdated if another plan claimed this plan's generation or a later one. Raises OSError.
 
-    A generation that this very planning of the node has claimed is another matter: the kubelet has started its pod
-    anew. Raises Outdated, OSError.
+    A claim by the same plan is not an error here. It means that the kubelet restarted the pod.
     """
     found = [it for it in _claims(volume) if it.generation >= plan.generation and not _is_own(volume, plan, it)]
     if found:
@@ -79,13 +77,13 @@ def refuse_what_is_outdated(volume: Path, plan: StagePlan) -> None:
 
 
 def _claims(volume: Path) -> list[GenerationClaim]:
-    """The generations of a volume that are claimed, the newest first."""
+    """Return the claimed generations of a volume, newest first."""
     numbers = generation_numbers(volume)
     return [_as_claimed(volume, it) for it in numbers if any((volume / directory_name(it)).iterdir())]
 
 
 def generation_numbers(volume: Path) -> list[int]:
-    """The generations that are on a volume, the newest first. Raises OSError."""
+    """Return the numbers of the generations on a volume, newest first. Raises OSError."""
     named = (generation_number(path.name) for path in volume.iterdir() if path.is_dir() and not path.is_symlink())
     return sorted((number for number in named if number is not None), reverse=True)
 
@@ -102,10 +100,10 @@ def _as_claimed(volume: Path, number: int) -> GenerationClaim:
 
 
 def _is_own(volume: Path, plan: StagePlan, claimed: GenerationClaim) -> bool:
-    """Whether it is the plan's generation, claimed by the same planning of the same node.
+    """Return whether this same plan claimed the generation.
 
-    A manifest that does not read is of a claim that was interrupted. One that does not say when its node was planned is
-    of an earlier version of `stage`.
+    An unreadable manifest comes from an interrupted claim. A manifest without `plannedAt` comes from a previous
+    operator release.
     """
     if claimed.generation != plan.generation:
         return False
@@ -116,7 +114,7 @@ def _is_own(volume: Path, plan: StagePlan, claimed: GenerationClaim) -> bool:
 
 
 def read_manifest(volume: Path, number: int) -> dict[str, Any]:
-    """What the manifest of a generation says; empty where there is none that reads."""
+    """Return the manifest of a generation, or an empty dictionary if it is missing or unreadable."""
     try:
         found = json.loads((volume / directory_name(number) / MANIFEST).read_bytes())
     except (OSError, ValueError, RecursionError):
@@ -125,7 +123,7 @@ def read_manifest(volume: Path, number: int) -> dict[str, Any]:
 
 
 def recorded_lineage(volume: Path, number: int) -> list[int]:
-    """The generations that hold the ledger which the node of this one goes on with, by its manifest; itself last."""
+    """Return the generations that hold this generation's ledger according to its manifest, ending with itself."""
     manifest = read_manifest(volume, number)
     ancestors = manifest.get("lineage") if manifest.get("command") == Command.RECOVER else None
     older = [it for it in ancestors if isinstance(it, int) and 0 <= it < number] if isinstance(ancestors, list) else []
@@ -133,11 +131,9 @@ def recorded_lineage(volume: Path, number: int) -> list[int]:
 
 
 def prepare(directory: Path, plan: StagePlan) -> None:
-    """Make the directories that CCF writes, and the one with what came before, where it is told of that.
+    """Create the directories that CCF writes, and the history directory if the plan has one. Raises OSError.
 
-    Those that a scrubber mounts are made where they are missing, or a kubelet would make them, for another user.
-
-    Raises OSError.
+    Also create the directories that a scrubber mounts. Otherwise, the kubelet would create them with the wrong owner.
     """
     mounted = [directory.parent / directory_name(number) / SNAPSHOTS for number in plan.lineage]
     for path in (directory.parent / VERIFIED, *(path for path in mounted if path.parent.is_dir())):
@@ -147,33 +143,33 @@ def prepare(directory: Path, plan: StagePlan) -> None:
 
 
 def lineage_ledgers(volume: Path, plan: StagePlan) -> list[Path]:
-    """The ledger directories of the lineage, oldest first. Raises Missing."""
+    """Return the ledger directories of the lineage, oldest first. Raises Missing."""
     ledgers = ledger_directories(volume, plan.lineage)
     absent = [ledger for ledger in ledgers if not ledger.is_dir()]
     if absent:
-        raise Missing(f"no directory {', '.join(str(it.relative_to(volume)) for it in absent)} on the volume")
+        raise Missing(f"The volume has no directory {', '.join(str(it.relative_to(volume)) for it in absent)}.")
     return ledgers
 
 
 def foreign_generations(volume: Path, plan: StagePlan) -> list[str]:
-    """A sentence for each generation of the lineage whose manifest names another network, or does not read."""
+    """Return a sentence for each generation of the lineage whose manifest is unreadable or names another network."""
     found = []
     for number in plan.lineage:
         try:
             uid = json.loads((volume / directory_name(number) / MANIFEST).read_bytes())["network"]["uid"]
         except (OSError, ValueError, KeyError, TypeError) as error:
-            found.append(f"{directory_name(number)}: no manifest that reads ({type(error).__name__})")
+            found.append(f"{directory_name(number)} has no readable manifest ({type(error).__name__}).")
             continue
         if uid != plan.network.uid:
-            found.append(f"{directory_name(number)}: written for the network with UID {uid}")
+            found.append(f"{directory_name(number)} was written for another network, with UID {uid}.")
     return found
 
 
 def copy_tail(lineage: Lineage, directory: Path) -> list[str]:
-    """Copy what only the newest generation has into the new ledger; returns the names. Raises OSError.
+    """Copy the uncommitted files of the lineage into the new ledger, and return their names. Raises OSError.
 
-    The mark of an unfinished recovery is dropped: a lineage belongs to a service that was open, and CCF would set
-    marked files aside and lose them (CCF facts §8.8).
+    The `.recovery` suffix is removed. A lineage belongs to a service that was open, and CCF would ignore files with
+    that suffix and lose their entries (CCF facts §8.8).
     """
     target = directory / LEDGER
     for file in lineage.tail:
@@ -186,5 +182,5 @@ def _claimant(directory: Path) -> str:
     try:
         node = json.loads((directory / MANIFEST).read_bytes())["node"]
     except (OSError, ValueError, KeyError, TypeError):
-        return f"{directory.name} is not empty and has no manifest that reads"
-    return f"{directory.name} is claimed by {node}"
+        return f"{directory.name} is not empty and has no readable manifest."
+    return f"{directory.name} is claimed by {node}."

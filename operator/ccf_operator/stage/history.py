@@ -1,7 +1,7 @@
-"""What came before the files that a generation's node writes: `gen-<n>/history` has the committed files up to there.
+"""Manages `gen-<n>/history`, which holds the committed ledger files from before the generation's node started.
 
-They are links to files of older generations, or were received from another volume. CCF reads them, and need not write
-that part of the ledger again; a later recovery reads both directories as one ledger (CCF facts §14.3, §14.4).
+The files are links to older generations, or were received from another volume. CCF reads them and does not write that
+part of the ledger again. A later recovery reads both directories as one ledger (CCF facts §14.3, §14.4).
 """
 
 from __future__ import annotations
@@ -27,14 +27,14 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class StartingPoint:
-    """A snapshot that the ledger proves, and the committed files that hold the ledger up to it."""
+    """A verified snapshot, and the committed files that hold the ledger up to it."""
 
     snapshot: SnapshotFile
     chunks: Sequence[LedgerFile]
 
 
 def ledger_directories(volume: Path, lineage: Iterable[int]) -> list[Path]:
-    """The directories that together hold the ledger of these generations, the oldest first."""
+    """Return the directories that hold the ledger of these generations, oldest first."""
     found: list[Path] = []
     for number in lineage:
         generation = volume / directory_name(number)
@@ -44,14 +44,14 @@ def ledger_directories(volume: Path, lineage: Iterable[int]) -> list[Path]:
 
 
 def snapshot_directories(volume: Path, lineage: Iterable[int]) -> list[Path]:
-    """Where the snapshots of these generations are."""
+    """Return the snapshot directories of these generations."""
     return [volume / directory_name(number) / SNAPSHOTS for number in lineage]
 
 
 def find_starting_point(
     directories: Sequence[Path], lineage: Lineage, found: Survey, least: int, say: Say
 ) -> StartingPoint | None:
-    """The newest snapshot at or after the seqno `least` that a node can start from; None: there is none.
+    """Return the newest usable snapshot with a seqno of at least `least`, or None.
 
     `found` is the survey of `lineage`. Raises OSError.
     """
@@ -67,36 +67,33 @@ def find_starting_point(
 
 
 def is_readable_and_proven(snapshot: SnapshotFile, found: Survey, say: Say) -> bool:
-    """Whether the surveyed ledger proves a snapshot. One that cannot be read is not proven: the ledger does without."""
+    """Return whether the surveyed ledger verifies a snapshot. A read error returns False, as snapshots are optional."""
     from ccf_operator.ccf.ledger.snapshots import is_proven
 
     try:
         return is_proven(snapshot, found)
     except OSError as error:
-        say("not-read", snapshot=snapshot.path.name, error=str(error))
+        say("snapshot-unreadable", snapshot=snapshot.path.name, error=str(error))
         return False
 
 
 def held_up_to(directory: Path) -> int:
-    """The seqno up to which a directory's committed files hold the ledger from its first entry on. Raises OSError."""
+    """Return the last seqno that a directory's committed files reach from entry 1 without a gap. Raises OSError."""
     files = chain(read_lineage([directory]).committed)
     return (files[-1].last or 0) if files else 0
 
 
 def link_files(files: Iterable[LedgerFile], directory: Path, otherwise: Callable[[Path, Path], None]) -> None:
-    """Give committed files a name in `directory` too; `otherwise` does it where there are no hard links.
-
-    Raises OSError.
-    """
+    """Hard-link committed files into `directory`. Use `otherwise` if hard links are unsupported. Raises OSError."""
     for file in files:
         link_file(file.path, directory / file.path.name, otherwise)
     sync_directory(directory)
 
 
 def link_by_path(source: Path, target: Path) -> None:
-    """Name a file by its relative path, for whoever needs it no longer than the generation is there that it is of.
+    """Create a relative symbolic link to a file, or copy the file if the file system has no symbolic links.
 
-    It is copied where the file system has no links of any kind.
+    Use this only if the link is not needed after the source generation is deleted.
     """
     try:
         target.symlink_to(os.path.relpath(source, target.parent))
@@ -107,14 +104,16 @@ def link_by_path(source: Path, target: Path) -> None:
 
 
 def start_from(snapshot: SnapshotFile, generation: Path) -> int:
-    """Have the node of a generation start from a snapshot of an older one; its seqno. Raises OSError."""
+    """Link a snapshot from an older generation into `generation`, and return its seqno. Raises OSError."""
     link_file(snapshot.path, generation / SNAPSHOTS / snapshot.path.name, copy_file)
     sync_directory(generation / SNAPSHOTS)
     return snapshot.seqno
 
 
 def keep_files(directory: Path, files: Iterable[LedgerFile]) -> None:
-    """Remove all others from a directory of a generation whose node has not started. Raises OSError."""
+    """Delete everything except `files` from a directory. The generation's node must not have started.
+    Raises OSError.
+    """
     names = {file.path.name for file in files}
     for path in directory.iterdir():
         if path.name not in names:
@@ -122,6 +121,6 @@ def keep_files(directory: Path, files: Iterable[LedgerFile]) -> None:
 
 
 def clear(directory: Path) -> None:
-    """Empty a directory of a generation whose node has not started. Raises OSError."""
+    """Empty a directory. The generation's node must not have started. Raises OSError."""
     shutil.rmtree(directory, ignore_errors=True)
     make_directory(directory)

@@ -1,9 +1,9 @@
-"""What spares a joiner the copying of the ledger from its first entry: a snapshot, and all that came before it.
+"""Gives a joiner a snapshot and the ledger before it, so that CCF does not have to replicate the whole ledger.
 
-Both are on its volume already where that holds a ledger of the same service, and the beginning is where it holds that
-of an earlier one. A snapshot that is missing is fetched from a node that serves it; all else, and what no node serves,
-is sent from the volume of another node. Wherever it is from, the ledger's own signatures must prove it. Where the plan
-says so the joiner starts with a snapshot alone, and the rest follows (`backfill`).
+A volume with a ledger of the same service already has both, and one from an earlier service has the start of the
+ledger. A missing snapshot is downloaded from a node. Everything else is sent from another node's volume. The ledger's
+signatures must verify all of it. If the plan enables backfill, the joiner starts with only a snapshot, and the ledger
+follows later (see `backfill`).
 """
 
 from __future__ import annotations
@@ -43,35 +43,38 @@ if TYPE_CHECKING:
     from ccf_operator.stage.fetch_snapshot import SnapshotFetcher
 
 EVIDENCE = "evidence"
-"""Directory of a generation: what follows a received snapshot and proves it. Its node gets that anew, for it may not be
-committed yet."""
+"""The directory for the ledger files that follow a received snapshot and verify it. They may be uncommitted, so the
+node does not use them and replicates these entries again.
+"""
 
 PARTIAL = ".part"
-"""What the name of a file ends with while it is received: it is none of a ledger, and no snapshot, by that."""
+"""The suffix of a file that is being received. It prevents the file from being used as a ledger file or snapshot."""
 
-AMPLE_ROOM = 1.5
-"""So many times the ledger's known size is room beyond doubt. With less a sender is asked, who knows the size."""
+FREE_SPACE_FACTOR = 1.5
+"""Free space of this multiple of the known ledger size is enough. With less, a sender reports the exact size."""
 
 
 class NoSnapshot(Exception):
-    """The service admits nobody who starts before a seqno, and no snapshot from there on can be had."""
+    """The service accepts only joiners that start at or after a certain seqno, and no such snapshot is available."""
 
 
 class Part(StrEnum):
-    """Which part of what a volume lacks is asked for."""
+    """The part of the missing data that a receiver requests."""
 
     ALL = "All"
     SNAPSHOT = "Snapshot"
     CHUNKS = "Chunks"
-    """What came before the snapshot at `least`, which the volume has, and the files with its evidence."""
+    """The ledger files before the snapshot at `least`, which the volume already has, and the files with its
+    evidence.
+    """
 
 
 @dataclass(frozen=True)
 class HistoryRequest:
-    """What a joiner lacks: committed files that end after the seqno `after`, and a snapshot from `least` on.
+    """A joiner's request for the committed files that end after seqno `after`, and a snapshot at or after `least`.
 
-    `before`, if it is not 0: only one before that seqno, for the later ones have proven nothing. `evidence`: the seqno
-    of the entry that proves the snapshot, where chunks alone are asked for.
+    If `before` is not 0, the snapshot must be older than that seqno, because the newer ones failed verification. In a
+    request for chunks only, `evidence` is the seqno of the entry that records the snapshot's digest.
     """
 
     after: int
@@ -82,26 +85,26 @@ class HistoryRequest:
 
 
 Receive = Callable[[HistoryRequest, Path], bool]
-"""Receives files into the directories of a generation, from whoever has them; whether anybody had."""
+"""Receives the requested files into a generation's directories, and returns whether a sender had any."""
 
 
 def files_with_evidence(ledger: Lineage, request: HistoryRequest) -> list[LedgerFile]:
-    """Those from the snapshot whose chunks are asked for up to the entry that proves it."""
+    """Return the files after the requested snapshot, up to the one that holds its evidence."""
     return [file for file in (*ledger.committed, *ledger.tail) if request.least < file.first <= request.evidence]
 
 
 def remove_what_is_replaced(generation: Path) -> None:
-    """Remove what a connection has left that broke, or that brought what proved nothing: it takes room."""
+    """Free the disk space that an interrupted or unverified transfer used."""
     for name in (SNAPSHOTS, EVIDENCE):
         clear(generation / name)
     keep_files(generation / HISTORY, chain(read_lineage([generation / HISTORY]).committed))
 
 
 def receive_snapshot(generation: Path, plan: StagePlan, say: Say, reading: Reading, receive: Receive) -> int | None:
-    """Lay out a snapshot for a joiner, without the ledger before it; its seqno.
+    """Get a snapshot for a joiner without the ledger before it, and return its seqno. Raises OSError.
 
-    None: it is not to be backfilled, or there is none whose receipt the service that is joined has signed. Only such a
-    one is sure not to reach beyond the end of its ledger (CCF facts §14.3). Raises OSError.
+    Return None if backfill is disabled, or if no snapshot has a receipt that the target service signed. Only such a
+    snapshot is guaranteed not to be ahead of the service's ledger (CCF facts §14.3).
     """
     history, service_certificate, size = plan.history, plan.service_certificate, plan.least_ledger_bytes
     if history is None or not history.backfill or service_certificate is None:
@@ -109,7 +112,7 @@ def receive_snapshot(generation: Path, plan: StagePlan, say: Say, reading: Readi
     from ccf_operator.ccf.ledger.snapshots import complete_snapshots, is_signed_by_service
 
     least = history.least_snapshot or 0
-    if history.snapshot_sources and size and shutil.disk_usage(generation).free >= AMPLE_ROOM * size:
+    if history.snapshot_sources and size and shutil.disk_usage(generation).free >= FREE_SPACE_FACTOR * size:
         fetched = _fetcher(generation, history, say, reading).newest_signed(service_certificate, least)
         if fetched is not None:
             return fetched.seqno
@@ -119,7 +122,7 @@ def receive_snapshot(generation: Path, plan: StagePlan, say: Say, reading: Readi
                 clear(generation / HISTORY)
                 shutil.rmtree(generation / EVIDENCE)
                 return snapshot.seqno
-        say("refused", why="the service has not signed the snapshot that was received")
+        say("refused", why="the service did not sign the received snapshot")
     clear(generation / SNAPSHOTS)
     return None
 
@@ -127,14 +130,14 @@ def receive_snapshot(generation: Path, plan: StagePlan, say: Say, reading: Readi
 def lay_out_history(
     volume: Path, generation: Path, history: HistoryPlan, say: Say, reading: Reading, receive: Receive
 ) -> int | None:
-    """Lay out history and snapshot for the joiner that is to write a generation; the snapshot's seqno.
+    """Put the ledger history and a snapshot into a joiner's generation, and return the snapshot's seqno.
 
-    None: there is none to be had, so that it copies the ledger from its first entry. Raises NoSnapshot, OSError.
+    Return None if no snapshot is available. The joiner then replicates the whole ledger. Raises NoSnapshot or OSError.
     """
     least = history.least_snapshot or 0
     ledger = _own_ledger(volume, history, say, reading)
     own = _own_starting_point(volume, generation, history, ledger, say, reading)
-    _clear_what_joiners_left(volume, {directory_name(number) for number in history.lineage} | {generation.name})
+    _clean_up_earlier_joiners(volume, {directory_name(number) for number in history.lineage} | {generation.name})
     if ledger is not None and (worth := _worth_fetching(history, ledger[0], own)) is not None:
         fetched = _fetched(generation, history, *ledger, worth, say, reading)
         if fetched is not None:
@@ -148,8 +151,8 @@ def lay_out_history(
     if own is not None:
         _lay_out(own.chunks, generation / HISTORY)
         return start_from(own.snapshot, generation)
-    if history.required:  # what there is of the ledger stays for the joiner after this one
-        raise NoSnapshot(f"no node of this version may start before {least} here, and no later snapshot can be had")
+    if history.required:  # keep the ledger files for the next joiner
+        raise NoSnapshot(f"This CCF version needs a snapshot at seqno {least} or later to join, but none is available.")
     keep_files(generation / HISTORY, ())
     return None
 
@@ -162,9 +165,9 @@ def _fetcher(generation: Path, history: HistoryPlan, say: Say, reading: Reading)
 
 
 def _worth_fetching(history: HistoryPlan, ledger: Lineage, own: StartingPoint | None) -> int | None:
-    """The least seqno of a snapshot that is fetched; None: the volume's `own` will do.
+    """Return the minimum seqno of a snapshot that is worth downloading, or None if the volume's `own` is enough.
 
-    One that is recent gives way to another that spares the joiner more bytes of the ledger than a snapshot has.
+    A recent snapshot is replaced only if the new one saves more bytes of ledger replication than a snapshot's size.
     """
     if own is None or own.snapshot.seqno < history.recent_snapshot:
         return max(history.least_snapshot or 0, history.recent_snapshot)
@@ -177,8 +180,9 @@ def _worth_fetching(history: HistoryPlan, ledger: Lineage, own: StartingPoint | 
 def _fetched(
     generation: Path, history: HistoryPlan, own: Lineage, found: Survey, least: int, say: Say, reading: Reading
 ) -> int | None:
-    """The seqno of a snapshot from `least` on that a node serves and the volume's `own` ledger proves; both are laid
-    out."""
+    """Download a snapshot at or after `least` that the `own` ledger verifies, link its history, and return
+    its seqno.
+    """
     from ccf_operator.ccf.ledger.snapshots import chunks_up_to
 
     if not history.snapshot_sources:
@@ -191,7 +195,7 @@ def _fetched(
 
 
 def _lay_out(chunks: Sequence[LedgerFile], directory: Path) -> None:
-    """Have these files in the directory, and no others; those that are there may have made way for received ones."""
+    """Make the directory hold exactly these files. Received files may have replaced some earlier links."""
     keep_files(directory, chunks)
     link_files((chunk for chunk in chunks if not (directory / chunk.path.name).exists()), directory, copy_file)
 
@@ -199,12 +203,12 @@ def _lay_out(chunks: Sequence[LedgerFile], directory: Path) -> None:
 def _own_starting_point(
     volume: Path, generation: Path, history: HistoryPlan, own: tuple[Lineage, Survey] | None, say: Say, reading: Reading
 ) -> StartingPoint | None:
-    """The newest snapshot on the volume that the joiner can start from; what there is of the ledger is laid out."""
+    """Link the usable ledger files on the volume into the history, and return the newest usable snapshot, if any."""
     if own is not None:
         link_files(own[0].committed, generation / HISTORY, copy_file)
     elif history.service is None:
         link_files(files_of_earlier_service(volume, history, say, reading), generation / HISTORY, copy_file)
-    follows = _given_to_joiners(volume, generation, held_up_to(generation / HISTORY), say, reading)
+    follows = _files_of_earlier_joiners(volume, generation, held_up_to(generation / HISTORY), say, reading)
     link_files(follows, generation / HISTORY, copy_file)
     if own is None:
         return None
@@ -215,9 +219,10 @@ def _own_starting_point(
 
 
 def _own_ledger(volume: Path, history: HistoryPlan, say: Say, reading: Reading) -> tuple[Lineage, Survey] | None:
-    """The ledger that is on the volume, where all that is committed of it is part of the one that is joined.
+    """Return the volume's ledger and its survey if all its committed entries are in the target service's ledger.
 
-    What a service has committed stays, but for a recovery that was chosen in spite of a loss: then it may end before.
+    Committed entries are permanent, except after a recovery that accepted data loss. The recovered ledger can then end
+    before this one does.
     """
     directories = ledger_directories(volume, history.lineage)
     if history.service is None or not directories or not all(directory.is_dir() for directory in directories):
@@ -229,28 +234,31 @@ def _own_ledger(volume: Path, history: HistoryPlan, say: Say, reading: Reading) 
 
 
 def files_of_earlier_service(volume: Path, history: HistoryPlan, say: Say, reading: Reading) -> Sequence[LedgerFile]:
-    """The files of a volume that has missed a recovery with which the ledger that is joined may begin.
+    """Return the files that may start the target service's ledger, from a volume that missed a recovery.
 
-    They may be of a branch that was not chosen: only what is received after them proves them. Raises OSError.
+    They may belong to a branch that the recovery did not choose. Only the files received after them can verify this.
+    Raises OSError.
     """
     directories = [path for path in ledger_directories(volume, history.lineage) if path.is_dir()]
     files, until = chain(read_lineage(directories).committed), history.until
     recovered = [file for file in files if until is None or (file.last or 0) <= until.seqno]
-    return _as_far_as_signed(volume, recovered, say, reading)
+    return _intact_prefix(volume, recovered, say, reading)
 
 
-def _as_far_as_signed(volume: Path, files: Sequence[LedgerFile], say: Say, reading: Reading) -> Sequence[LedgerFile]:
-    """Of committed files from the first entry on, those before the first that is damaged."""
+def _intact_prefix(volume: Path, files: Sequence[LedgerFile], say: Say, reading: Reading) -> Sequence[LedgerFile]:
+    """Return the committed files from the first entry up to, but excluding, the first damaged file."""
     signed = survey_all_bytes(volume, Lineage(tuple(files), ()), say, reading).last_signed if files else None
     return [file for file in files if signed is not None and (file.last or 0) <= signed.seqno]
 
 
-def _given_to_joiners(volume: Path, generation: Path, after: int, say: Say, reading: Reading) -> Sequence[LedgerFile]:
-    """What follows the seqno `after` of what joiners before this one had been given: it need not be received again.
+def _files_of_earlier_joiners(
+    volume: Path, generation: Path, after: int, say: Say, reading: Reading
+) -> Sequence[LedgerFile]:
+    """Return the files after seqno `after` that an earlier joiner received, so that they are not transferred again.
 
-    It is of the last one that had been given any, as far as it is whole in every byte: these may be the very files for
-    whose damage the volume's own ledger is not used. Whether it is of the ledger that is joined is seen by what is
-    received.
+    The files come from the latest joiner that has any. Every byte is checked, because they may be the same damaged
+    files that made the volume's own ledger unusable. The files received next show whether they belong to the target
+    service's ledger.
     """
     others = (volume / directory_name(number) / HISTORY for number in generation_numbers(volume))
     laid_out = (path for path in others if path.parent != generation)
@@ -258,15 +266,15 @@ def _given_to_joiners(volume: Path, generation: Path, after: int, say: Say, read
     newest = next((path for path in given if held_up_to(path) > after), None)
     if newest is None:
         return ()
-    whole = _as_far_as_signed(volume, chain(read_lineage([newest]).committed), say, reading)
+    whole = _intact_prefix(volume, chain(read_lineage([newest]).committed), say, reading)
     return [file for file in whole if file.first > after]
 
 
-def _clear_what_joiners_left(volume: Path, needed: Set[str]) -> None:
-    """Remove what joiners had been given that never wrote, and nobody needs; `needed` generations are left alone.
+def _clean_up_earlier_joiners(volume: Path, needed: Set[str]) -> None:
+    """Delete snapshots and temporary files of joiners that never wrote, except in the `needed` generations.
 
-    One that should still start, late, can do without: it copies the ledger, or is refused. The files of the ledger stay
-    all the same: where they are not linked to this joiner's, they may be all that is left of another service.
+    If such a joiner starts late, it replicates the ledger or is rejected. Its ledger files are kept, because they may
+    be the last copy of another service's ledger.
     """
     for unproven in volume.glob(f"gen-*/{HISTORY}/{INCOMING}"):
         shutil.rmtree(unproven, ignore_errors=True)
@@ -281,7 +289,7 @@ def _clear_what_joiners_left(volume: Path, needed: Set[str]) -> None:
 
 
 def _never_written(volume: Path) -> Iterator[Path]:
-    """The generations that joiners have claimed, and in whose ledger there is no file."""
+    """Yield the generations that joiners claimed and whose ledger directory is empty."""
     for number in generation_numbers(volume):
         ledger = volume / directory_name(number) / LEDGER
         if (
@@ -295,9 +303,9 @@ def _never_written(volume: Path) -> Iterator[Path]:
 def _received(
     generation: Path, history: HistoryPlan, least: int, say: Say, reading: Reading, receive: Receive
 ) -> int | None:
-    """The seqno of a snapshot that was received, and with what is there now proves to be of the service joined.
+    """Receive a snapshot and its history, verify that they belong to the target service, and return its seqno.
 
-    One that proves nothing is followed by the one before it; a ledger that does, by the whole of it, once.
+    If the snapshot fails verification, request the previous one. If the ledger fails, request the whole ledger once.
     """
     from ccf_operator.ccf.ledger.snapshots import complete_snapshots
     from ccf_operator.stage.background_survey import surveying_in_background
@@ -319,7 +327,11 @@ def _received(
             keep_files(before, start.chunks)
             seqno = start.snapshot.seqno
             break
-        say("refused", why="what was received proves no snapshot of this service", problems=list(found.problems))
+        say(
+            "refused",
+            why="the received ledger does not verify a snapshot of this service",
+            problems=list(found.problems),
+        )
         if found.sound and is_joined:
             refused = min(snapshot.seqno for snapshot in complete_snapshots([snapshots]))
             request = replace(request, after=held_up_to(before), before=refused)
@@ -329,6 +341,6 @@ def _received(
             break
         request = HistoryRequest(0, least)
     if seqno is None and held and not request.after:
-        clear(before)  # it came in place of what was there, and nothing has proven it
+        clear(before)  # unverified files replaced the original ones
     shutil.rmtree(evidence)
     return seqno

@@ -1,7 +1,8 @@
-"""Whether generations that failed attempts wrote show that their service was opened after all.
+"""Checks whether a failed recovery attempt opened its service after all.
 
-Such a generation is no part of the ledger being recovered. But if it holds the `Open` row of a later service followed
-by a signature, clients may have written to that service, and a person must know before anything older is recovered.
+The generation of a failed attempt is not part of the ledger that is being recovered. If it holds the `Open` row of a
+later service followed by a signature, clients may have written to that service. An administrator must know this before
+an older ledger is recovered.
 """
 
 from __future__ import annotations
@@ -26,19 +27,20 @@ Read = Callable[[Lineage], "Survey"]
 
 
 class PossibleOpening(NamedTuple):
-    """Why a generation may hold an opened service, in a sentence; `opened`: the key of the one that was."""
+    """A generation that may hold an opened service. `why` explains it, and `opened` is the service key if confirmed."""
 
     why: str
     opened: str | None = None
 
 
 def possible_openings(volume: Path, plan: StagePlan, read: Read) -> list[PossibleOpening]:
-    """One for each generation of a failed attempt that may hold a later service than the plan's that was opened."""
+    """Return an item for each generation of a failed attempt that may hold a later service that was opened."""
     found = (_possible_opening(volume, plan, number, read) for number in plan.possibly_opened)
     return [opening for opening in found if opening is not None]
 
 
 def _possible_opening(volume: Path, plan: StagePlan, number: int, read: Read) -> PossibleOpening | None:
+    # Approval tokens include a digest of the sentences below, so keep their wording.
     name = directory_name(number)
     if not (volume / name / LEDGER).is_dir():
         return None

@@ -1,7 +1,7 @@
-"""Asking nodes for the files that they serve to each other: snapshots and chunks of the ledger (CCF facts §1.1, §14.3).
+"""Downloads snapshots and ledger chunks from the endpoints that nodes serve to each other (CCF facts §1.1, §14.3).
 
-Whoever inherits the address of a pod can answer, and make up a ledger that agrees with itself. So a peer must show a
-certificate that the service has endorsed, unless the volume's own ledger tells the digest of the file.
+Any pod that reuses a node's address can respond with a forged but self-consistent ledger. A peer must therefore present
+a certificate that the service endorsed, unless the volume's own ledger records the digest of the file.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from ccf_operator.stage.surveying import Say
 
 @dataclass(frozen=True)
 class Patience:
-    """Seconds that are waited: for a connection, for each answer, and for a better offer once a node has made one."""
+    """Timeouts in seconds: for a connection, for each response, and for a better offer after the first one."""
 
     connection: float
     answer: float
@@ -34,12 +34,12 @@ class Patience:
 
 
 BRIEF = Patience(connection=0.5, answer=2.0, better=0.1)
-"""Of whoever keeps a node from starting, and has another way to get the file."""
+"""The timeouts for a caller that delays a node's start and has another way to get the file."""
 AMPLE = Patience(connection=5.0, answer=30.0, better=30.0)
-"""Of whoever works in the background, or knows that the node has the file."""
+"""The timeouts for a caller that runs in the background or knows that the node has the file."""
 
-_SAID = 1 << 16
-"""Bytes that are read of an answer that is no part of a file."""
+_MAX_RESPONSE_BYTES = 1 << 16
+"""The maximum number of bytes to read from a response that is not file content."""
 _LONGEST_NAME = 255
 """Characters of a file name on Linux."""
 _LONGEST_SIZE = 19
@@ -47,12 +47,12 @@ _LONGEST_SIZE = 19
 
 
 class NotToBeHad(Exception):
-    """A node does not send a file, or does not answer; says why."""
+    """A node does not respond or does not send a file. The message gives the reason."""
 
 
 @dataclass(frozen=True)
 class Offer:
-    """A file of `size` bytes that the node at `source` serves at `path`; it ends with the entry `seqno`."""
+    """A file of `size` bytes that the node at `source` serves at `path`. Its last entry is `seqno`."""
 
     source: str
     path: str
@@ -66,10 +66,10 @@ class Offer:
 
 
 class NodeFiles:
-    """A connection to the interface of a node at `host:port`, made when it is needed. Questions raise NotToBeHad.
+    """A connection to the node at `host:port`, opened on first use. Failed requests raise NotToBeHad.
 
-    `endorser`: the certificate (PEM) of the service that must have issued the peer's, whether that has expired or not.
-    None: anybody may answer.
+    `endorser` is the certificate (PEM) of the service that must have issued the peer's certificate, which can be
+    expired. If it is None, any peer is accepted.
     """
 
     def __init__(self, source: str, patience: Patience, endorser: str | None) -> None:
@@ -80,11 +80,11 @@ class NodeFiles:
         self._connection = http.client.HTTPConnection(source)
 
     def close(self) -> None:
-        """End the connection."""
+        """Close the connection."""
         self._connection.close()
 
     def find(self, directory: str, query: str = "") -> str | None:
-        """The name of the file to which the node redirects a search; None: it has none, or names another node."""
+        """Return the file name that the node redirects a search to, or None if it has none or names another node."""
         response, _ = self._get(directory + query)
         if response.status != HTTPStatus.PERMANENT_REDIRECT:
             return None
@@ -107,14 +107,14 @@ class NodeFiles:
         return None
 
     def download(self, offer: Offer, target: Path, reading: Reading) -> None:
-        """Write a file to one that must not exist; the caller syncs its directory. Raises OSError, too."""
+        """Download to a new file. The caller must sync its directory. Raises NotToBeHad or OSError."""
         reading.enter(offer.name)
         if (written := copy_stream_unsynced(_Pieces(self, offer.path), offer.size, target, reading.reach)) < offer.size:
-            raise NotToBeHad(f"it ends after {written:,} of {offer.size:,} bytes")
+            raise NotToBeHad(f"the download ends after {written:,} of {offer.size:,} bytes")
         sync_file(target)
 
     def piece(self, path: str, start: int, size: int) -> bytes:
-        """At most so many bytes of a file, from `start` on."""
+        """Return up to `size` bytes of a file, starting at `start`."""
         response, body = self._get_range(path, start, size)
         if response.status != HTTPStatus.PARTIAL_CONTENT:
             raise NotToBeHad(f"{response.status} {body[:100].decode(errors='replace')}".strip())
@@ -122,21 +122,21 @@ class NodeFiles:
 
     def _get_range(self, path: str, start: int, size: int) -> tuple[http.client.HTTPResponse, bytes]:
         # The end of a range is exclusive in some releases and inclusive in others, which return one more byte.
-        return self._get(path, {"range": f"bytes={start}-{start + size}"}, max(size + 1, _SAID))
+        return self._get(path, {"range": f"bytes={start}-{start + size}"}, max(size + 1, _MAX_RESPONSE_BYTES))
 
     def _get(
-        self, path: str, headers: dict[str, str] | None = None, limit: int = _SAID
+        self, path: str, headers: dict[str, str] | None = None, limit: int = _MAX_RESPONSE_BYTES
     ) -> tuple[http.client.HTTPResponse, bytes]:
         connection = self._connection
         try:
             if connection.sock is None:
-                # Apart from the handshake: the kernel accepts at once, also for a node that is busy.
+                # Use a separate timeout for the handshake. The kernel accepts connections even for a busy node.
                 with socket.create_connection((connection.host, connection.port), self._patience.connection) as plain:
                     plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                     plain.settimeout(self._patience.answer)
                     connection.sock = secured = self._context.wrap_socket(plain)
                 if self._endorser is not None and not endorsed_by(secured.getpeercert(True) or b"", self._endorser):
-                    raise BadCertificate("the service has not endorsed its certificate")
+                    raise BadCertificate("the service has not endorsed the peer's certificate")
             connection.request("GET", path, headers=headers or {})
             with connection.getresponse() as response:
                 if response.chunked:  # http.client ignores `limit` for a chunk with a negative size
@@ -152,7 +152,7 @@ class NodeFiles:
 
 @dataclass
 class _Pieces:
-    """A file of a node, asked for piece by piece: the node holds what it answers in memory."""
+    """Reads a node's file in pieces, because the node holds each response in memory."""
 
     node: NodeFiles
     path: str
@@ -171,9 +171,9 @@ def gather_offers(
     patience: Patience,
     say: Say,
 ) -> Iterator[Offer]:
-    """What nodes offer that are asked side by side: what ends latest first, of equals that of the first source.
+    """Query all sources concurrently and yield their offers, highest seqno first, then in the order of `sources`.
 
-    One that is dead or silent holds up nobody who has an offer for longer than `patience.better`. `endorser`: as for
+    Once there is an offer, an unresponsive node delays it by at most `patience.better`. `endorser` is as in
     `NodeFiles`.
     """
     answers: SimpleQueue[Sequence[Offer] | NotToBeHad] = SimpleQueue()
@@ -188,7 +188,7 @@ def gather_offers(
         finally:
             answers.put(answer)
 
-    for source in sources:  # not in a pool, whose threads the process would wait for at its end
+    for source in sources:  # no thread pool, because the process would wait for its threads at exit
         threading.Thread(target=ask_one, args=(source,), daemon=True).start()
     offers: list[Offer] = []
     unanswered = len(sources)
@@ -201,6 +201,6 @@ def gather_offers(
             continue
         unanswered -= 1
         if isinstance(answer, NotToBeHad):
-            say("not-answered", error=str(answer))
+            say("source-unavailable", error=str(answer))
         else:
             offers += answer

@@ -1,6 +1,6 @@
-"""Whether this process may read what is on a volume: from CCF 7.0.5 on, a node's files are for its user alone.
+"""Checks that this process can read a volume. From CCF 7.0.5, only a node's user can read its files.
 
-A file that cannot be opened looks like a damaged one to whoever surveys a ledger, which then ends before it.
+Without this check, a survey would treat an inaccessible file as damaged and report a shorter ledger.
 """
 
 from __future__ import annotations
@@ -14,11 +14,11 @@ from ccf_operator.stage.generations import MANIFEST
 
 
 class BelongsToAnother(PermissionError):
-    """What a node has written belongs to another user, and only that one may read it."""
+    """A node's files belong to another user, and only that user can read them."""
 
 
 def refuse_files_of_another(volume: Path) -> None:
-    """See that the manifests and ledgers on a volume can be read. Raises BelongsToAnother, OSError."""
+    """Check that the manifests and ledgers on a volume are readable. Raises BelongsToAnother or OSError."""
     me = os.geteuid()
     for path in _needed(volume):
         wanted = os.R_OK | os.X_OK if path.is_dir() else os.R_OK
@@ -27,16 +27,16 @@ def refuse_files_of_another(volume: Path) -> None:
         try:
             owner = path.lstat().st_uid
         except FileNotFoundError:
-            continue  # renamed while it was listed
+            continue  # renamed during the listing
         if owner != me:
             raise BelongsToAnother(
-                f"{path.relative_to(volume)} belongs to user {owner}, and this pod runs as {me}: "
-                f"spec.pods.runAsUser must be {owner}"
+                f"{path.relative_to(volume)} belongs to user {owner}, but this pod runs as user {me}. Set "
+                f"spec.pods.runAsUser to {owner}."
             )
 
 
 def _needed(volume: Path) -> Iterator[Path]:
-    """Each directory comes before what is in it."""
+    """Yield the paths that must be readable, each directory before its contents."""
     for generation in sorted(volume.glob("gen-*")):
         yield generation
         if (generation / MANIFEST).is_file():

@@ -1,7 +1,7 @@
-"""Telling how far a reading of ledgers has come: the operator waits for it as long as it comes further.
+"""Serves the progress of reading a ledger. The operator keeps waiting while the progress increases.
 
-One JSON object over plain HTTP, to every request alike: `{"done": bytes, "total": bytes, "file": "ledger_1-9"}`. It can
-be seen by whoever reaches the pod, and nothing can be changed by it. Where it cannot be served, reading goes on.
+Every plain HTTP request gets the same JSON object: `{"done": bytes, "total": bytes, "file": "ledger_1-9"}`. The
+endpoint is read-only and has no authentication. If it cannot be served, reading continues without it.
 """
 
 from __future__ import annotations
@@ -15,13 +15,13 @@ from collections.abc import Iterator
 from ccf_operator.stage.listening import listen
 from ccf_operator.stage.reading import Reading
 
-_ASKED_WITHIN = 1.0
-"""Seconds for whoever asks to do so: one is answered at a time."""
+_REQUEST_TIMEOUT = 1.0
+"""The time in seconds that a client has to send its request. The server handles one client at a time."""
 
 
 @contextlib.contextmanager
 def serve_progress(reading: Reading, address: str) -> Iterator[None]:
-    """Tell a reading at `host:port` while it lasts; an empty host is every address."""
+    """Serve progress at `host:port` while the context is active. An empty host means all addresses."""
     listening = _listen(address)
     if listening is None:
         yield
@@ -50,7 +50,7 @@ def _serve(listening: socket.socket, reading: Reading) -> None:
         except OSError:
             return
         with client, contextlib.suppress(OSError):
-            client.settimeout(_ASKED_WITHIN)
+            client.settimeout(_REQUEST_TIMEOUT)
             client.recv(4096)
             body = json.dumps(reading.to_json()).encode()
             head = f"HTTP/1.0 200 OK\r\nContent-Type: application/json\r\nContent-Length: {len(body)}\r\n\r\n"

@@ -1,4 +1,4 @@
-"""How far a reading of ledgers has come."""
+"""Tracks the progress of reading or receiving ledger files."""
 
 from __future__ import annotations
 
@@ -9,30 +9,30 @@ from dataclasses import dataclass
 
 @dataclass
 class Reading:
-    """What has been read of files, in bytes. One thread reads and writes it down, another tells it."""
+    """The progress through a set of files, in bytes. One thread updates it, and another serves it."""
 
     total: int = 0
     file: str = ""
     awaits_history: bool = False
-    """Whether it waits for what another volume has, or receives it."""
+    """Whether the process is waiting for or receiving files from another volume."""
     _before: int = 0
     _here: int = 0
 
     def expect(self, size: int) -> None:
-        """So many more bytes are to be read."""
+        """Add `size` bytes to the expected total."""
         self.total += size
 
     def enter(self, file: str) -> None:
-        """The file of this name is begun."""
+        """Record that reading of this file has started."""
         self._before, self._here, self.file = self._before + self._here, 0, file
 
     def reach(self, offset: int) -> None:
-        """The file is read up to this byte."""
+        """Record that the current file has been read up to `offset`."""
         self._here = max(self._here, offset)
 
     @contextmanager
     def awaiting_history(self) -> Iterator[None]:
-        """While the context lasts, what another volume has is waited for, or received."""
+        """Set `awaits_history` while the context is active."""
         self.awaits_history = True
         try:
             yield
@@ -41,10 +41,10 @@ class Reading:
 
     @property
     def done(self) -> int:
-        """Bytes that have been read, of all files."""
+        """The total number of bytes read from all files."""
         return self._before + self._here
 
     def to_json(self) -> dict[str, object]:
-        """As it is told."""
+        """Return the body that the progress endpoint serves."""
         progress: dict[str, object] = {"done": self.done, "total": max(self.total, self.done), "file": self.file}
         return {**progress, "awaitsHistory": True} if self.awaits_history else progress

@@ -1,4 +1,4 @@
-"""Whether a volume has room for what its next node will write.
+"""Checks that a volume has enough disk space for its next node.
 
 CCF does not reliably report a full disk when it aborts (CCF facts §14.6). These measurements distinguish a full volume
 from a damaged ledger, and stop a joiner before it counts in the quorum.
@@ -22,22 +22,22 @@ from ccf_operator.contract.stage_report import Outcome, Report, RoomReport
 from ccf_operator.stage.history import ledger_directories
 
 WRITTEN_BY_CCF = 256 << 10
-"""Bytes that a node writes at least until its service is open."""
+"""The minimum number of bytes that a node writes before its service is open."""
 
 FILES_CREATED_BY_CCF = 16
 """A generous count of the files that a node creates until its service is open."""
 
 
 class NoRoom(OSError):
-    """A volume is too full; `missing` is the number of bytes that would have to be free besides."""
+    """A volume is too full. `missing` is the number of additional bytes that must be free."""
 
     def __init__(self, needed: int, free: int) -> None:
-        super().__init__(f"{needed:,} bytes would be written, and {free:,} are free")
+        super().__init__(f"The volume needs {needed:,} bytes of free space, but only {free:,} are free.")
         self.errno, self.missing = errno.ENOSPC, needed - free
 
 
 def report_failure(error: OSError, generation: int | None) -> Report:
-    """What is told of an error: whether it is for want of room, and of how much."""
+    """Build the report for an error. If the disk is full, the report says so and includes any known shortfall."""
     if isinstance(error, NoRoom):
         return Report(Outcome.NO_ROOM, generation, error=str(error), missing_bytes=error.missing)
     outcome = Outcome.NO_ROOM if error.errno in (errno.ENOSPC, errno.EDQUOT) else Outcome.FAILED
@@ -45,13 +45,13 @@ def report_failure(error: OSError, generation: int | None) -> Report:
 
 
 def require_room(directory: Path, size: int) -> None:
-    """Raise NoRoom unless so many bytes are free for files that are about to be received. Raises OSError."""
+    """Raise NoRoom unless `size` bytes are free for incoming files. Raises OSError."""
     if (free := shutil.disk_usage(directory).free) < size:
         raise NoRoom(size, free)
 
 
 def refuse_full_volume(volume: Path, plan: StagePlan) -> None:
-    """Raise NoRoom where a candidate would not even find room for what it copies. Raises OSError."""
+    """Raise NoRoom if a candidate lacks the space to copy the uncommitted files and start. Raises OSError."""
     if not plan.recovers or (free := _free_bytes(volume)) is None:
         return
     directories = [path for path in ledger_directories(volume, plan.lineage) if path.is_dir()]
@@ -80,14 +80,15 @@ def has_free_inodes(volume: Path) -> bool:
 
 
 def measure_room(volume: Path, ledger: Lineage) -> RoomReport:
-    """What is free on a volume, beside the ledger that its next node begins with. Raises OSError."""
+    """Return the free space on a volume and the size of the ledger that its next node starts with. Raises OSError."""
     return RoomReport(_free_bytes(volume), _size([*chain(ledger.committed), *ledger.tail]))
 
 
 def require_room_for_ledger(generation: Path, plan: StagePlan) -> RoomReport:
-    """The room of a joiner or a first node whose generation is laid out. Raises NoRoom, OSError.
+    """Check and return the disk space for a joiner or first node with a prepared generation.
 
-    What its history lacks of the ledger is still to be written, by the node or by a backfill.
+    The volume needs space for the part of the ledger that its history lacks, which the node or a backfill writes later.
+    Raises NoRoom or OSError.
     """
     room = measure_room(generation, read_lineage([generation / HISTORY] if plan.history is not None else []))
     if plan.least_ledger_bytes is not None and room.free_bytes is not None:
@@ -98,7 +99,7 @@ def require_room_for_ledger(generation: Path, plan: StagePlan) -> RoomReport:
 
 
 def _free_bytes(path: Path) -> int | None:
-    """None: its file system is one of those that do not tell."""
+    """Return the free bytes, or None if the file system does not report them."""
     usage = shutil.disk_usage(path)
     return usage.free if usage.free or usage.total else None
 

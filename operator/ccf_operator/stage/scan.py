@@ -1,6 +1,7 @@
-"""What a volume shows by itself: which of its generations hold the ledger of a service that was open, and whose.
+"""Finds which generations on a volume hold the ledger of a service that was open, and identifies that service.
 
-Read-only. It is asked only of volumes whose claim says nothing: everything is taken from the manifests and the ledger.
+The operator scans a volume only if its PVC has no annotation with this information. The scan uses only the manifests
+and the ledger, and changes nothing.
 """
 
 from __future__ import annotations
@@ -20,20 +21,19 @@ from ccf_operator.stage.surveying import Say, survey_on_volume
 from ccf_operator.stage.volume_check import check_volume
 
 _NAMED, _LISTED = 4, 100
-"""How many names and generations are told: a termination message is short."""
+"""The maximum numbers of names and generations in a report, which must fit in a termination message."""
 
 
-def _in_silence(*_event: object, **_fields: object) -> None:
+def _discard_log(*_event: object, **_fields: object) -> None:
     pass
 
 
-def scan_volume(volume: Path, say: Say = _in_silence, reading: Reading | None = None) -> ScanReport:
-    """What a volume shows, the generations passed over among it.
+def scan_volume(volume: Path, say: Say = _discard_log, reading: Reading | None = None) -> ScanReport:
+    """Scan a volume, and report the best ledger and the reasons for skipping other generations.
 
-    Of the generations whose ledger, with its ancestors', is whole enough to show that its service was open, that counts
-    which was recovered most often and goes on the farthest: others are of recoveries that came to nothing, or of nodes
-    that had not caught up. `reading` is kept up to how far the ledgers have been read. Raises NewerFormat,
-    OSError.
+    A generation qualifies if its ledger, including its ancestors, shows that its service was open. The one with the
+    highest recovery count and then the highest TxID wins. The others come from failed recoveries or from nodes that had
+    not caught up. `reading` tracks the progress. Raises NewerFormat or OSError.
     """
     check_volume(volume)
     reading = reading or Reading()
@@ -46,10 +46,10 @@ def scan_volume(volume: Path, say: Say = _in_silence, reading: Reading | None = 
             ledger = read_lineage(ledger_directories(volume, lineage))
             found = survey_on_volume(volume, ledger, say, reading)
         except OSError as error:
-            problems.append(f"gen-{number}: {type(error).__name__}: {error.strerror}")
+            problems.append(f"gen-{number} cannot be read: {type(error).__name__}: {error.strerror}.")
             continue
         if not found.opened or found.service_certificate is None or found.last_signed is None:
-            problems.append(f"gen-{number}: {_why_not(found)}")
+            problems.append(f"gen-{number} {_rejection_reason(found)}")
             continue
         reaches = (found.recovery_count or 0, found.last_signed)
         if best is None or reaches > best[0]:
@@ -66,12 +66,12 @@ def scan_volume(volume: Path, say: Say = _in_silence, reading: Reading | None = 
                 ),
             )
     if best is None and not problems:
-        problems.append("no generation of any ledger")
+        problems.append("The volume has no ledger generations.")
     return ScanReport(best[1] if best is not None else None, _summary(volume, numbers), tuple(problems))
 
 
 def _summary(volume: Path, numbers: list[int]) -> ManifestSummary:
-    """As much as fits."""
+    """Summarize the manifests within the size limits of a report."""
     manifests = [read_manifest(volume, number) for number in numbers]
     networks = {uid for found in manifests if (uid := _network_uid(found)) is not None}
     volumes = {str(found["volume"]) for found in manifests if found.get("volume")}
@@ -84,7 +84,7 @@ def _network_uid(manifest: dict[str, Any]) -> str | None:
     return str(uid) if uid else None
 
 
-def _why_not(found: Survey) -> str:
+def _rejection_reason(found: Survey) -> str:
     if found.last_signed is None:
-        return f"no ledger that reads ({'; '.join(found.problems)[:100]})" if found.problems else "no ledger"
-    return f"up to {found.last_signed} it does not show that its service was open"
+        return f"has no readable ledger: {' '.join(found.problems)[:100]}" if found.problems else "has no ledger."
+    return f"has a ledger up to {found.last_signed} that does not show that its service was open."

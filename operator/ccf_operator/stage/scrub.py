@@ -1,7 +1,7 @@
-"""Scrubbing a volume beside the node that writes it: its committed files are read and verified, what is old is removed.
+"""Scrubs a volume while its node runs, by verifying the committed ledger files and deleting obsolete files.
 
-The volume is mounted read-only, but for what may be changed of it, which is found below another directory by the same
-paths.
+The volume is mounted read-only. The directories that the scrubber can change are mounted again under a second root, at
+the same relative paths.
 """
 
 from __future__ import annotations
@@ -31,21 +31,26 @@ from ccf_operator.stage.surveying import Say, survey_on_volume, survey_whole
 from ccf_operator.stage.volume_check import check_volume
 
 REMOVED = "removed"
-"""Empty file of a generation: it is made before anything of that is removed, so that every later scrubber tells."""
+"""An empty marker file, created in a generation before it is emptied, so that every later scrub reports it."""
 
 NAMED_SNAPSHOTS = 8
-"""How many snapshots that are proven a report names, and how many that are not."""
+"""The maximum number of verified snapshots in a report, and also of unverified ones."""
 
 NAMED_GENERATIONS = 64
-"""How many generations with snapshots a report names; the others follow as these are pruned."""
+"""The maximum number of generations with snapshots in a report. Others appear after these are pruned."""
 
 
 @dataclass(frozen=True)
 class ScrubOrder:
-    """What to do: read the ledger of a generation, its first entry included if `whole`, and keep so many snapshots of
-    that and of those it goes on from. The generations `remove` are emptied once all of it was read, is whole, and
-    reaches the TxID `at_least`; then the generations `prune` also lose what is not among the newest snapshots.
-    `snapshot_sources`: `host:port` of nodes that may have a newer snapshot than there is on the volume."""
+    """The instructions for one scrub.
+
+    The scrubber verifies the ledger of `generation`, from its first entry if `whole` is set. It keeps `keep_snapshots`
+    snapshots in that generation and its ancestors. `snapshot_sources` are the `host:port` addresses of nodes that may
+    have a newer snapshot.
+
+    If the whole ledger was read, is intact and reaches the TxID `at_least`, the scrubber also empties the `remove`
+    generations and deletes all but the newest snapshots from the `prune` generations.
+    """
 
     generation: int
     keep_snapshots: int
@@ -57,9 +62,10 @@ class ScrubOrder:
 
 
 def scrub(volume: Path, writable: Path, order: ScrubOrder, say: Say) -> ScrubReport:
-    """Verify the ledger that the node of a generation writes. Raises OSError where it cannot be read.
+    """Verify the ledger of a running node and delete obsolete files. Raises OSError if the ledger cannot be read.
 
-    Damage is what is found twice: a disk may have had its moment, and the node renames files while they are listed.
+    Damage is reported only if a second read confirms it. A disk error can be transient, and the node can rename files
+    while they are listed.
     """
     check_volume(volume)
 
@@ -73,7 +79,7 @@ def scrub(volume: Path, writable: Path, order: ScrubOrder, say: Say) -> ScrubRep
     if found.damage is not None:
         found = _verify(volume, order.generation, read_whole)
     survey, lineage = found.survey, recorded_lineage(volume, order.generation)
-    with suppress(OSError):  # a recovery takes longer, no more
+    with suppress(OSError):  # a failure only makes a recovery slower
         write_verified(writable / VERIFIED, survey.verified)
     snapshots = complete_snapshots(snapshot_directories(volume, lineage))
     proven = next((one.seqno for one in snapshots if is_readable_and_proven(one, survey, say)), None)
@@ -85,7 +91,7 @@ def scrub(volume: Path, writable: Path, order: ScrubOrder, say: Say) -> ScrubRep
     if proven is not None:
         _remove_old_snapshots(present, present, order.keep_snapshots, proven, say)
     if is_complete_copy(order, survey, found.damage):
-        if proven is not None:  # apart from the ledger's own, which those of a lost branch must not displace
+        if proven is not None:  # a separate step, so that snapshots of an abandoned branch do not displace current ones
             _remove_old_snapshots(earlier, [*earlier, *present], order.keep_snapshots, proven, say)
         for number in order.remove:
             _empty(writable / directory_name(number))
@@ -110,9 +116,9 @@ def scrub(volume: Path, writable: Path, order: ScrubOrder, say: Say) -> ScrubRep
 
 
 def is_complete_copy(order: ScrubOrder, survey: Survey, damage: str | None) -> bool:
-    """Whether a ledger was just read from its first entry on and found whole: only then does it need no other.
+    """Return whether the whole ledger was just verified as intact, so that other copies can be deleted.
 
-    One that has lost its newest files reads as whole, and is known only by where it ends.
+    A ledger that lost its newest files still looks intact, so it must also reach `order.at_least`.
     """
     if not order.whole or damage is not None or survey.last_signed is None:
         return False
@@ -120,12 +126,12 @@ def is_complete_copy(order: ScrubOrder, survey: Survey, damage: str | None) -> b
 
 
 def removed_generations(volume: Path) -> tuple[int, ...]:
-    """Those of a volume that scrubbers have emptied, or begun to, the oldest first. Raises OSError."""
+    """Return the generations that scrubbers emptied or started to empty, oldest first. Raises OSError."""
     return tuple(it for it in sorted(generation_numbers(volume)) if (volume / directory_name(it) / REMOVED).exists())
 
 
 def _earlier_with_snapshots(volume: Path, lineage: Sequence[int]) -> tuple[int, ...]:
-    """Generations before the last of a lineage, and not of it, that have snapshots, finished or not."""
+    """Return the earlier generations outside the lineage that hold complete or incomplete snapshots."""
     earlier = (it for it in sorted(generation_numbers(volume)) if it < lineage[-1] and it not in lineage)
     holding = [it for it in earlier if any((volume / directory_name(it) / SNAPSHOTS).glob("*snapshot_*"))]
     return tuple(holding[:NAMED_GENERATIONS])
@@ -139,28 +145,28 @@ class _Verified(NamedTuple):
     survey: Survey
     damage: str | None
     size: int
-    """Of the committed files, in bytes."""
+    """The total size of the committed files, in bytes."""
 
 
 def _verify(volume: Path, generation: int, read: Callable[[Lineage], Survey]) -> _Verified:
-    """Read the committed files; what is not committed is still written, and renamed when it is."""
+    """Verify only the committed files, because the node still writes and renames the others."""
     lineage = read_lineage(ledger_directories(volume, recorded_lineage(volume, generation)))
     committed = replace(lineage, tail=(), set_aside=())
     for file in committed.committed[:1]:
-        file.path.open("rb").close()  # a file that may not be read is no damaged one
+        file.path.open("rb").close()  # raise on a permission error instead of reporting damage
     survey = read(committed)
     follows = min((file.first for file in lineage.tail), default=committed.committed_end + 1)
-    damage = None if survey.sound else "; ".join(survey.problems)
+    damage = None if survey.sound else " ".join(survey.problems)
     if damage is None and follows > committed.committed_end + 1:
-        damage = f"entries {committed.committed_end + 1} to {follows - 1} are missing"
+        damage = f"Entries {committed.committed_end + 1} to {follows - 1} are missing."
     return _Verified(survey, damage, sum(file.path.stat().st_size for file in committed.committed))
 
 
 def _remove_old_snapshots(directories: Sequence[Path], among: Sequence[Path], kept: int, proven: int, say: Say) -> None:
-    """Remove all but those that are the newest in the directories `among`; the newest that is proven, and those after
-    it, stay in any case.
+    """Delete old snapshots from `directories`, except for the `kept` newest seqnos in the directories `among`.
 
-    One that was started from has a name in two directories.
+    The snapshot at `proven` and all later ones are always kept. A snapshot that a node started from is linked into two
+    directories, so snapshots are counted by seqno.
     """
     complete = complete_snapshots(directories)
     newest = sorted({one.seqno for one in complete_snapshots(among)}, reverse=True)[:kept]
@@ -170,11 +176,11 @@ def _remove_old_snapshots(directories: Sequence[Path], among: Sequence[Path], ke
         try:
             path.unlink(missing_ok=True)
         except OSError as error:
-            say("not-removed", snapshot=path.name, error=str(error))
+            say("remove-failed", snapshot=path.name, error=str(error))
 
 
 def _empty(generation: Path) -> None:
-    """Remove what a node wrote, but not that it did: nobody may claim the generation again."""
+    """Delete a generation's data. Keep its manifest, so that the generation cannot be claimed again."""
     held = [generation / name for name in (LEDGER, HISTORY, SNAPSHOTS) if (generation / name).is_dir()]
     if held and not (generation / REMOVED).exists():
         create_file(generation / REMOVED, b"")

@@ -1,4 +1,4 @@
-"""Staging one generation: claim, survey, copy, report."""
+"""Prepares one generation for a node: claims it, surveys the ledger, copies files and builds the report."""
 
 from __future__ import annotations
 
@@ -36,20 +36,20 @@ from ccf_operator.stage.volume_check import check_volume
 if TYPE_CHECKING:
     from ccf_operator.ccf.ledger.survey import Survey
 
-_WHY_LIMIT, _NAMED = 160, 4
-"""Of a writer that was found no more is told than has room in a node's record."""
+_MAX_ERROR_LENGTH, _MAX_NAMES = 160, 4
+"""Limits on the error length and the node names for an active writer, so that they fit in a node's record."""
 
 
-def _from_nobody(_request: object, _generation: Path) -> bool:
+def _receive_nothing(_request: object, _generation: Path) -> bool:
     return False
 
 
 def stage(
-    volume: Path, plan: StagePlan, say: Say, reading: Reading | None = None, receive: Receive = _from_nobody
+    volume: Path, plan: StagePlan, say: Say, reading: Reading | None = None, receive: Receive = _receive_nothing
 ) -> Report:
-    """Stage the plan's generation. What goes wrong is in the report; the claim stays.
+    """Prepare the plan's generation. Failures are returned in the report, and do not release the claim.
 
-    `reading` is kept up to how far the ledgers have been read; `receive` gets a joiner what its volume lacks.
+    `reading` tracks the progress. `receive` gets the files that a joiner's volume lacks.
     """
     reading = reading or Reading()
     try:
@@ -71,7 +71,9 @@ def stage(
     except Claimed as claimed:
         return Report(Outcome.CLAIMED, plan.generation, error=str(claimed))
     except StillWritten as written:
-        return Report(Outcome.WRITTEN, plan.generation, error=str(written)[:_WHY_LIMIT], alive=written.alive[:_NAMED])
+        return Report(
+            Outcome.WRITTEN, plan.generation, error=str(written)[:_MAX_ERROR_LENGTH], alive=written.alive[:_MAX_NAMES]
+        )
     except Missing as missing:
         return Report(Outcome.MISSING, plan.generation, error=str(missing))
     except NoSnapshot as reason:
@@ -89,7 +91,7 @@ def _recover(volume: Path, plan: StagePlan, directory: Path, say: Say, reading: 
     first = record_files(volume, plan)
     lineage = read_lineage(ledgers)
     if lineage.empty:
-        return Report(Outcome.EMPTY, plan.generation, error=f"no ledger in generations {list(plan.lineage)}")
+        return Report(Outcome.EMPTY, plan.generation, error=f"Generations {list(plan.lineage)} contain no ledger.")
     limit = plan.history.compare_ms if plan.history is not None else None
     survey, uncompared = survey_comparing_for(
         math.inf if limit is None else limit / 1000, volume, lineage, say, reading
@@ -105,7 +107,7 @@ def _recover(volume: Path, plan: StagePlan, directory: Path, say: Say, reading: 
         uncompared_bytes=sum(file.size for file in uncompared),
     )
     copied = generations.copy_tail(lineage, directory)
-    snapshot = _spare_what_came_before(volume, plan, lineage, survey, directory, say)
+    snapshot = _link_history_and_snapshot(volume, plan, lineage, survey, directory, say)
     require_writable(directory)
     refuse_what_lives(volume, plan, first)
     room = measure_room(volume, lineage)
@@ -114,10 +116,10 @@ def _recover(volume: Path, plan: StagePlan, directory: Path, say: Say, reading: 
     return report
 
 
-def _spare_what_came_before(
+def _link_history_and_snapshot(
     volume: Path, plan: StagePlan, lineage: Lineage, survey: Survey, directory: Path, say: Say
 ) -> int | None:
-    """Lay out the committed files for a candidate, and the newest snapshot that it can start from; its seqno."""
+    """Link the committed files and the newest usable snapshot for a candidate, and return the snapshot's seqno."""
     if plan.history is None:
         return None
     link_files(lineage.committed, directory / HISTORY, link_by_path)
@@ -128,9 +130,10 @@ def _spare_what_came_before(
 
 
 def least_snapshot_to_recover_from(planned: int | None, survey: Survey) -> int | None:
-    """The seqno from which on snapshots are wanted, and of the very service that is recovered; None: none is.
+    """Return the minimum seqno of a snapshot that a candidate can use, or None if it must not use one.
 
-    One of a service before that ends a candidate (CCF facts §14.1).
+    The snapshot must come from the service that is being recovered. A candidate exits if it is given one from an
+    earlier service (CCF facts §14.1).
     """
     if planned is None or survey.opened_at is None or not survey.sound:
         return None

@@ -1,4 +1,4 @@
-"""Surveying the ledgers of a volume, while telling how far that has come."""
+"""Surveys the ledgers on a volume, reports progress, and uses checkpoints to skip files that were already verified."""
 
 from __future__ import annotations
 
@@ -23,14 +23,16 @@ if TYPE_CHECKING:
     from ccf_operator.ccf.ledger.survey import Survey
 
 Say = Callable[..., None]
-"""Called with an event's name and its fields."""
+"""A log function. It takes the name of an event and its fields."""
 
-GOOD_FOR = 3 * 86400.0
-"""Seconds for which files pass for verified by their samples alone: disks lose bits without a word."""
+CHECKPOINT_MAX_AGE = 3 * 86400.0
+"""How long, in seconds, samples are enough to trust a verified file. The limit exists because disks corrupt data
+silently.
+"""
 
 
 class KnownFile(NamedTuple):
-    """A committed file that was verified before: its size in bytes then, and the digest of all of it."""
+    """A previously verified committed file, with its size in bytes and the digest of all its bytes at that time."""
 
     path: Path
     size: int
@@ -40,12 +42,12 @@ class KnownFile(NamedTuple):
 def survey_on_volume(
     volume: Path, lineage: Lineage, say: Say, reading: Reading, clock: Callable[[], float] = time.time
 ) -> Survey:
-    """Survey a lineage, but for what an earlier survey on this volume has verified lately, as far as it is the same.
+    """Survey a lineage, skipping unchanged files that a recent survey of this volume verified. Raises OSError.
 
-    That is judged by samples: a bit that was lost between them is not seen. Raises OSError.
+    Files are compared by samples, so corruption between the samples is not detected.
     """
     verified = read_verified(volume).part_of(chain(lineage.committed))
-    if 0 <= clock() - verified.read_at < GOOD_FOR:
+    if 0 <= clock() - verified.read_at < CHECKPOINT_MAX_AGE:
         return _survey_after(verified, lineage, say, reading, clock)
     return survey_whole(lineage, say, reading, clock)
 
@@ -53,17 +55,19 @@ def survey_on_volume(
 def survey_all_bytes(
     volume: Path, lineage: Lineage, say: Say, reading: Reading, clock: Callable[[], float] = time.time
 ) -> Survey:
-    """As `survey_and_remember`, but a file is passed over only if all its bytes are those that were verified, however
-    long ago: it finds what `survey_whole` finds. Raises OSError."""
+    """Like `survey_and_remember`, but skip a file only if all its bytes match, however old the checkpoint is.
+
+    This detects the same damage as `survey_whole`. Raises OSError.
+    """
     return survey_comparing_for(math.inf, volume, lineage, say, reading, clock)[0]
 
 
 def survey_comparing_for(
     seconds: float, volume: Path, lineage: Lineage, say: Say, reading: Reading, clock: Callable[[], float] = time.time
 ) -> tuple[Survey, Sequence[KnownFile]]:
-    """As `survey_all_bytes`, but no further file is compared after so many seconds. Raises OSError.
+    """Like `survey_all_bytes`, but stop comparing files after `seconds`. Raises OSError.
 
-    Also returns the files that were passed over without: the survey holds only if these are unchanged, too.
+    Also return the files that were skipped without a comparison. The survey is valid only if they are unchanged.
     """
     began, ledger = clock(), chain(lineage.committed)
     verified = read_verified(volume).outwardly_part_of(ledger)
@@ -74,7 +78,7 @@ def survey_comparing_for(
         if is_unchanged(left[0], reading):
             left.popleft()
             continue
-        # At once: this survey may never end, and whoever goes by samples would pass over the file.
+        # Delete the checkpoints first. If this survey is interrupted, a survey by samples would skip the file.
         forget_verified(volume)
         say("changed-since-verified", file=left[0].path.name)
         verified = verified.first(verified.skipped - len(left))
@@ -85,7 +89,7 @@ def survey_comparing_for(
 
 
 def is_unchanged(file: KnownFile, reading: Reading) -> bool:
-    """Whether all bytes of a file are those that were verified. Of one that does not read they are not."""
+    """Return whether all bytes of a file match its verified digest. Return False if the file is unreadable."""
     from ccf_operator.ccf.ledger.checkpoints import digest_all_bytes
 
     reading.enter(file.path.name)
@@ -98,7 +102,7 @@ def is_unchanged(file: KnownFile, reading: Reading) -> bool:
 def _survey_after(
     verified: VerifiedLedger, lineage: Lineage, say: Say, reading: Reading, clock: Callable[[], float]
 ) -> Survey:
-    """From the last checkpoint on; from the first entry where there is none, or what follows it is not sound."""
+    """Survey from the last checkpoint. Start from the first entry if there is none, or if the result is unsound."""
     if verified.skipped:
         say("verified-before", files=verified.skipped, upTo=verified.files[verified.skipped - 1].name)
         found = survey_with_progress(lineage, say, reading, verified)
@@ -108,19 +112,19 @@ def _survey_after(
 
 
 def survey_whole(lineage: Lineage, say: Say, reading: Reading, clock: Callable[[], float] = time.time) -> Survey:
-    """Survey a lineage from its first entry on. Raises OSError."""
+    """Survey a lineage from its first entry. Raises OSError."""
     began = clock()
     found = survey_with_progress(lineage, say, reading)
     return replace(found, verified=replace(found.verified, read_at=began))
 
 
 def survey_and_remember(volume: Path, lineage: Lineage, say: Say, reading: Reading) -> Survey:
-    """As `survey_on_volume`; what it has verified need not be read again. Raises OSError."""
+    """Run `survey_on_volume` and store its checkpoints for the next survey. Raises OSError."""
     return _remember(volume, survey_on_volume(volume, lineage, say, reading))
 
 
 def _remember(volume: Path, found: Survey) -> Survey:
-    with suppress(OSError):  # the next survey takes longer, no more
+    with suppress(OSError):  # a failure only makes the next survey slower
         write_verified(volume / VERIFIED, found.verified)
     return found
 
@@ -128,8 +132,8 @@ def _remember(volume: Path, found: Survey) -> Survey:
 def survey_with_progress(
     lineage: Lineage, say: Say, reading: Reading, verified: VerifiedLedger | None = None
 ) -> Survey:
-    """Survey a lineage, saying what is being read, and keeping `reading` up; `verified` is what need not be read."""
-    # Imported where it is needed: it takes twice as long as all else, and a node that joins waits for it.
+    """Survey a lineage, log each file, and update `reading`. Skip the files that `verified` covers."""
+    # Import late. These modules take twice as long to import as all the others, which would delay a joiner.
     from ccf_operator.ccf.ledger.checkpoints import NOTHING
     from ccf_operator.ccf.ledger.survey import survey_lineage
 
@@ -148,7 +152,7 @@ def survey_with_progress(
 
 
 def report_survey(found: Survey) -> SurveyReport:
-    """What is reported of a survey."""
+    """Convert a survey to its form in the stage report."""
     return SurveyReport(
         last_signed=found.last_signed,
         last_entry=found.last_entry,

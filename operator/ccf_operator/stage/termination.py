@@ -1,4 +1,4 @@
-"""How the programs of short-lived pods end when their pod is deleted."""
+"""Makes the program in a short-lived pod exit when the pod is deleted."""
 
 from __future__ import annotations
 
@@ -7,5 +7,7 @@ import sys
 
 
 def exit_on_sigterm() -> None:
-    """Process 1 of a container ignores SIGTERM unless it handles it: long work would outlast its pod's deletion."""
+    """Exit on SIGTERM. PID 1 in a container ignores the signal by default, and would keep running after pod
+    deletion.
+    """
     signal.signal(signal.SIGTERM, lambda number, _frame: sys.exit(128 + number))

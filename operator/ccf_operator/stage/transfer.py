@@ -1,8 +1,8 @@
-"""Bringing the history of a ledger from one volume to another: `send` in a pod on the first, `receive` on a joiner's.
+"""Transfers ledger history between volumes, from a sender pod (`send`) to a joiner (`Receiver`).
 
-It is one TLS connection, over which the joiner says what it lacks and files come, each after a line of JSON about it.
-Both ends know a token that was made for this joiner alone, and show a MAC of it together with the certificate that the
-connection has at its receiving end: so each knows the other, and nobody stands between them.
+The transfer uses one TLS connection. The joiner sends its request, and the sender sends each file after a line of JSON
+that describes it. Both sides know a token that is unique to this joiner, and exchange MACs of the receiver's
+certificate with the token as the key. This authenticates both sides and prevents a man-in-the-middle attack.
 """
 
 from __future__ import annotations
@@ -43,60 +43,65 @@ from ccf_operator.stage.surveying import Say
 from ccf_operator.stage.volume_check import check_volume
 
 PATIENCE = 120.0
-"""Seconds that a joiner waits for somebody who has what it lacks, without the time that anybody is connected."""
-SILENCE = 30.0
-"""Seconds without a byte after which a connection is given up."""
+"""The time in seconds that a joiner waits for a sender, excluding the time that a sender is connected."""
+IDLE_TIMEOUT = 30.0
+"""The time in seconds without data after which a connection is closed."""
 _UNSYNCED = 16
-"""Files that may have been received before the disk has the first of them."""
+"""The maximum number of received files that can be waiting to be synced to disk."""
 _LINE = 4096
 _RECEIVER, _SENDER = b"receiver", b"sender"
 
 
 class TransferFailed(Exception):
-    """The other end is not who it should be, or says what cannot be understood."""
+    """The peer failed authentication or sent invalid data."""
 
 
 @dataclass(frozen=True)
 class _Offered:
-    """Files, each with the directory of the joiner's generation that it is for, and the bytes that will follow them."""
+    """The files to send, each with its target directory, and the number of bytes that a backfill adds later."""
 
     files: Sequence[tuple[str, Path]] = ()
     backfilled: int = 0
 
 
 def _offer(volume: Path, generation: int, request: HistoryRequest) -> _Offered:
-    """The newest snapshot that fits, what is missing before it, and what proves it, or the part that is asked for.
+    """Select the requested part of the newest suitable snapshot, the missing files before it, and its evidence.
 
-    Nothing where it is not all there. Raises OSError.
+    Select nothing if any of it is missing from this volume. Raises OSError.
     """
     from ccf_operator.ccf.ledger.snapshots import chunks_up_to, complete_snapshots
 
     lineage = recorded_lineage(volume, generation)
     ledger = read_lineage(ledger_directories(volume, lineage))
 
-    def lacking(chunks: Sequence[LedgerFile], proving: Iterable[LedgerFile]) -> list[tuple[str, Path]]:
+    def missing_files(chunks: Sequence[LedgerFile], proving: Iterable[LedgerFile]) -> list[tuple[str, Path]]:
         before = [(HISTORY, file.path) for file in chunks if (file.last or 0) > request.after]
         return [*before, *((EVIDENCE, file.path) for file in proving)]
 
     if request.part is Part.CHUNKS:
         chunks = chunks_up_to(ledger.committed, request.least)
-        return _Offered(lacking(chunks, files_with_evidence(ledger, request)) if chunks is not None else ())
+        return _Offered(missing_files(chunks, files_with_evidence(ledger, request)) if chunks is not None else ())
     for snapshot in complete_snapshots(snapshot_directories(volume, lineage)):
         chunks = chunks_up_to(ledger.committed, snapshot.seqno)
         if snapshot.seqno < request.least:
             break
         is_wanted = request.before == 0 or snapshot.seqno < request.before
         if chunks is not None and is_wanted and _is_readable(snapshot.path):
-            if request.part is Part.SNAPSHOT:  # no node starts on a volume that the rest will not fit on
+            if (
+                request.part is Part.SNAPSHOT
+            ):  # include the backfill size, so that no node starts on a volume that is too small
                 rest = sum(file.path.stat().st_size for file in chain(ledger.committed))
                 return _Offered([(SNAPSHOTS, snapshot.path)], rest)
             later = [file for file in ledger.committed if (file.last or 0) > snapshot.seqno]
-            return _Offered([(SNAPSHOTS, snapshot.path), *lacking(chunks, [*later, *ledger.tail])])
+            return _Offered([(SNAPSHOTS, snapshot.path), *missing_files(chunks, [*later, *ledger.tail])])
     return _Offered()
 
 
 def _is_readable(snapshot: Path) -> bool:
-    """A joiner asks for an older one only after it has received this one: else every sender would fail at it."""
+    """Return whether a snapshot can be read completely.
+
+    A joiner requests an older snapshot only after it receives this one, so an unreadable one would fail every transfer.
+    """
     try:
         with snapshot.open("rb") as file:
             while file.read(PIECE):
@@ -107,20 +112,20 @@ def _is_readable(snapshot: Path) -> bool:
 
 
 def send(volume: Path, generation: int, token: str, address: tuple[str, int], say: Say) -> None:
-    """Send the joiner at this address what it lacks. Raises TransferFailed, OSError."""
+    """Send the joiner at this address the files that it lacks. Raises TransferFailed or OSError."""
     check_volume(volume)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE  # the MAC tells who it is
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE  # the MAC authenticates the peer
     with (
-        socket.create_connection(address, timeout=SILENCE) as plain,
+        socket.create_connection(address, timeout=IDLE_TIMEOUT) as plain,
         context.wrap_socket(plain) as connection,
         connection.makefile("rwb") as stream,
     ):
         certificate = connection.getpeercert(binary_form=True) or b""
-        said = _read_line(stream)
-        if not _is_mac(said.get("mac"), token, _RECEIVER, certificate):
-            raise TransferFailed("whoever listens there does not know the token")
-        request = _request(said)
+        message = _read_line(stream)
+        if not _is_mac(message.get("mac"), token, _RECEIVER, certificate):
+            raise TransferFailed("The receiver does not know the token for this transfer.")
+        request = _request(message)
         with contextlib.ExitStack() as opened:
             found, size = _open(volume, generation, request, opened)
             _write_line(stream, {"mac": _mac(token, _SENDER, certificate), "files": len(found), "bytes": size})
@@ -130,18 +135,18 @@ def send(volume: Path, generation: int, token: str, address: tuple[str, int], sa
             _read_line(stream)
 
 
-def _request(said: dict[str, object]) -> HistoryRequest:
-    """Raises TransferFailed."""
-    if (part := said.get("part")) not in list(Part):
-        raise TransferFailed(f"{part!r} is no part of a ledger's history")
-    after, least, before, evidence = (_number(said, key) for key in ("after", "least", "before", "evidence"))
+def _request(message: dict[str, object]) -> HistoryRequest:
+    """Parse a receiver's request. Raises TransferFailed."""
+    if (part := message.get("part")) not in list(Part):
+        raise TransferFailed(f"The receiver requested an unknown part of the ledger history: {part!r}")
+    after, least, before, evidence = (_number(message, key) for key in ("after", "least", "before", "evidence"))
     return HistoryRequest(after, least, before, Part(str(part)), evidence)
 
 
 def _open(
     volume: Path, generation: int, request: HistoryRequest, opened: contextlib.ExitStack
 ) -> tuple[list[tuple[str, Path, BufferedReader | None]], int]:
-    """What is offered, with the files opened that the node may give another name meanwhile, and the room it takes."""
+    """Return the files to send and the disk space that they need. Open those that the node could rename."""
     while True:
         offered = _offer(volume, generation, request)
         try:
@@ -150,7 +155,7 @@ def _open(
                 for directory, path in offered.files
             ]
         except FileNotFoundError:
-            continue  # it had another name by then
+            continue  # the node renamed the file in the meantime
         size = sum(os.stat(path if file is None else file.fileno()).st_size for _, path, file in found)
         return found, size + offered.backfilled
 
@@ -164,14 +169,14 @@ def _send_file(stream: BufferedIOBase, directory: str, path: Path, opened: Buffe
             stream.write(piece)
             size -= len(piece)
     if size:
-        raise TransferFailed(f"{path.name} has become shorter")
+        raise TransferFailed(f"{path.name} became shorter during the transfer.")
 
 
 @dataclass(frozen=True)
 class Receiver:
-    """The receiving end, on a joiner's volume, at `host:port`; an empty host is every address, port 0 any.
+    """Receives files onto a joiner's volume at `host:port`. An empty host means all addresses, and port 0 any port.
 
-    `ports` has the port once it is listened at, which is said as `listening`.
+    When it starts to listen, it appends the port to `ports` and logs the `listening` event.
     """
 
     host: str
@@ -183,9 +188,9 @@ class Receiver:
     ports: list[int] = field(default_factory=list)
 
     def receive(self, request: HistoryRequest, generation: Path) -> bool:
-        """Wait for a sender and write down what it sends; whether it had anything. Raises OSError.
+        """Wait for a sender, store its files, and return whether it sent any. Raises OSError.
 
-        Whoever connects after a connection has broken sends only what has not arrived yet.
+        After a broken connection, the next sender sends only the files that have not arrived yet.
         """
         context = _server_context()
         with listen(self.host, self.port) as listening, self.reading.awaiting_history():
@@ -201,21 +206,21 @@ class Receiver:
                     break
                 left -= time.monotonic() - since
                 with connection:
-                    connection.settimeout(SILENCE)
+                    connection.settimeout(IDLE_TIMEOUT)
                     try:
                         return self._receive_from(connection, context, request, generation)
                     except (TransferFailed, ssl.SSLError, ConnectionError, TimeoutError) as error:
-                        self.say("not-received", error=str(error) or type(error).__name__)
+                        self.say("receive-failed", error=str(error) or type(error).__name__)
         return False
 
     def _receive_from(self, plain: socket.socket, context: _Context, request: HistoryRequest, generation: Path) -> bool:
         request = replace(request, after=held_up_to(generation / HISTORY))
         with context.tls.wrap_socket(plain, server_side=True) as connection, connection.makefile("rwb") as stream:
             _write_line(stream, {"mac": _mac(self.token, _RECEIVER, context.certificate), **asdict(request)})
-            said = _read_line(stream)
-            if not _is_mac(said.get("mac"), self.token, _SENDER, context.certificate):
-                raise TransferFailed("whoever connected does not know the token")
-            files, size = _number(said, "files"), _number(said, "bytes")
+            message = _read_line(stream)
+            if not _is_mac(message.get("mac"), self.token, _SENDER, context.certificate):
+                raise TransferFailed("The sender does not know the token for this transfer.")
+            files, size = _number(message, "files"), _number(message, "bytes")
             remove_what_is_replaced(generation)
             require_room(generation, size)
             self._receive_files(stream, files, generation)
@@ -225,7 +230,7 @@ class Receiver:
             return files > 0
 
     def _receive_files(self, stream: BufferedIOBase, files: int, generation: Path) -> None:
-        """The next ones are received while the disk takes those before."""
+        """Receive the files while a background thread syncs the earlier ones to disk."""
         unsynced: deque[Future[None]] = deque()
         with ThreadPoolExecutor(1, thread_name_prefix="sync") as disk:
             for _ in range(files):
@@ -239,13 +244,13 @@ class Receiver:
             one.result()
 
     def _receive_file(self, stream: BufferedIOBase, target: Path, size: int) -> Path:
-        """Write a file under another name, which is returned: nobody can tell a cut-off one from one that is whole."""
+        """Write a file under a temporary name and return that path, because a truncated file can look complete."""
         self.reading.expect(size)
         self.reading.enter(target.name)
         partial = target.with_name(target.name + PARTIAL)
         try:
             if copy_stream_unsynced(stream, size, partial, self.reading.reach) < size:
-                raise TransferFailed(f"the connection ended within {target.name}")
+                raise TransferFailed(f"The connection closed during the transfer of {target.name}.")
         except BaseException:
             partial.unlink(missing_ok=True)
             raise
@@ -261,13 +266,13 @@ def _sync_and_rename(partial: Path, target: Path) -> None:
 
 
 def _target(generation: Path, described: dict[str, object]) -> Path:
-    """Where a file belongs. Raises TransferFailed for whatever is no file of a ledger, and no snapshot."""
+    """Return the destination of a file. Raises TransferFailed unless it is a ledger file or a snapshot."""
     from ccf_operator.ccf.ledger.snapshots import snapshot_file
 
     directory, name = str(described.get("directory")), str(described.get("file"))
     recognise = {HISTORY: ledger_file, EVIDENCE: ledger_file, SNAPSHOTS: snapshot_file}.get(directory)
     if recognise is None or "/" in name or recognise(Path(name)) is None:
-        raise TransferFailed(f"{directory[:20]}/{name[:100]} is no file of a ledger")
+        raise TransferFailed(f"{directory[:20]}/{name[:100]} is not a ledger file or a snapshot.")
     return generation / directory / name
 
 
@@ -275,7 +280,7 @@ def _target(generation: Path, described: dict[str, object]) -> Path:
 class _Context:
     tls: ssl.SSLContext
     certificate: bytes
-    """DER."""
+    """The certificate in DER format."""
 
 
 def _server_context() -> _Context:
@@ -290,7 +295,7 @@ def _server_context() -> _Context:
 
 @contextlib.contextmanager
 def _in_memory(content: bytes) -> Iterator[str]:
-    """A path at which there is this content: the library reads keys from files only, and a key belongs on no disk."""
+    """Yield the path of an in-memory file. `ssl` loads keys only from files, and a key must not be written to disk."""
     descriptor = os.memfd_create("key")
     try:
         os.write(descriptor, content)
@@ -303,8 +308,8 @@ def _mac(token: str, role: bytes, certificate: bytes) -> str:
     return hmac.new(token.encode(), role + hashlib.sha256(certificate).digest(), "sha256").hexdigest()
 
 
-def _is_mac(said: object, token: str, role: bytes, certificate: bytes) -> bool:
-    return hmac.compare_digest(str(said).encode(errors="replace"), _mac(token, role, certificate).encode())
+def _is_mac(message: object, token: str, role: bytes, certificate: bytes) -> bool:
+    return hmac.compare_digest(str(message).encode(errors="replace"), _mac(token, role, certificate).encode())
 
 
 def _write_line(stream: BufferedIOBase, value: dict[str, object]) -> None:
@@ -317,14 +322,14 @@ def _read_line(stream: BufferedIOBase) -> dict[str, object]:
     try:
         found = json.loads(line)
     except (ValueError, RecursionError) as error:
-        raise TransferFailed(f"the other end said nothing that can be understood: {line[:100]!r}") from error
+        raise TransferFailed(f"The peer sent invalid JSON: {line[:100]!r}") from error
     if not isinstance(found, dict):
-        raise TransferFailed("the other end said nothing that can be understood")
+        raise TransferFailed("The peer sent a JSON value that is not an object.")
     return found
 
 
-def _number(said: dict[str, object], key: str) -> int:
-    value = said.get(key)
+def _number(message: dict[str, object], key: str) -> int:
+    value = message.get(key)
     if type(value) is not int or value < 0:
-        raise TransferFailed(f"{key!r} should be a number, is {value!r}")
+        raise TransferFailed(f"The peer sent {value!r} for {key!r}, which must be a non-negative integer.")
     return value

@@ -1,1 +1,1 @@
-"""The members of a service: their signed messages, their proposals, and what anyone may read of them."""
+"""This package builds and signs members' governance messages, and reads a service's public governance state."""

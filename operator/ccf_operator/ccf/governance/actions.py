@@ -1,4 +1,4 @@
-"""The actions that proposals are made of, with their arguments (CCF facts §6.4)."""
+"""Builds the actions that proposals contain, with their arguments (CCF facts §6.4)."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from ccf_operator.ccf.governance.messages import Action
 
 
 class ActionName(StrEnum):
-    """The actions that something here tells from others; a constitution may have any more."""
+    """The actions that this project handles specially. A constitution can define others."""
 
     TRANSITION_SERVICE_TO_OPEN = "transition_service_to_open"
     TRANSITION_NODE_TO_TRUSTED = "transition_node_to_trusted"
@@ -29,8 +29,11 @@ class ActionName(StrEnum):
 
 
 def transition_service_to_open(next_identity: str, previous_identity: str | None = None) -> Action:
-    """Open the service. `next_identity` is its current certificate; after a recovery `previous_identity` is that of
-    the service that was recovered (both PEM; CCF facts §6.4)."""
+    """Build the action that opens the service (CCF facts §6.4).
+
+    `next_identity` is the current service certificate. After a recovery, `previous_identity` is the certificate of the
+    service that was recovered. Both are PEM.
+    """
     args = {"next_service_identity": next_identity}
     if previous_identity is not None:
         args["previous_service_identity"] = previous_identity
@@ -38,7 +41,9 @@ def transition_service_to_open(next_identity: str, previous_identity: str | None
 
 
 def transition_node_to_trusted(node_id: str, valid_from: str, validity_period_days: int | None = None) -> Action:
-    """Trust a Pending node. `valid_from` of its certificate: see `certificate_time`."""
+    """Trust a Pending node. `valid_from` is the start of its certificate's validity, as `certificate_time`
+    writes it.
+    """
     return _action(
         ActionName.TRANSITION_NODE_TO_TRUSTED, {"node_id": node_id, **_validity(valid_from, validity_period_days)}
     )
@@ -90,7 +95,7 @@ def set_recovery_threshold(threshold: int) -> Action:
 
 
 def set_js_app(metadata: Mapping[str, Any], modules: Mapping[str, str]) -> Action:
-    """Install a JavaScript application: `metadata` as in CCF's app.json, `modules` by name with their source."""
+    """Install a JavaScript application. `metadata` is as in CCF's app.json, and `modules` maps names to source code."""
     bundle = {
         "metadata": dict(metadata),
         "modules": [{"name": name, "module": source} for name, source in modules.items()],
@@ -103,7 +108,7 @@ def add_virtual_host_data(host_data: str) -> Action:
 
 
 def add_snp_host_data(host_data: str) -> Action:
-    """Allow a security policy by its SHA-256 alone, in hexadecimal: CCF needs no more to admit a node."""
+    """Allow a security policy by its hexadecimal SHA-256 digest. CCF does not need the policy text to admit a node."""
     return _action(ActionName.ADD_SNP_HOST_DATA, {"host_data": host_data, "security_policy": ""})
 
 
@@ -113,7 +118,7 @@ def add_snp_measurement(measurement: str) -> Action:
 
 
 def add_snp_uvm_endorsement(did: str, feed: str, svn: str) -> Action:
-    """Allow utility VMs that an issuer endorses in a feed, from a security version number on."""
+    """Allow the utility VMs that an issuer endorses in a feed, with at least the given security version number."""
     return _action("add_snp_uvm_endorsement", {"did": did, "feed": feed, "svn": svn})
 
 
@@ -134,12 +139,12 @@ def trigger_ledger_chunk() -> Action:
 
 
 def certificate_time(seconds: float) -> str:
-    """`valid_from` for seconds since 1970: YYMMDDhhmmssZ, UTC."""
+    """Format a Unix time as a `valid_from` value: YYMMDDhhmmssZ, in UTC."""
     return time.strftime("%y%m%d%H%M%SZ", time.gmtime(seconds))
 
 
 def certificate_seconds(valid_from: object) -> float | None:
-    """Seconds since 1970 of a `valid_from` as `certificate_time` writes it; None for anything else."""
+    """Return the Unix time of a value that `certificate_time` wrote, or None for any other value."""
     try:
         return float(calendar.timegm(time.strptime(str(valid_from), "%y%m%d%H%M%SZ")))
     except ValueError:
@@ -147,8 +152,10 @@ def certificate_seconds(valid_from: object) -> float | None:
 
 
 def since_yesterday(seconds: float) -> str:
-    """`valid_from` for the beginning of the day before (UTC), for clocks differ. It is the same all day long, so that
-    those who propose alike mean the same proposal."""
+    """Return a `valid_from` value for the start of the previous day (UTC), which allows for clock skew.
+
+    The value is constant for a whole day, so members who propose the same change produce equivalent proposals.
+    """
     return certificate_time(seconds // 86400 * 86400 - 86400)
 
 

@@ -1,8 +1,8 @@
-"""COSE_Sign1 as CCF's governance takes it: tagged, payload attached, ECDSA (CCF facts §6.1; RFC 9052).
+"""Reads and builds COSE_Sign1 messages for CCF: tagged, with an attached payload, and signed with ECDSA.
 
-Here is what `cwt` (3.3.0), which signs with a key that is at hand (`signing`), does not do. A key in an HSM needs a
-message in two steps, its bytes before the signature and the whole after it. And what is read from a ledger must end
-where its message ends: `cwt` takes one for sound after which other bytes follow.
+This module covers what the `cwt` library (3.3.0, see `signing`) cannot do. Signing with an HSM takes two steps: produce
+the bytes to sign, then assemble the message. Also, a message from a ledger must have no trailing bytes, and `cwt`
+accepts them. See CCF facts §6.1 and RFC 9052.
 """
 
 from __future__ import annotations
@@ -34,20 +34,20 @@ _SIGN1 = 18
 
 @dataclass(frozen=True)
 class ToSign:
-    """A message before its signature: what goes into it, and the bytes that the key signs."""
+    """The parts of a message that the signature covers."""
 
     protected: bytes
     payload: bytes
 
     @property
     def sig_structure(self) -> bytes:
-        """What is signed, by ECDSA with the digest of the key's curve (RFC 9052 §4.4)."""
+        """The bytes to sign, with ECDSA and the hash algorithm for the key's curve (RFC 9052 §4.4)."""
         return cbor2.dumps(["Signature1", self.protected, b"", self.payload])
 
 
 @dataclass(frozen=True)
 class Sign1:
-    """A signed message as it was read. `header`: the protected parameters; `payload`: None if it is not in there."""
+    """A parsed signed message. `header` holds the protected parameters. `payload` is None if it is detached."""
 
     protected: bytes
     header: Mapping[Any, Any]
@@ -57,69 +57,72 @@ class Sign1:
 
 
 def read_sign1(encoded: bytes) -> Sign1:
-    """The tagged COSE_Sign1 that is encoded there, of any kind; its signature is not verified. Raises ValueError."""
+    """Parse any tagged COSE_Sign1 message without verifying its signature. Raises ValueError."""
     message = decode(encoded)
     if not isinstance(message, cbor2.CBORTag) or message.tag != _SIGN1:
-        raise ValueError("it is no COSE_Sign1")
+        raise ValueError("the data is not a COSE_Sign1 message")
     match message.value:
         case [bytes() as protected, dict() as unprotected, bytes() | None as payload, bytes() as signature]:
             header = decode(protected)
             if isinstance(header, dict):
                 return Sign1(protected, header, unprotected, payload, signature)
-    raise ValueError("it is no COSE_Sign1")
+    raise ValueError("the data is not a COSE_Sign1 message")
 
 
 def decode(encoded: bytes) -> Any:
-    """The one value that is encoded there in CBOR, and nothing after it. Raises ValueError."""
+    """Decode exactly one CBOR value. Raises ValueError if the data is invalid or has trailing bytes."""
     check_structure(encoded)
     try:
         return cbor2.loads(encoded)
     except Exception as error:  # cbor2 passes on whatever the constructor of a tagged value raises
-        raise ValueError(f"it is no CBOR: {error!r}") from error
+        raise ValueError(f"the data is not valid CBOR: {error!r}") from error
 
 
 def to_sign(payload: bytes, key: ec.EllipticCurvePublicKey, key_id: bytes, header: Mapping[str, Value]) -> ToSign:
-    """The message before its signature by the owner of `key`. `header` holds the text-labelled protected parameters,
-    in order.
+    """Build the unsigned message for the owner of `key`.
 
-    Raises ValueError if the key's curve is none that CCF takes (P-256, P-384, P-521)."""
+    `header` holds the protected parameters that have text labels, in order. Raises ValueError unless the key's curve is
+    P-256, P-384 or P-521.
+    """
     return ToSign(cbor2.dumps(protected_header(key, key_id, header)), payload)
 
 
 def protected_header(
     key: ec.EllipticCurvePublicKey, key_id: bytes, header: Mapping[str, Value]
 ) -> dict[int | str, Value]:
-    """Algorithm and key id, then the text-labelled parameters. Raises ValueError as `to_sign` does."""
+    """Return the algorithm, the key ID and then `header`. Raises ValueError for an unsupported curve."""
     protected: dict[int | str, Value] = {ALGORITHM: _curve(key)[0], KEY_ID: key_id}
     protected.update(header)
     return protected
 
 
 def assemble(message: ToSign, signature: bytes) -> bytes:
-    """The signed message. `signature`: r and s side by side, each as long as the curve's order."""
+    """Encode the signed message. `signature` is r followed by s, each as long as the order of the curve."""
     return cbor2.dumps(cbor2.CBORTag(_SIGN1, [message.protected, {}, message.payload, signature]))
 
 
 def digest_of(key: ec.EllipticCurvePublicKey) -> hashes.HashAlgorithm:
-    """The digest that goes with the key's curve. Raises ValueError as `to_sign` does."""
+    """Return the hash algorithm for the key's curve. Raises ValueError for an unsupported curve."""
     return _curve(key)[1]
 
 
 def side_by_side(signature: bytes, key: ec.EllipticCurvePublicKey) -> bytes:
-    """A signature by `key` as COSE wants it, given so or in DER (as OpenSSL writes it). Raises ValueError."""
-    size = _half(key)
+    """Convert a signature to COSE's raw form. The input is raw, or DER as OpenSSL writes it. Raises ValueError."""
+    size = _coordinate_size(key)
     if len(signature) == 2 * size:
         return signature
     try:
         r, s = decode_dss_signature(signature)
         return r.to_bytes(size, "big") + s.to_bytes(size, "big")
     except (ValueError, OverflowError) as error:
-        raise ValueError(f"a signature of this key is DER, or {2 * size} bytes: r and s side by side") from error
+        raise ValueError(
+            f"a signature for this key must be DER, or {2 * size} bytes with r and s concatenated"
+        ) from error
 
 
 def is_signed_by(key: ec.EllipticCurvePublicKey, message: ToSign, signature: bytes) -> bool:
-    """Whether `signature` (side by side) is one of `message` by the owner of `key`."""
-    size = _half(key)
+    """Return whether the owner of `key` signed `message`. `signature` is r followed by s."""
+    size = _coordinate_size(key)
     if len(signature) != 2 * size:
         return False
     der = encode_dss_signature(int.from_bytes(signature[:size], "big"), int.from_bytes(signature[size:], "big"))
@@ -132,9 +135,9 @@ def is_signed_by(key: ec.EllipticCurvePublicKey, message: ToSign, signature: byt
 
 def _curve(key: ec.EllipticCurvePublicKey) -> tuple[int, hashes.HashAlgorithm]:
     if key.curve.name not in _CURVES:
-        raise ValueError(f"CCF takes signatures of P-256, P-384 and P-521, not {key.curve.name}")
+        raise ValueError(f"CCF accepts only signatures with P-256, P-384 or P-521 keys, not {key.curve.name}")
     return _CURVES[key.curve.name]
 
 
-def _half(key: ec.EllipticCurvePublicKey) -> int:
+def _coordinate_size(key: ec.EllipticCurvePublicKey) -> int:
     return (key.curve.key_size + 7) // 8

@@ -1,7 +1,8 @@
-"""Whether two proposals mean the same. CCF gives each signed proposal an id of its own, so nothing else can tell.
+"""Decides whether two proposals have the same meaning.
 
-When the certificate of a node that is trusted begins makes no other proposal: whoever proposes tomorrow what was
-proposed today means the same. For how long it is valid does, and so does either where a proposal is about certificates.
+CCF gives every signed proposal a different ID, so IDs cannot be compared. When a proposal trusts a node, the start of
+the certificate's validity is ignored, so that the same proposal on a later day is equivalent. The length of the
+validity does count. Both values count in a proposal that renews certificates.
 """
 
 from __future__ import annotations
@@ -11,18 +12,18 @@ from collections.abc import Iterable
 
 from ccf_operator.ccf.governance.messages import Action
 
-_BESIDES = {"transition_node_to_trusted": frozenset({"valid_from"})}
-"""Arguments that do not tell one proposal from another, by action."""
+_IGNORED_ARGUMENTS = {"transition_node_to_trusted": frozenset({"valid_from"})}
+"""The arguments that the comparison ignores, by action name."""
 
 _INCOMPARABLE = (TypeError, ValueError, RecursionError)
 
 
 def canonical(action: Action) -> str:
-    """A text that two actions share if they mean the same. What members propose may be anything: it never raises."""
+    """Return a string that is equal for equivalent actions. This never raises, whatever a member proposed."""
     name, args = action.get("name"), action.get("args") or {}
-    besides = _BESIDES.get(str(name), frozenset())
+    ignored = _IGNORED_ARGUMENTS.get(str(name), frozenset())
     if isinstance(args, dict):
-        args = {key: _stripped(value) for key, value in args.items() if key not in besides}
+        args = {key: _stripped(value) for key, value in args.items() if key not in ignored}
     try:
         return json.dumps([name, args], sort_keys=True)
     except _INCOMPARABLE:
@@ -30,10 +31,10 @@ def canonical(action: Action) -> str:
 
 
 def are_equivalent(some: Iterable[Action], others: Iterable[Action]) -> bool:
-    """Whether two proposals have the same actions, in whatever order."""
+    """Return whether two proposals have the same actions, in any order."""
     return {canonical(action) for action in some} == {canonical(action) for action in others}
 
 
 def _stripped(value: object) -> object:
-    """Files end in a line break that messages may lack."""
+    """Strip whitespace, because a file ends with a line break that the same value in a message may lack."""
     return value.strip() if isinstance(value, str) else value

@@ -1,6 +1,7 @@
-"""The members' messages to CCF's `/gov` API, and a client that sends them (CCF facts §6, api-version 2024-07-01).
+"""Signs members' messages and sends them to CCF's `/gov` API (CCF facts §6, api-version 2024-07-01).
 
-This serves whoever holds a member's key: the members' own tools, tests, the demo, and an operator that was given one.
+Every component that holds a member's key uses this module: the members' tools, the tests, the demo, and an operator
+that has an operator member.
 """
 
 from __future__ import annotations
@@ -82,7 +83,7 @@ __all__ = [
 
 @dataclass(frozen=True)
 class Member:
-    """A consortium member with its private keys (PEM). Its text form shows none of them."""
+    """A consortium member with its private keys (PEM). `repr` does not show the keys."""
 
     certificate_pem: str = field(repr=False)
     key_pem: str = field(repr=False)
@@ -90,11 +91,11 @@ class Member:
 
     @cached_property
     def member_id(self) -> str:
-        """Lower-hex SHA-256 of the certificate's DER. ValueError if the certificate does not parse."""
+        """The lower-case hex SHA-256 of the certificate's DER. Raises ValueError if the certificate is invalid."""
         return messages.member_id(self.certificate_pem)
 
     def sign(self, request: Request) -> Message:
-        """The signed message. Raises ValueError if the key is none that CCF takes."""
+        """Sign a request. Raises ValueError if CCF does not accept this type of key."""
         key = load_pem_private_key(self.key_pem.encode(), None)
         if not isinstance(key, ec.EllipticCurvePrivateKey):
             raise ValueError(f"the signing key of member {self.member_id} is not an elliptic curve key")
@@ -105,7 +106,7 @@ class Member:
 
 
 def proposal(member: Member, actions: Sequence[Action], *, created_at: int) -> Message:
-    """Propose `actions`, to be applied together. Signing the same again makes a *new* proposal."""
+    """Propose `actions`, to be applied together. Signing the same actions again creates a new proposal."""
     return member.sign(messages.proposal(actions, created_at))
 
 
@@ -115,24 +116,25 @@ def ballot(member: Member, proposal_id: str, source: str, *, created_at: int) ->
 
 
 def withdrawal(member: Member, proposal_id: str, *, created_at: int) -> Message:
-    """Withdraw one's own open proposal."""
+    """Withdraw an open proposal that this member submitted."""
     return member.sign(messages.withdrawal(proposal_id, created_at))
 
 
 def state_digest_update(member: Member, *, created_at: int) -> Message:
-    """Ask for the digest of the present state; the reply's `stateDigest` is what `acknowledgement` signs."""
+    """Request the digest of the current state. `acknowledgement` signs the `stateDigest` in the reply."""
     return member.sign(messages.state_digest_update(member.member_id, created_at))
 
 
 def acknowledgement(member: Member, state_digest: str, *, created_at: int) -> Message:
-    """Acknowledge the state: it makes an accepted member active."""
+    """Acknowledge the state, which makes an accepted member active."""
     return member.sign(messages.acknowledgement(member.member_id, state_digest, created_at))
 
 
 def recovery_share(member: Member, encrypted_share: str, *, created_at: int) -> Message:
-    """Decrypt the member's share (base64, as `/gov/recovery/encrypted-shares` gives it) and hand it in.
+    """Decrypt the member's share (base64, from `/gov/recovery/encrypted-shares`) and sign its submission.
 
-    Raises ValueError if the member has no RSA encryption key, or the share is not for it."""
+    Raises ValueError if the member has no RSA encryption key, or if the share was encrypted for another key.
+    """
     if member.encryption_key_pem is None:
         raise ValueError(f"member {member.member_id} has no encryption key")
     share = messages.decrypt_share(member.encryption_key_pem, encrypted_share)
@@ -162,11 +164,11 @@ class Refusal(StrEnum):
 
 
 class GovernanceError(Exception):
-    """CCF refused, or could not be asked. `status` 0: there was no answer."""
+    """CCF rejected a request or was unreachable. `status` is 0 if there was no response."""
 
     def __init__(self, request: str, status: int, code: str, message: str) -> None:
-        said = f"{request}: {f'{status} ' if status else ''}{code}: {message}"
-        super().__init__(printable_line(said, LONGEST_ERROR))
+        text = f"{request}: {f'{status} ' if status else ''}{code}: {message}"
+        super().__init__(printable_line(text, LONGEST_ERROR))
         self.status, self.code, self.message = status, code, message
         self.answer = UnusableAnswer.of(request, status or None, message, code)
 
@@ -177,8 +179,11 @@ class GovernanceError(Exception):
 
     @property
     def may_have_been_done(self) -> bool:
-        """Whether the request may have been carried out all the same: nobody answered it, or a backup passed it on to
-        the primary and heard nothing from there (504, `ForwardingTimeout` from CCF 7.0.19 on)."""
+        """Whether CCF may have applied the request despite the error.
+
+        This is the case if there was no response, or if a backup forwarded the request and the primary did not reply
+        (504, `ForwardingTimeout` from CCF 7.0.19).
+        """
         return self.status in (0, HTTPStatus.GATEWAY_TIMEOUT)
 
 
@@ -190,7 +195,7 @@ class AnswerRejected(GovernanceError):
 
 
 class NotAccepted(Exception):
-    """Everyone voted and the proposal is not Accepted."""
+    """All members voted, but the proposal is not Accepted."""
 
 
 class NotCommitted(Exception):
@@ -204,7 +209,7 @@ class Proposal:
     """Open, Accepted, Withdrawn, Rejected, Failed or Dropped."""
     ballots: int
     transaction_id: str | None
-    """Of the request that told us; None if it wrote nothing."""
+    """The transaction that the request wrote, or None if it wrote nothing."""
 
 
 @dataclass(frozen=True)
@@ -219,7 +224,7 @@ class ShareReceipt:
 
 @dataclass(frozen=True)
 class Answer:
-    """A request that succeeded: its JSON (None if empty), and the transaction it wrote, if any."""
+    """The response to a successful request: its JSON body (None if empty) and the transaction it wrote, if any."""
 
     status: int
     body: Any
@@ -236,13 +241,15 @@ _NO_ANSWER = (
 
 
 class GovernanceClient:
-    """Sends members' messages to one node, which passes them on to the primary.
+    """Sends members' messages to one node, which forwards them to the primary.
 
-    `address` is "host:port"; the node must prove a certificate under `trusted` (PEM: the service certificate for the
-    Service-endorsed interface, the node's own certificate for the Node-endorsed one) for `server_name` (by default
-    the host of `address`). Every request has its own connection: CCF binds a connection to a view (CCF facts §1).
-    `now` gives the `created_at` of messages, in seconds since 1970. A `transport` of one's own decides by itself whom
-    it trusts (`ccf.pinned_tls`), and raises what its admission raises.
+    `address` is "host:port". The node must present a certificate for `server_name` (by default, the host of `address`)
+    that chains to `trusted`. `trusted` is the PEM service certificate for the Service-endorsed interface, or the node's
+    own certificate for the Node-endorsed one. A custom `transport` does its own peer verification instead
+    (`ccf.pinned_tls`), and its errors propagate.
+
+    `now` returns the Unix time for the `created_at` of messages. Every request uses a new connection, because CCF binds
+    a connection to a view (CCF facts §1).
     """
 
     def __init__(
@@ -281,21 +288,21 @@ class GovernanceClient:
         await self._http.aclose()
 
     async def send(self, message: Message) -> Any:
-        """POST any signed message; the reply's JSON (None if empty). Raises GovernanceError."""
+        """POST a signed message and return the JSON of the reply, or None if it is empty. Raises GovernanceError."""
         return (await self.post(message)).body
 
     async def post(self, message: Message) -> Answer:
-        """The same, with the transaction it wrote."""
+        """POST a signed message and return the reply with the transaction that it wrote. Raises GovernanceError."""
         headers = {"content-type": "application/cose"}
         return await self._ask("POST", message.path, content=message.body, headers=headers)
 
     async def get(self, path: str) -> Any:
-        """GET what anyone may read, e.g. "/gov/service/info" or "/node/network"; its JSON. Raises GovernanceError."""
+        """GET a public path, such as "/gov/service/info", and return its JSON. Raises GovernanceError."""
         parameters = {"api-version": GOVERNANCE_API} if path.startswith("/gov/") else {}
         return (await self._ask("GET", path, params=parameters)).body
 
     async def activate(self, member: Member, *, commit_timeout: float = 30.0) -> None:
-        """Acknowledge the present state as `member`, which makes it active, and wait for the commit."""
+        """Activate `member` by acknowledging the current state, and wait for the commit."""
         reply = await self.send(state_digest_update(member, created_at=self._created_at()))
         message = acknowledgement(member, parse_state_digest(reply), created_at=self._created_at())
         acknowledged = await self.post(message)
@@ -315,9 +322,11 @@ class GovernanceClient:
     async def pass_proposal(
         self, members: Sequence[Member], actions: Sequence[Action], *, commit_timeout: float = 30.0
     ) -> Proposal:
-        """The first of `members` proposes, then all in turn vote yes until it is accepted; waits for the commit.
+        """Submit a proposal as the first member, vote yes with each member until it is accepted, and wait for the
+        commit.
 
-        Raises NotAccepted, NotCommitted, GovernanceError."""
+        Raises NotAccepted, NotCommitted or GovernanceError.
+        """
         state = await self.propose(members[0], actions)
         for member in members:
             if state.state != VotingState.OPEN:
@@ -330,12 +339,12 @@ class GovernanceClient:
         return state
 
     async def encrypted_share(self, member: Member) -> str:
-        """The member's recovery share, base64, encrypted with its encryption key."""
+        """Return the member's recovery share in base64, encrypted with the member's encryption key."""
         reply = await self.get(f"/gov/recovery/encrypted-shares/{member.member_id}")
         return str(reply["encryptedShare"])
 
     async def submit_share(self, member: Member) -> ShareReceipt:
-        """Fetch, decrypt and hand in the member's recovery share."""
+        """Fetch, decrypt and submit the member's recovery share."""
         share = await self.encrypted_share(member)
         answer = await self.post(recovery_share(member, share, created_at=self._created_at()))
         body = answer.body
@@ -344,10 +353,11 @@ class GovernanceClient:
         return ShareReceipt(submitted, threshold, complete, body["message"], answer.transaction_id)
 
     async def wait_for_commit(self, transaction_id: str, *, timeout: float = 30.0) -> None:  # noqa: ASYNC109
-        """Until the node says Committed. Raises NotCommitted if it says Invalid, or says neither in `timeout` seconds.
+        """Wait until the node reports the transaction as Committed. Failed requests are retried.
 
-        A node that does not answer for a moment is asked again."""
-        status = "not asked"
+        Raises NotCommitted if the transaction is Invalid, or is not committed within `timeout` seconds.
+        """
+        status = "not checked yet"
         try:
             async with asyncio.timeout(timeout):
                 while status != TransactionStatus.COMMITTED:

@@ -1,7 +1,6 @@
-"""What members say to CCF's `/gov` API, before and after it is signed (CCF facts §6).
+"""Builds members' messages for CCF's `/gov` API (CCF facts §6).
 
-A `Request` holds all that its signature will cover; who has the key makes a `Message` of it, here or elsewhere (in an
-HSM).
+A `Request` holds everything that the signature covers. Signing it, locally or in an HSM, produces a `Message`.
 """
 
 from __future__ import annotations
@@ -31,7 +30,7 @@ NO = "export function vote (proposal, proposerId) { return false }"
 
 
 class MessageType(StrEnum):
-    """What a message is, in CCF's words: `ccf.gov.msg.type`."""
+    """CCF's values for the `ccf.gov.msg.type` header."""
 
     PROPOSAL = "proposal"
     BALLOT = "ballot"
@@ -43,8 +42,10 @@ class MessageType(StrEnum):
 
 @dataclass(frozen=True)
 class Request:
-    """A message before it is signed. `created_at`: seconds since 1970; CCF refuses proposals that are older than the
-    median of its recent ones."""
+    """An unsigned message.
+
+    `created_at` is a Unix time. CCF rejects a proposal that is older than the median of its recent proposals.
+    """
 
     path: str
     type: MessageType
@@ -54,7 +55,7 @@ class Request:
 
     @property
     def header(self) -> dict[str, Value]:
-        """The protected parameters, beside algorithm and key id."""
+        """The protected parameters other than the algorithm and the key ID."""
         header: dict[str, Value] = {"ccf.gov.msg.type": self.type.value, "ccf.gov.msg.created_at": self.created_at}
         if self.proposal_id is not None:
             header["ccf.gov.msg.proposal_id"] = self.proposal_id
@@ -70,7 +71,7 @@ class Message:
 
 
 def member_id(certificate_pem: str) -> str:
-    """Lower-hex SHA-256 of a member certificate's DER. Raises ValueError if it does not parse."""
+    """Return the lower-case hex SHA-256 of a member certificate's DER. Raises ValueError if it is invalid."""
     return hashlib.sha256(load_certificate(certificate_pem).public_bytes(Encoding.DER)).hexdigest()
 
 
@@ -81,39 +82,40 @@ def proposal(actions: Sequence[Action], created_at: int) -> Request:
 
 
 def ballot(member: str, proposal_id: str, source: str, created_at: int) -> Request:
-    """The ballot of the member with this id: a JavaScript module that exports `vote(proposal, proposerId)`."""
+    """Cast a ballot for the member with this ID. `source` is a module that exports `vote(proposal, proposerId)`."""
     path = _path(f"/members/proposals/{proposal_id}/ballots/{member}:submit")
     payload = json.dumps({"ballot": source}).encode()
     return Request(path, MessageType.BALLOT, payload, created_at, proposal_id)
 
 
 def withdrawal(proposal_id: str, created_at: int) -> Request:
-    """Withdraw one's own open proposal."""
+    """Withdraw an open proposal that the signer submitted."""
     path = _path(f"/members/proposals/{proposal_id}:withdraw")
     return Request(path, MessageType.WITHDRAWAL, b"", created_at, proposal_id)
 
 
 def state_digest_update(member: str, created_at: int) -> Request:
-    """Ask for the digest of the present state; the reply's `stateDigest` is what `acknowledgement` signs."""
+    """Request the digest of the current state. `acknowledgement` signs the `stateDigest` in the reply."""
     return Request(_path(f"/members/state-digests/{member}:update"), MessageType.STATE_DIGEST, b"{}", created_at)
 
 
 def acknowledgement(member: str, state_digest: str, created_at: int) -> Request:
-    """Acknowledge the state: it makes an accepted member active."""
+    """Acknowledge the state, which makes an accepted member active."""
     payload = json.dumps({"stateDigest": state_digest}).encode()
     return Request(_path(f"/members/state-digests/{member}:ack"), MessageType.ACK, payload, created_at)
 
 
 def recovery_share(member: str, share: bytes, created_at: int) -> Request:
-    """Hand in the member's decrypted share."""
+    """Submit the member's decrypted recovery share."""
     payload = json.dumps({"share": base64.b64encode(share).decode()}).encode()
     return Request(_path(f"/recovery/members/{member}:recover"), MessageType.RECOVERY_SHARE, payload, created_at)
 
 
 def decrypt_share(encryption_key_pem: str, encrypted_share: str) -> bytes:
-    """A member's share, of what `/gov/recovery/encrypted-shares` gives (base64).
+    """Decrypt a member's share, given in base64 as `/gov/recovery/encrypted-shares` returns it.
 
-    Raises ValueError if the key is not RSA, or the share is not for it."""
+    Raises ValueError if the key is not RSA, or if the share was encrypted for another key.
+    """
     key = load_pem_private_key(encryption_key_pem.encode(), None)
     if not isinstance(key, RSAPrivateKey):
         raise ValueError("the encryption key is not RSA")

@@ -62,32 +62,32 @@ class _StateDigest:
 
 
 def parse_members(body: object) -> tuple[MemberState, ...]:
-    """`GET /gov/service/members`."""
+    """Parse the response to `GET /gov/service/members`."""
     return parse(_Members, body).value
 
 
 def parse_service_info(body: object) -> tuple[str, int | None]:
-    """`GET /gov/service/info`: the service status, and the recovery threshold if there is one."""
+    """Return the service status and the recovery threshold, if any, from `GET /gov/service/info`."""
     info = parse(_ServiceInfo, body)
     return info.status, info.configuration.recovery_threshold
 
 
 def parse_proposals(body: object) -> tuple[ProposalRow, ...]:
-    """`GET /gov/members/proposals`."""
+    """Parse the response to `GET /gov/members/proposals`."""
     return parse(_Proposals, body).value
 
 
 def parse_actions(body: object) -> tuple[Action, ...]:
-    """`GET /gov/members/proposals/{id}/actions`. Each action has a name. Its arguments can be anything."""
+    """Parse `GET /gov/members/proposals/{id}/actions`. Each action has a name. Its arguments can be anything."""
     return tuple(parse(_Actions, body).actions)
 
 
 def parse_proposal_reply(body: object) -> tuple[str, str, int]:
-    """The reply to a proposal or a ballot: the proposal's id, its state and the number of ballots."""
+    """Return the proposal's ID, state and number of ballots from the reply to a proposal or a ballot."""
     reply = parse(_ProposalReply, body)
     return reply.proposal_id, reply.state, reply.ballots
 
 
 def parse_state_digest(body: object) -> str:
-    """The reply to a state digest update."""
+    """Return the digest from the reply to a state digest update."""
     return parse(_StateDigest, body).digest

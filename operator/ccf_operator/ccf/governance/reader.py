@@ -1,6 +1,6 @@
-"""What anyone may read of a service's governance, put together from several answers (CCF facts §6).
+"""Reads the public governance state of a service (CCF facts §6).
 
-CCF lists proposals without their actions and without saying whose ballots are in: each is asked for by itself.
+CCF's list of proposals includes neither the actions nor the members who voted, so each needs a separate request.
 """
 
 from __future__ import annotations
@@ -24,36 +24,37 @@ from ccf_operator.ccf.versions import GOVERNANCE_API
 
 
 class Records(Protocol):
-    """Where governance is read: `/gov` of a node."""
+    """A source of governance data, such as the `/gov` API of a node."""
 
     async def get(self, path: str) -> object:
-        """The JSON of an answer."""
+        """Return the JSON body at a path."""
         ...
 
     async def exists(self, path: str) -> bool:
-        """Whether there is such a thing (200), or not (404)."""
+        """Return whether a path exists (200) or not (404)."""
         ...
 
 
 async def read_members(records: Records) -> tuple[MemberState, ...]:
-    """The service's members. Raises Unreadable, and what `records` raises."""
+    """Return the service's members. Raises Unreadable and any error from `records`."""
     return parsing.parse_members(await records.get("/gov/service/members"))
 
 
 async def read_service_info(records: Records) -> tuple[str, int | None]:
-    """Status of the service, and how many recovery shares it needs. Raises Unreadable, and what `records` raises."""
+    """Return the service status and the recovery threshold. Raises Unreadable and any error from `records`."""
     return parsing.parse_service_info(await records.get("/gov/service/info"))
 
 
 async def read_proposals(records: Records) -> tuple[ProposalRow, ...]:
-    """Every proposal that the service remembers. Raises Unreadable, and what `records` raises."""
+    """Return every proposal that the service stores. Raises Unreadable and any error from `records`."""
     return parsing.parse_proposals(await records.get("/gov/members/proposals"))
 
 
 async def read_proposal(records: Records, row: ProposalRow, members: Iterable[str]) -> ProposalState:
-    """A proposal with its actions, and with those of the members (ids) who have voted.
+    """Return a proposal with its actions and the IDs of the `members` who voted on it.
 
-    Raises Unreadable, and what `records` raises."""
+    Raises Unreadable and any error from `records`.
+    """
     actions = await read_actions(records, row.proposal_id)
     ballots: set[str] = set()
     for member in members:
@@ -65,7 +66,7 @@ async def read_proposal(records: Records, row: ProposalRow, members: Iterable[st
 
 
 async def read_actions(records: Records, proposal_id: str) -> tuple[Action, ...]:
-    """What a proposal would do. Raises Unreadable, and what `records` raises."""
+    """Return the actions of a proposal. Raises Unreadable and any error from `records`."""
     return parsing.parse_actions(await records.get(f"/gov/members/proposals/{proposal_id}/actions"))
 
 
@@ -74,45 +75,45 @@ async def ask_governance(
     port: int,
     *,
     expected_node_id: str,
-    timeout: float = 2.0,  # noqa: ASYNC109 — what has been obtained when time is up is kept
+    timeout: float = 2.0,  # noqa: ASYNC109 — partial results are kept after a timeout
     pool: ConnectionPool = NO_REUSE,
 ) -> GovernanceState:
-    """What the node that serves its `Node`-endorsed interface at host:port says of members and open proposals.
+    """Read the members and the open proposals from the Node-endorsed interface at host:port.
 
-    Nothing is sent to a peer that has not proven the expected id. Never raises for a bad node: what could not be
-    obtained is missing, and `problem` says why.
+    Nothing is sent until the peer proves the expected node ID. A faulty node never causes an exception. The result
+    omits what could not be read, and `problem` gives the reason.
     """
-    said = GovernanceState()
+    state = GovernanceState()
     try:
         with pool.connection(host, port, PeerIdentity(expected_node_id)) as connection:
             node = _Node(connection)
             async with asyncio.timeout(timeout):
-                async for so_far in _all_of(node):
-                    said = so_far
+                async for partial in _read_incrementally(node):
+                    state = partial
     except (RequestFailed, response_parsing.Unreadable, TimeoutError, NotTheNode, *CONNECTION_FAILURES) as error:
         failure = node.failure(error, timeout)
-        return replace(said, problem=str(failure), unusable=(failure, *said.unusable))
-    return said
+        return replace(state, problem=str(failure), unusable=(failure, *state.unusable))
+    return state
 
 
-async def _all_of(records: Records) -> AsyncIterator[GovernanceState]:
-    """All that is asked, ever more of it."""
-    said = GovernanceState(members=await read_members(records))
-    yield said
-    members = [member.member_id for member in said.members]
+async def _read_incrementally(records: Records) -> AsyncIterator[GovernanceState]:
+    """Yield the state after each step, so that the caller keeps a partial result if a later request fails."""
+    state = GovernanceState(members=await read_members(records))
+    yield state
+    members = [member.member_id for member in state.members]
     rows = await read_proposals(records)
     for row in rows:
         if row.state == VotingState.OPEN:
             found = await read_proposal(records, row, members)
-            said = replace(said, proposals=(*said.proposals, found))
-            yield said
+            state = replace(state, proposals=(*state.proposals, found))
+            yield state
     status, threshold = await read_service_info(records)
     unknown = (
-        *first_unknown("/gov/service/members", "status", MemberStatus, (one.status for one in said.members)),
+        *first_unknown("/gov/service/members", "status", MemberStatus, (one.status for one in state.members)),
         *first_unknown("/gov/members/proposals", "proposalState", VotingState, (row.state for row in rows)),
         *first_unknown("/gov/service/info", "status", ServiceState, [status]),
     )
-    yield replace(said, service_status=status, recovery_threshold=threshold, unusable=unknown)
+    yield replace(state, service_status=status, recovery_threshold=threshold, unusable=unknown)
 
 
 @dataclass

@@ -1,6 +1,6 @@
-"""Signing a member's message with a key that is at hand, by `cwt`, as the tools of CCF 7 do.
+"""Signs a member's message with a local key. Like the CCF 7 tools, it uses the `cwt` library.
 
-Apart from `cose`, which every node's `stage` imports to read its ledger, and would wait for the library.
+This is separate from `cose` because the `stage` container of every node imports `cose`, and `cwt` is slow to import.
 """
 
 from __future__ import annotations
@@ -15,9 +15,9 @@ from ccf_operator.ccf.governance.cose import Value, protected_header
 
 
 def sign1(payload: bytes, key: ec.EllipticCurvePrivateKey, key_id: bytes, header: Mapping[str, Value]) -> bytes:
-    """The tagged COSE_Sign1. `header` holds the text-labelled protected parameters, in order.
+    """Return a tagged COSE_Sign1 message. `header` holds the protected parameters that have text labels, in order.
 
-    Raises ValueError if the key's curve is none that CCF takes (P-256, P-384, P-521).
+    Raises ValueError unless the key's curve is P-256, P-384 or P-521.
     """
     # cwt 3.3.0 looks only at the first label of a header. After a number, it signs the header unchanged. After text, it
     # rejects every text label that it does not know, including CCF's. `protected_header` puts the numbers first.

@@ -1,8 +1,7 @@
-"""What a service says of its members and of what they have proposed: frozen data (CCF facts §6).
+"""Immutable data about the members and proposals of a service (CCF facts §6).
 
-Ids are CCF's: a member id is the lower-case hex SHA-256 of the member's certificate (DER).
-
-The annotations also tell `governance.parsing` how to fill these classes from the JSON of an answer.
+A member ID is the lower-case hex SHA-256 of the member's certificate (DER). The annotations tell `governance.parsing`
+how to fill these classes from a JSON response.
 """
 
 from __future__ import annotations
@@ -21,8 +20,12 @@ _IsPresent = Annotated[bool, Field(default=False), ValidateAs(str | None, lambda
 
 @dataclass(frozen=True)
 class MemberState:
-    """A member. `status` is Accepted, until it has acknowledged the state, or Active; `recovers`: it has an encryption
-    key, so that it takes part in recoveries, as `recovery_role` says (Participant, Owner, NonParticipant)."""
+    """A consortium member.
+
+    `status` is Accepted until the member acknowledges the state, and Active after that. `recovers` is true if the
+    member has an encryption key. It then takes part in recoveries according to `recovery_role` (Participant, Owner or
+    NonParticipant).
+    """
 
     member_id: Annotated[str, key("memberId")]
     status: str
@@ -34,7 +37,7 @@ class MemberState:
 
 @dataclass(frozen=True)
 class ProposalRow:
-    """A proposal as the list of proposals has it; `ballots`: how many are in."""
+    """An entry in the list of proposals. `ballots` is the number of ballots submitted."""
 
     proposal_id: Annotated[str, key("proposalId")]
     proposer_id: Annotated[str, key("proposerId")]
@@ -44,7 +47,7 @@ class ProposalRow:
 
 @dataclass(frozen=True)
 class ProposalState:
-    """A proposal. `ballots`: ids of the members who have voted; `actions` as they were proposed."""
+    """A proposal with its original `actions`. `ballots` holds the IDs of the members who voted."""
 
     proposal_id: str
     proposer_id: str
@@ -55,11 +58,11 @@ class ProposalState:
 
 @dataclass(frozen=True)
 class GovernanceState:
-    """What one node said of its service's governance in one pass.
+    """The governance state that one node reported in one poll.
 
-    `proposals` are the open ones only. `service_status`, in CCF's words, is what it was after all else had been read,
-    so that this belongs to no later state of the service. `problem` says why something is missing, empty if nothing
-    is: whatever rests on something being absent must look at it first.
+    `proposals` holds only open proposals. `service_status` is read last, so the other fields never belong to a later
+    state of the service. `problem` explains why data is missing, and is empty if the state is complete. Check it before
+    you conclude that a member or a proposal does not exist.
     """
 
     members: tuple[MemberState, ...] = ()

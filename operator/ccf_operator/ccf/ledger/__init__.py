@@ -1,1 +1,1 @@
-"""Reading ledgers offline and read-only: entries, signatures, Merkle roots, public tables."""
+"""This package reads ledgers offline and never changes them. It covers entries, signatures and public tables."""

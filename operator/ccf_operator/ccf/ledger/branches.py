@@ -1,9 +1,11 @@
-"""Which files of an older generation belong to the ledger that a newer one goes on with (CCF facts §14.3, §14.4).
+"""Decides which files of an older generation belong to a newer generation's ledger (CCF facts §14.3, §14.4).
 
-An older generation may hold committed files of a branch that was not chosen: the newer one then began before their end,
-and its create transaction stands where they have another entry. It may also hold what a joiner has written once more,
-or was about to, perhaps in files that begin elsewhere. So where both have entries at the same seqnos, the last one that
-both have is compared: entries are signed as a whole, and two ledgers that agree there agree up to there.
+An older generation can hold committed files from a branch that a recovery did not choose. The newer generation then has
+its create transaction at a seqno where those files have a different entry. An older generation can also hold entries
+that a joiner wrote again, or was about to, possibly with different file boundaries.
+
+Where the two generations overlap, this module compares the last entry that both have. Signatures cover the whole
+ledger, so two ledgers that agree on that entry also agree on all earlier ones.
 """
 
 from __future__ import annotations
@@ -16,17 +18,17 @@ from ccf_operator.ccf.ledger.files import LedgerFile
 
 
 class Joined(NamedTuple):
-    """Files of one ledger; `doubt` says why that cannot be told for sure of some."""
+    """The files of one ledger. `doubt` is a sentence that explains why it is unknown whether other files belong."""
 
     files: list[LedgerFile]
     doubt: str | None = None
 
 
 def join_generations(newer: Sequence[LedgerFile], older: Sequence[LedgerFile]) -> Joined:
-    """The files of a newer generation, and those of an older one that belong to the same ledger and add to it.
+    """Return the files of a newer generation, plus the files of an older one that extend the same ledger.
 
-    The older ones are committed, with names that tell where they end. Files are read only where both hold entries at
-    the same seqnos and have different names. Raises OSError.
+    The older files are committed, so their names include their last seqno. Files are read only if the generations have
+    overlapping entries under different file names. Raises OSError.
     """
     names = {file.path.name for file in newer}
     others = [file for file in older if file.path.name not in names]
@@ -38,10 +40,10 @@ def join_generations(newer: Sequence[LedgerFile], older: Sequence[LedgerFile]) -
         held = _Entries(newer), _Entries(older)
         common = min(entries.end for entries in held)
         if common < began:
-            raise Damaged(f"nothing is left of what the node wrote from {began} on")
+            raise Damaged(f"none of the entries that the node wrote from seqno {began} remain")
         same = len({entries.digest(common) for entries in held}) == 1
     except (Damaged, TornTail) as damage:
-        doubt = f"{others[-1].path.name} may be of another branch, or of this one: {damage}"
+        doubt = f"{others[-1].path.name} may belong to another branch of the ledger: {damage}."
         return Joined([*newer, *before], doubt)
     if not same:
         return Joined([*newer, *before])
@@ -51,7 +53,7 @@ def join_generations(newer: Sequence[LedgerFile], older: Sequence[LedgerFile]) -
 
 
 def _last_run(files: Iterable[LedgerFile]) -> int:
-    """Where the last files begin that follow one another without a gap, by their names; of none, beyond all."""
+    """Return the first seqno of the last gapless sequence of files, or a value above every seqno if there are none."""
     began, following = 1 << 64, 0
     for file in sorted(files, key=lambda file: file.first):
         if began == 1 << 64 or file.first > following:
@@ -61,21 +63,21 @@ def _last_run(files: Iterable[LedgerFile]) -> int:
 
 
 class _Entries:
-    """What the files of a generation hold. Raises Damaged, TornTail (of committed files), OSError."""
+    """The entries in the files of one generation. Raises Damaged, OSError, and TornTail for a committed file."""
 
     def __init__(self, files: Sequence[LedgerFile]) -> None:
         self._files = [(file, file.last if file.last is not None else _end(file)) for file in files]
         self.end = max((last for _, last in self._files), default=0)
 
     def digest(self, seqno: int) -> bytes:
-        """That of the entry at this seqno."""
+        """Return the digest of the entry at this seqno."""
         for file, last in self._files:
             if file.first <= seqno <= last:
                 return _leaves(file)[seqno - file.first]
         raise Damaged(f"no file holds entry {seqno}")
 
     def cover(self, file: LedgerFile) -> bool:
-        """Whether they hold all that a file does."""
+        """Return whether these files hold every seqno that `file` holds."""
         seqno, last = file.first, file.last if file.last is not None else _end(file)
         while seqno <= last:
             reached = max((end for other, end in self._files if other.first <= seqno <= end), default=0)
@@ -90,7 +92,7 @@ def _end(file: LedgerFile) -> int:
 
 
 def _leaves(file: LedgerFile) -> list[bytes]:
-    """Digests of the entries of a file. One that is open may end within an entry."""
+    """Return the digests of a file's entries. An uncommitted file can end in the middle of an entry."""
     found: list[bytes] = []
     with file.path.open("rb") as opened:
         try:

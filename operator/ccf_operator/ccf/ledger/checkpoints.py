@@ -1,10 +1,11 @@
-"""What a survey need not read again: committed files never change (CCF facts §4.1).
+"""Checkpoints let a survey skip committed files that were already verified, because they never change.
 
-A checkpoint is the state of a survey after some of a ledger's committed files. These are known again by name, size,
-time of the last change, and a digest of samples of what they hold; where a lost bit must not be missed, a
-digest of all their bytes. That one is XXH3: it is against disks, not against people, who could write the checkpoint as
-well. Nothing signs a checkpoint, so the file after it is always read again: its signatures are over the root of the
-whole tree, and hold only if the checkpoint's tree is that of this very ledger.
+A checkpoint is the state of a survey after a number of committed files (CCF facts §4.1). A file is recognized by its
+name, size, modification time and a digest of samples. Where every flipped bit must be detected, an XXH3 digest of all
+bytes is used. XXH3 detects only disk corruption, which is enough because an attacker could also rewrite the checkpoint.
+
+A checkpoint is not signed, so the file after it is always read again. That file's signatures cover the root of the
+whole Merkle tree, and verify only if the checkpoint belongs to this ledger.
 """
 
 from __future__ import annotations
@@ -29,16 +30,20 @@ from ccf_operator.model.txid import TxID
 VERSION = stored_formats.CHECKPOINT.version
 
 SAMPLES, SAMPLE = 4, 32 << 10
-"""How many samples of a file count, and their size in bytes. They are spread evenly from its head to its end, where the
-table of its entries is."""
+"""The number of samples for each file, and their size in bytes. They are spread evenly from the start of the file to
+its end, which holds the position table.
+"""
 
 _BLOCK = 1 << 18
-"""Bytes that are digested at a time: they stay in the processor's cache."""
+"""The number of bytes to hash at a time. A block of this size stays in the CPU cache."""
 
 
 class VerifiedFile(NamedTuple):
-    """A committed file as it was when it was read: size in bytes, time of the last change in nanoseconds, the hex
-    SHA-256 of its samples, and the hex XXH3-128 of all of it (empty: not known)."""
+    """A committed file at the time it was read.
+
+    `size` is in bytes and `modified` in nanoseconds. `samples` is the hex SHA-256 of the samples. `digest` is the hex
+    XXH3-128 of the whole file, or empty if it is unknown.
+    """
 
     name: str
     size: int
@@ -49,10 +54,11 @@ class VerifiedFile(NamedTuple):
 
 @dataclass(frozen=True)
 class Checkpoint:
-    """A survey's state after the signature at the end of a committed file, `files` being how many there were by then.
+    """The state of a survey after the signature that ends a committed file.
 
-    `peaks` are those of the Merkle tree; `evidence` is how many snapshots the ledger had told of; `endorser` and
-    `certificates` are as in `PublicState`. Checkpoints from earlier operator versions have no certificates.
+    `files` is the number of files read so far, and `evidence` the number of snapshots that the ledger has recorded.
+    `peaks` are those of the Merkle tree. `endorser` and `certificates` are as in `PublicState`. Checkpoints from
+    previous operator releases have no certificates.
     """
 
     files: int
@@ -68,9 +74,9 @@ class Checkpoint:
 
 @dataclass(frozen=True)
 class VerifiedLedger:
-    """Committed files that were read in this order and found whole, and checkpoints among them, the oldest first.
+    """The committed files that were verified as intact, in ledger order, and their checkpoints, oldest first.
 
-    `read_at` is when the first of them was read, in seconds since 1970: what disks lose since is not seen.
+    `read_at` is the Unix time at which the first file was read. Corruption after that time has not been checked for.
     """
 
     files: tuple[VerifiedFile, ...] = ()
@@ -80,11 +86,11 @@ class VerifiedLedger:
 
     @property
     def skipped(self) -> int:
-        """How many files a survey passes over that goes on from here."""
+        """The number of files that a survey skips when it resumes from the last checkpoint."""
         return self.checkpoints[-1].files if self.checkpoints else 0
 
     def public_state(self) -> PublicState:
-        """The state of the public tables at the last checkpoint; that before the first entry if there is none."""
+        """Return the state of the public tables at the last checkpoint, or the empty state if there is none."""
         if not self.checkpoints:
             return PublicState()
         last = self.checkpoints[-1]
@@ -92,9 +98,9 @@ class VerifiedLedger:
         return PublicState(last.nodes, last.configurations, last.service, snapshots, last.endorser, last.certificates)
 
     def part_of(self, ledger: Sequence[LedgerFile]) -> VerifiedLedger:
-        """What of this holds for a ledger too, whose committed files are these in order, one after it at the least.
+        """Keep only the checkpoints that are valid for `ledger`, a list of committed files in order.
 
-        Raises OSError.
+        At least one file of the ledger must follow a checkpoint. Raises OSError.
         """
         alike = self.outwardly_part_of(ledger)
         for number, known in enumerate(self.files[: alike.skipped]):
@@ -103,31 +109,31 @@ class VerifiedLedger:
         return alike
 
     def outwardly_part_of(self, ledger: Sequence[LedgerFile]) -> VerifiedLedger:
-        """As `part_of`, by names, sizes and times alone: for whoever compares all bytes. Raises OSError."""
+        """Like `part_of`, but compare only names, sizes and times. The caller compares the bytes. Raises OSError."""
         same = 0
         for known, file in zip(self.files, ledger[:-1], strict=False):
-            if known[:3] != _outside(file):
+            if known[:3] != _file_metadata(file):
                 break
             same += 1
         return self.first(same)
 
     def first(self, files: int) -> VerifiedLedger:
-        """What of this holds if only so many of its files, from the first on, are still the same."""
+        """Keep only the checkpoints within the first `files` files."""
         return replace(self, checkpoints=tuple(one for one in self.checkpoints if one.files <= files))
 
 
 NOTHING = VerifiedLedger()
-"""Where no survey has been before."""
+"""The state of a ledger that has never been surveyed."""
 
 
 def verified_file(file: LedgerFile) -> VerifiedFile:
-    """A file as it is now, without the digest of all of it. Raises OSError."""
-    name, size, modified = _outside(file)
+    """Describe a file's current state, without the digest of all its bytes. Raises OSError."""
+    name, size, modified = _file_metadata(file)
     return VerifiedFile(name, size, modified, digest_samples(file.path, size))
 
 
 def digest_samples(path: Path, size: int) -> str:
-    """The hex SHA-256 of samples of a file of this size; all of one that is no longer than they are. Raises OSError."""
+    """Return the hex SHA-256 of a file's samples, or of all of it if it is no larger than them. Raises OSError."""
     digest = hashlib.sha256()
     with path.open("rb", buffering=0) as file:
         if size <= SAMPLES * SAMPLE:
@@ -139,7 +145,7 @@ def digest_samples(path: Path, size: int) -> str:
 
 
 def digest_all_bytes(path: Path, reach: Callable[[int], None]) -> str:
-    """The hex XXH3-128 of a file; `reach` is told up to which byte it has been read. Raises OSError."""
+    """Return the hex XXH3-128 of a file. `reach` is called with the number of bytes read so far. Raises OSError."""
     digest, block, offset = xxh3_128(), memoryview(bytearray(_BLOCK)), 0
     with path.open("rb", buffering=0) as file:
         while size := file.readinto(block):
@@ -149,14 +155,14 @@ def digest_all_bytes(path: Path, reach: Callable[[int], None]) -> str:
 
 
 class DigestingReader(io.BufferedReader):
-    """Reads a file, and digests the very bytes that `read` returns. One may seek back, but not beyond what was read."""
+    """Reads a file and hashes the bytes that `read` returns. Callers can seek back, but must not skip unread bytes."""
 
     def __init__(self, path: Path) -> None:
         super().__init__(io.FileIO(path))
         self._digest, self._digested = xxh3_128(), 0
 
     def read(self, size: int | None = -1, /) -> bytes:
-        """As of any file."""
+        """Read up to `size` bytes, and hash those that were not read before."""
         again = self._digested - self.tell()
         data = super().read(size)
         self._digest.update(new := data[again:])
@@ -165,17 +171,17 @@ class DigestingReader(io.BufferedReader):
 
     @property
     def digest(self) -> str:
-        """As `digest_all_bytes`, once the file has been read to its end."""
+        """The same value as `digest_all_bytes`, after the file has been read to its end."""
         return self._digest.hexdigest()
 
 
-def _outside(file: LedgerFile) -> tuple[str, int, int]:
+def _file_metadata(file: LedgerFile) -> tuple[str, int, int]:
     stat = file.path.stat()
     return file.path.name, stat.st_size, stat.st_mtime_ns
 
 
 def spread(checkpoints: Iterable[Checkpoint]) -> tuple[Checkpoint, ...]:
-    """The last ones, and ever fewer before them: a ledger that has less of this one is not read from its beginning."""
+    """Keep the newest checkpoints and exponentially fewer older ones, so that a shorter ledger can also use one."""
     kept: list[Checkpoint] = []
     for one in sorted(checkpoints, key=lambda one: one.files, reverse=True):
         if not kept or kept[0].files - one.files >= 2 * (kept[0].files - kept[-1].files):
@@ -184,7 +190,7 @@ def spread(checkpoints: Iterable[Checkpoint]) -> tuple[Checkpoint, ...]:
 
 
 def dump(ledger: VerifiedLedger) -> bytes:
-    """A line with the SHA-256 of all that follows, then JSON."""
+    """Serialize a ledger's checkpoints as a line with the SHA-256 of the body, followed by the JSON body."""
     body = json.dumps(
         {
             "version": VERSION,
@@ -202,12 +208,12 @@ def load(content: bytes) -> VerifiedLedger:
     """Parse what `dump` wrote. Raises NewerFormat, or another ValueError for anything else."""
     digest, _, body = content.partition(b"\n")
     if digest != hashlib.sha256(body).hexdigest().encode():
-        raise ValueError("the digest does not fit")
+        raise ValueError("the checkpoint does not match its digest")
     try:
         found = load_json(body, "the checkpoint")
         stored_formats.CHECKPOINT.check(found["version"], "the checkpoint")
         if found["version"] != VERSION:
-            raise ValueError(f"version {found['version']!r}, this is version {VERSION}")
+            raise ValueError(f"the checkpoint has version {found['version']!r}, but version {VERSION} is required")
         return VerifiedLedger(
             files=tuple(VerifiedFile(*one) for one in found["files"]),
             snapshots=tuple(SnapshotEvidence(*one) for one in found["snapshots"]),
@@ -215,7 +221,7 @@ def load(content: bytes) -> VerifiedLedger:
             read_at=found["readAt"],
         )
     except (KeyError, TypeError, AttributeError) as error:
-        raise ValueError(f"not what was written: {error!r}") from error
+        raise ValueError(f"the checkpoint is malformed: {error!r}") from error
 
 
 def _checkpoint_to_json(one: Checkpoint) -> dict[str, Any]:

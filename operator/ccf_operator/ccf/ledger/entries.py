@@ -1,12 +1,13 @@
-"""Reading the entries of one ledger file: position, digest, and the public tables asked for.
+"""Reads the entries of one ledger file, with their digests and the requested public tables.
 
-A file is an 8-byte little-endian offset of the position table (0: incomplete), entries, position table (u32 each;
-CCF facts §4.1). An entry is a header (version u8, flags u8, size u48), a GCM header (tag 16, IV 12: seqno u64 and
-view u32), the size of the public domain (u64), the public domain, and the private domain, encrypted.
+A file holds the 8-byte little-endian offset of the position table (0 if the file is incomplete), the entries, and the
+position table (one u32 for each entry; CCF facts §4.1). An entry holds a header (version u8, flags u8, size u48), a GCM
+header (tag 16, IV 12: seqno u64 and view u32), the size of the public domain (u64), the public domain, and the
+encrypted private domain.
 
-Nearly all entries touch no table that anybody asks for. Of those only digests are made, in one loop over a block of the
-file; any other entry, and whatever is irregular, is read by itself. One that is longer than a block is read in pieces,
-and only the rows that were asked for are kept. An entry can therefore have any size.
+Most entries touch none of the requested tables. A fast loop over a block of the file only hashes those. Every other
+entry, including a malformed one, is parsed individually. An entry larger than a block is read in pieces and only the
+requested rows are kept, so an entry can have any size.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ _U64 = struct.Struct("<Q")
 _I64 = struct.Struct("<q")
 _FIXED_BODY = GCM_HEADER.size + _U64.size
 _PUBLIC = ENTRY_HEADER + _FIXED_BODY
-"""Where in an entry its public domain begins."""
+"""The offset of the public domain in an entry."""
 _VIEW_BITS = 0x7FFFFFFF
 _BLOCK = 1 << 18
 _DIGEST = 32
@@ -37,20 +38,21 @@ _DIGEST = 32
 _TYPES = {0: (False, False), 2: (True, False), 3: (False, True), 4: (True, True)}
 _BOTH_DIGESTS = 4
 _BEGINNING = struct.Struct("<BxIH16xQIQBq32s32s")
-"""What an entry begins with: version, size (its low four bytes, its high two), seqno, view, size of the public domain;
-of that the entry type, seqno again, and two digests, as far as the type has them."""
+"""The start of an entry: version, size (low four bytes, then high two), seqno, view and size of the public domain. The
+public domain then starts with the entry type, the seqno again, and up to two digests, depending on the type.
+"""
 _SHORTEST = [1 + 2 * _I64.size + _DIGEST * sum(_TYPES[it]) if it in _TYPES else 1 << 64 for it in range(256)]
-"""The least size of a public domain by entry type; of a type that there is not, none is long enough."""
+"""The minimum size of the public domain, by entry type. An unknown type has a minimum that no entry reaches."""
 _LONGEST_NAME = 256
-"""No table that can be asked for has a longer name."""
+"""The maximum length of the name of a table that callers can request."""
 _ROW_OVERHEAD = 128
 """Bytes of memory that a kept row needs in addition to its key and value."""
 
 _TABLES_OF_CCF = b"public:ccf."
-"""What the names of the tables begin with that can be asked for."""
+"""The name prefix of every table that callers can request."""
 
 Tables = Mapping[str, Mapping[bytes, bytes | None]]
-"""Writes by table and key; None: the key was removed."""
+"""The writes of an entry, by table and key. None means that the key was removed."""
 
 
 class Damaged(Exception):
@@ -58,12 +60,12 @@ class Damaged(Exception):
 
 
 class TornTail(Exception):
-    """The file ends within an entry, as a file does whose writer was killed."""
+    """The file ends in the middle of an entry, which happens when the node is killed during a write."""
 
 
 @dataclass(frozen=True)
 class Entry:
-    """One transaction. `leaf` is its digest in the Merkle tree; `tables` the public tables that were asked for."""
+    """One transaction. `leaf` is its digest in the Merkle tree. `tables` holds its writes to the requested tables."""
 
     view: int
     seqno: int
@@ -73,7 +75,7 @@ class Entry:
 
 @dataclass(frozen=True)
 class Run:
-    """Transactions in a row without a table that was asked for; `view` and `seqno` are those of the last."""
+    """Consecutive transactions that touch no requested table. `view` and `seqno` belong to the last one."""
 
     view: int
     seqno: int
@@ -81,31 +83,34 @@ class Run:
 
 
 def read_entries(file: BinaryIO, size: int, wanted: Sequence[str], first: int, view: int) -> Iterator[Entry | Run]:
-    """The whole entries of a ledger file of `size` bytes, in order; `wanted` are names of CCF's own public tables.
+    """Yield the complete entries of a ledger file of `size` bytes, in order.
 
-    They should begin at seqno `first`, after an entry of this `view`. Raises Damaged or TornTail after the last good
-    entry; a complete file's position table is checked at the end.
+    `wanted` names the built-in public tables to parse. The first entry must have the seqno `first` and a view of at
+    least `view`. Raises Damaged or TornTail after the last valid entry. The position table of a complete file is
+    checked last.
     """
     if size < FILE_HEADER:
-        raise TornTail(f"{size} bytes long")
+        raise TornTail(f"the file is only {size} bytes long")
     table_at = _U64.unpack(_read(file, FILE_HEADER))[0]
     if table_at and not FILE_HEADER <= table_at <= size:
         yield from _Walk(file, size, wanted, first, view).entries()
-        raise TornTail(f"the position table should be at {table_at}, the file ends at {size}")
+        raise TornTail(f"the position table should start at byte {table_at}, but the file has only {size} bytes")
     walk = _Walk(file, table_at or size, wanted, first, view)
     try:
         yield from walk.entries()
     except TornTail as torn:
         if table_at:
-            raise Damaged(f"{torn}, and the file is marked complete") from torn
+            raise Damaged(f"{torn}, although the file is marked complete") from torn
         raise
     if table_at:
         _check_positions(file, size - table_at, walk.positions)
 
 
 class _Walk:
-    """One pass over the entries of a file, which reach to byte `end`. `_at` is the next entry's place in the file,
-    `_offset` the same in the block of it that is in memory."""
+    """Iterates over the entries of a file, which end at byte `end`.
+
+    `_at` is the position of the next entry in the file, and `_offset` is its position in the current block.
+    """
 
     def __init__(self, file: BinaryIO, end: int, wanted: Sequence[str], first: int, view: int) -> None:
         self._file, self._end = file, end
@@ -123,13 +128,12 @@ class _Walk:
                 yield self._entry()
 
     def _plain_entries(self) -> list[bytes]:
-        """Digests of the next entries, as far as they are regular, of the same view, whole in the block and without a
-        table asked for.
+        """Hash the next entries while they are valid, in the same view, inside the block, and touch no built-in table.
 
-        Most of the time that a ledger takes is spent here, and each operation on a number shows in it.
+        This loop takes most of the time of a survey, so even a single arithmetic operation is measurable.
         """
         block, offset, seqno, view = self._block, self._offset, self._seqno, self._view
-        # A copy of a digest that has begun costs less than a new one (`merkle`).
+        # Copying an initialized hash object is cheaper than creating one (see `merkle`).
         unpack, find, begin = _BEGINNING.unpack_from, block.find, hashlib.sha256().copy
         end, last, before = len(block), len(block) - _BEGINNING.size, self._at - offset
         leaves: list[bytes] = []
@@ -151,7 +155,7 @@ class _Walk:
                 )
             ):
                 break
-            # A copy of a small entry costs less than a view of it.
+            # For a small entry, a copy is cheaper than a memoryview.
             digest = begin()
             digest.update(block[offset:stop])
             if kind:
@@ -166,12 +170,12 @@ class _Walk:
         return leaves
 
     def _is_in_block(self) -> bool:
-        """Whether the block has all that there is of the next entry."""
+        """Return whether the block holds all bytes of the next entry that the file has."""
         size = ENTRY_HEADER + int.from_bytes(self._block[self._offset + 2 : self._offset + ENTRY_HEADER], "little")
         return len(self._block) - self._offset >= min(size, self._end - self._at)
 
     def _fill_block(self) -> bool:
-        """Read on, unless the next entry is longer than a block."""
+        """Read the next block. Return False instead if the next entry is larger than a block."""
         left = self._block[self._offset :]
         if len(left) >= _BLOCK:
             return False
@@ -180,15 +184,15 @@ class _Walk:
         return True
 
     def _entry(self) -> Entry:
-        """The next entry, by itself."""
+        """Parse the next entry individually."""
         at, header = self._at, self._block[self._offset : self._offset + ENTRY_HEADER]
         if len(header) < ENTRY_HEADER:
             raise TornTail(f"an entry is cut off at byte {at}")
         if header == bytes(ENTRY_HEADER):
-            raise TornTail(f"zeros from byte {at} on")
+            raise TornTail(f"the file has zeros instead of an entry at byte {at}")
         body = int.from_bytes(header[2:], "little")
         if header[0] != LEDGER_ENTRY or body < _FIXED_BODY:
-            raise Damaged(f"no entry at byte {at}")
+            raise Damaged(f"there is no valid entry at byte {at}")
         if at + ENTRY_HEADER + body > self._end:
             raise TornTail(f"an entry is cut off at byte {at}")
         self._at += ENTRY_HEADER + body
@@ -200,9 +204,9 @@ class _Walk:
         try:
             entry = _parse(source, header, body, self._needles)
         except (ValueError, IndexError, struct.error) as error:
-            raise Damaged(f"unreadable entry at byte {at}: {error}") from error
+            raise Damaged(f"the entry at byte {at} is unreadable: {error}") from error
         if entry.seqno != self._seqno or entry.view < self._view:
-            raise Damaged(f"found entry {entry.view}.{entry.seqno} where {self._seqno} should be")
+            raise Damaged(f"expected seqno {self._seqno}, but found entry {entry.view}.{entry.seqno}")
         self.positions.append(at)
         self._seqno, self._view = entry.seqno + 1, entry.view
         return entry
@@ -225,13 +229,13 @@ def _parse(file: BinaryIO, header: bytes, body: int, needles: list[tuple[str, by
         reader = _Reader(file, public_size)
         present = _search(file, public_size, needles, digest.update)
     if (kind := reader.take(1)[0]) not in _TYPES:
-        raise ValueError(f"entry type {kind}")
+        raise ValueError(f"entry type {kind} is unknown")
     claims, evidence = _TYPES[kind]
     if reader.number(_I64) != seqno:
-        raise ValueError(f"its public part is not of seqno {seqno}")
+        raise ValueError(f"its public part does not have seqno {seqno}")
     claims_digest = reader.take(_DIGEST) if claims else b""
     evidence_digest = reader.take(_DIGEST) if evidence else b""
-    reader.number(_I64)  # the version up to which it may conflict
+    reader.number(_I64)  # the maximum conflict version
     tables = _tables(reader, present) if present else {}
     reader.skip(reader.left)
     while private_size:
@@ -266,7 +270,7 @@ def _tables(reader: _Reader, wanted: Mapping[bytes, str]) -> Tables:
         name = wanted.get(reader.name())
         reader.number(_U64)  # the version it was read at
         if reader.number(_U64):
-            raise ValueError("it holds reads")
+            raise ValueError("it contains a read set")
         if name is None:
             reader.skip_values(2 * reader.number(_U64))
             reader.skip_values(reader.number(_U64))
@@ -281,7 +285,7 @@ def _tables(reader: _Reader, wanted: Mapping[bytes, str]) -> Tables:
 
 
 class _Reader:
-    """Takes values from the `size` bytes of a public domain that follow in `source`. Raises ValueError beyond them."""
+    """Reads values from the next `size` bytes of `source`, a public domain. Raises ValueError past the end."""
 
     def __init__(self, source: BinaryIO, size: int) -> None:
         self._source = source
@@ -305,7 +309,7 @@ class _Reader:
         return value
 
     def name(self) -> bytes:
-        """Return the next table's name, or nothing if it is too long to be one that was asked for."""
+        """Return the next table's name, or empty bytes if it is too long to be a requested table."""
         size = self.number(_U64)
         if size <= _LONGEST_NAME:
             return self.take(size)
@@ -330,17 +334,17 @@ class _Reader:
 
 def _check_positions(file: BinaryIO, size: int, expected: Sequence[int]) -> None:
     if size != 4 * len(expected):
-        raise Damaged(f"{len(expected)} entries, and a position table of {size} bytes")
+        raise Damaged(f"the position table has {size} bytes, which does not match {len(expected)} entries")
     for start in range(0, len(expected), _BLOCK):
         part = expected[start : start + _BLOCK]
         if part[-1] >> 32:  # CCF stores only the low 32 bits
             part = [position & 0xFFFFFFFF for position in part]
         if _read(file, 4 * len(part)) != struct.pack(f"<{len(part)}I", *part):
-            raise Damaged("the position table does not fit the entries")
+            raise Damaged("the position table does not match the entries")
 
 
 def _read(file: BinaryIO, size: int) -> bytes:
     data = file.read(size)
     if len(data) != size:
-        raise TornTail(f"the file ended while it was read ({len(data)} of {size} bytes)")
+        raise TornTail(f"the file ended unexpectedly after {len(data)} of {size} requested bytes")
     return data

@@ -1,7 +1,7 @@
-"""Reads the names of the files in a ledger directory (CCF facts §4.1).
+"""Parses the names of the files in a ledger directory (CCF facts §4.1).
 
-`ledger_<a>-<b>.committed` is complete and immutable; `ledger_<a>` is open or complete but not committed;
-`.recovery` marks what was written while a recovery was unfinished; `.ignored` is set aside.
+`ledger_<a>-<b>.committed` is complete and immutable. `ledger_<a>` is open, or complete but not committed. The suffix
+`.recovery` marks a file that was written during an unfinished recovery. CCF does not use `.ignored` files.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ RECOVERY_SUFFIX = ".recovery"
 
 @dataclass(frozen=True)
 class LedgerFile:
-    """A file of a ledger that is not set aside. `last` is None where the name does not tell."""
+    """A ledger file that is not marked as ignored. `last` is None if the name has no last seqno."""
 
     path: Path
     first: int
@@ -27,17 +27,17 @@ class LedgerFile:
 
     @property
     def settled(self) -> bool:
-        """Whether it is complete and committed, and of no unfinished recovery."""
+        """Whether the file is committed and does not belong to an unfinished recovery."""
         return self.committed and not self.recovery
 
     @property
     def settled_name(self) -> str:
-        """The name without the mark of an unfinished recovery."""
+        """The file name without the `.recovery` suffix."""
         return self.path.name.removesuffix(RECOVERY_SUFFIX)
 
 
 def ledger_file(path: Path) -> LedgerFile | None:
-    """What the name says; None for anything that is not a file of a ledger, or is set aside."""
+    """Parse a file name. Return None if it is not a ledger file, or is marked as ignored."""
     match = _NAME.fullmatch(path.name)
     if match is None:
         return None
@@ -48,9 +48,9 @@ def ledger_file(path: Path) -> LedgerFile | None:
 
 
 def chain(files: Iterable[LedgerFile]) -> list[LedgerFile]:
-    """The committed files that hold the ledger from its first entry on, each beginning where the one before it ends.
+    """Return the committed files that hold the ledger from its first entry, without gaps or overlaps.
 
-    Of several that begin alike it is the longest.
+    If several files start at the same seqno, use the longest.
     """
     longest: dict[int, LedgerFile] = {}
     for file in files:

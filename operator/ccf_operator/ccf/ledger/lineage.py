@@ -16,11 +16,11 @@ from ccf_operator.ccf.ledger.files import LedgerFile, ledger_file
 
 @dataclass(frozen=True)
 class Lineage:
-    """The files of the generations that together hold one ledger.
+    """The files, from one or more generations, that hold one ledger.
 
-    `committed`: every committed file; `tail`: what only the newest generation's node had and must be copied for a
-    recovery, in ledger order (CCF facts §4.4); `set_aside`: why files of the newest generation are not part of it;
-    `undecided`: why it cannot be told whether files of older generations are.
+    `committed` holds every committed file. `tail` holds the uncommitted files of the newest generation in ledger order,
+    which a recovery must copy (CCF facts §4.4). `set_aside` has a sentence for each file of the newest generation that
+    is ignored. `undecided` has a sentence for each older generation whose files may or may not belong to the ledger.
     """
 
     committed: tuple[LedgerFile, ...]
@@ -30,20 +30,21 @@ class Lineage:
 
     @property
     def committed_end(self) -> int:
-        """The last seqno that a committed file's name claims; 0 if there is none."""
+        """The last seqno in the names of the committed files, or 0 if there are none."""
         return _end(self.committed)
 
     @property
     def empty(self) -> bool:
-        """Whether there is no file of a ledger at all."""
+        """Whether there are no ledger files."""
         return not self.committed and not self.tail
 
 
 def read_lineage(ledgers: Sequence[Path]) -> Lineage:
-    """The lineage in these ledger directories, oldest generation first. Raises OSError.
+    """Select the files of one ledger from these directories, given oldest generation first. Raises OSError.
 
-    Of older generations only `*.committed` counts: their uncommitted files were copied when they became ancestors. What
-    they have of a branch that was not chosen is left out (`branches`). Of files of one name the newest one's counts.
+    Only the committed files of older generations are used, because their uncommitted files were copied into the next
+    generation. Files from a branch that a recovery did not choose are omitted (see `branches`). If several generations
+    have a file with the same name, the newest generation's file is used.
     """
     generations = [_ledger_files(directory) for directory in ledgers]
     newest = [f for f in (generations[-1] if generations else []) if not f.settled]
@@ -60,10 +61,10 @@ def read_lineage(ledgers: Sequence[Path]) -> Lineage:
     set_aside: list[str] = []
     for file in sorted(newest, key=lambda f: (f.first, f.recovery)):
         if file.first <= end:
-            # CCF would take such a leftover for the end of the ledger and lose what follows it (CCF facts §4.3).
-            set_aside.append(f"{file.path.name}: left over, committed files reach to {end}")
+            # CCF would treat this stale file as the end of the ledger and lose later entries (CCF facts §4.3).
+            set_aside.append(f"{file.path.name} is ignored because committed files already reach seqno {end}.")
         elif file.settled_name in tail:
-            set_aside.append(f"{file.path.name}: there is a {file.settled_name} too")
+            set_aside.append(f"{file.path.name} is ignored because {file.settled_name} also exists.")
         else:
             tail[file.settled_name] = file
     return Lineage(tuple(committed), tuple(tail.values()), tuple(set_aside), tuple(undecided))

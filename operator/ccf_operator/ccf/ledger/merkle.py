@@ -1,7 +1,7 @@
-"""The root of CCF's Merkle tree over a ledger, in memory that grows with the logarithm of its length.
+"""Computes the root of CCF's Merkle tree over a ledger, using memory that is logarithmic in the ledger's length.
 
-Leaf 0 is 32 zero bytes, then one leaf per entry. On every level a last, odd node moves up unchanged, so the tree is a
-row of perfect trees of falling sizes, and the root is folded from the right.
+Leaf 0 is 32 zero bytes, followed by one leaf for each entry. On every level, an unpaired last node moves up unchanged.
+The tree is therefore a row of perfect trees of decreasing size, and the root is folded from the right.
 """
 
 from __future__ import annotations
@@ -11,14 +11,14 @@ from collections.abc import Iterable, Sequence
 
 
 class MerkleRoot:
-    """The tree of the entries appended so far; `peaks` are those of a tree that is gone on with."""
+    """The Merkle tree of the entries added so far. Pass the `peaks` of an earlier tree to resume it."""
 
     def __init__(self, peaks: Iterable[tuple[int, bytes]] = ((0, bytes(32)),)) -> None:
         self._peaks = list(peaks)
 
     @property
     def peaks(self) -> tuple[tuple[int, bytes], ...]:
-        """Height and root of each perfect tree, the highest first: all that is needed to go on."""
+        """The height and root of each perfect tree, highest first. This is enough to resume the tree."""
         return tuple(self._peaks)
 
     def extend(self, leaves: Sequence[bytes]) -> None:
@@ -35,7 +35,7 @@ class MerkleRoot:
         self._peaks += reversed(odd)
 
     def root(self) -> bytes:
-        """The root over everything appended."""
+        """Return the root over all entries added so far."""
         root = self._peaks[-1][1]
         for _, peak in reversed(self._peaks[:-1]):
             root = hashlib.sha256(peak + root).digest()
@@ -43,7 +43,7 @@ class MerkleRoot:
 
 
 def _parents(nodes: Sequence[bytes]) -> list[bytes]:
-    # A copy of a digest that has begun costs less than a new one, for which OpenSSL sets the algorithm up again.
+    # Copying an initialized hash object is cheaper than creating one, for which OpenSSL sets up the algorithm again.
     begin, pairs = hashlib.sha256().copy, iter(nodes)
     parents: list[bytes] = []
     for left, right in zip(pairs, pairs, strict=True):

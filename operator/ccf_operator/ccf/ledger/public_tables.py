@@ -1,4 +1,4 @@
-"""What a ledger's public tables say about its service and its nodes, followed entry by entry."""
+"""Tracks the state of a service and its nodes by applying the public tables of a ledger, entry by entry."""
 
 from __future__ import annotations
 
@@ -24,15 +24,15 @@ _KEPT_CONFIGURATIONS = 4
 
 
 class Unreadable(ValueError):
-    """A row that is not what CCF writes."""
+    """A row does not have the format that CCF writes."""
 
 
 @dataclass(frozen=True)
 class ServiceRow:
-    """The service as its last row gives it, its certificate as PEM.
+    """The latest row of the service table. `certificate` is PEM.
 
-    `opened_at`: where this service (this key) was first `Open`. `first_key`: that of the service which began the
-    ledger; None after a checkpoint that does not say.
+    `opened_at` is the seqno at which the service with this key first became Open. `first_key` is the key of the service
+    that started the ledger, or None after resuming from a checkpoint that does not record it.
     """
 
     key: str
@@ -45,7 +45,7 @@ class ServiceRow:
 
 @dataclass(frozen=True)
 class SnapshotEvidence:
-    """The entry at `evidence_seqno` tells the digest (SHA-256, hex) of the state after the signature at `seqno`."""
+    """The entry at `evidence_seqno` records the digest (SHA-256, hex) of the state after the signature at `seqno`."""
 
     evidence_seqno: int
     seqno: int
@@ -61,10 +61,10 @@ class Configuration:
 
 
 class PublicState:
-    """The state after the entries applied so far, or as it is given: the statuses of the nodes, and the rest.
+    """The state of the public tables after the entries applied so far.
 
-    `endorser` is the key of the last service that endorsed the one before it, itself if it was the first.
-    `certificates` holds each node's certificate (PEM) by node id. CCF 1.x records it in the nodes table, and later
+    `endorser` is the key of the last service that endorsed its predecessor. The first service endorses itself.
+    `certificates` holds each node's certificate (PEM) by node ID. CCF 1.x records it in the nodes table, and later
     releases in the table of endorsed certificates.
     """
 
@@ -95,12 +95,14 @@ class PublicState:
         return tuple(self._configurations)
 
     def knows(self, node_id: str) -> bool:
-        """Whether the node is Trusted or was: only such nodes sign."""
+        """Return whether the node is or was Trusted. Only such nodes can sign the ledger."""
         return self._status.get(node_id) in (NodeStatus.TRUSTED, NodeStatus.RETIRED)
 
     def apply(self, seqno: int, tables: Tables) -> None:
-        """Apply the writes of the entry at `seqno`. Raises Unreadable, and BadSignature for an endorsement of a service
-        that is not the one before."""
+        """Apply the writes of the entry at `seqno`.
+
+        Raises Unreadable, or BadSignature if a service endorses a service that is not its predecessor.
+        """
         try:
             endorsed = tables.get(CERTIFICATES_TABLE, {})
             if NODES_TABLE in tables:
@@ -125,10 +127,10 @@ class PublicState:
 
     def _endorser(self, row: bytes) -> str:
         if self.service is None:
-            raise BadSignature("an endorsement by no service")
+            raise BadSignature("an endorsement appears before any service is recorded")
         endorsed = endorsed_key(row, self.service.certificate)
         if endorsed not in (self.service.key, self.endorser):
-            raise BadSignature(f"service {self.service.key[:8]} endorses {endorsed[:8]}, which was not the one before")
+            raise BadSignature(f"service {self.service.key[:8]} endorses {endorsed[:8]}, which is not its predecessor")
         return self.service.key
 
     def _nodes(self, seqno: int, writes: Mapping[bytes, bytes | None], endorsed: Container[bytes]) -> None:

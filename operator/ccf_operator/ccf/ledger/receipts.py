@@ -1,8 +1,8 @@
-"""Receipts: proof that an entry is in the ledger, at the end of each snapshot (CCF facts §5, §14.2).
+"""Verifies the receipt at the end of a snapshot, which proves that an entry is in the ledger.
 
-The digests of the entry's parts make a leaf of the Merkle tree, and those beside its path the root, which is signed: by
-a node in a receipt of JSON (up to 7.0.0-dev11), by the service in one of COSE (since). A node that is given a snapshot
-whose receipt does not hold ends.
+The digests of the entry's parts form a leaf of the Merkle tree, and the sibling digests on its path lead to the signed
+root. A node signs a JSON receipt (up to 7.0.0-dev11), and the service signs a COSE receipt (later releases). A node
+exits if it is given a snapshot with an invalid receipt. See CCF facts §5 and §14.2.
 """
 
 from __future__ import annotations
@@ -25,22 +25,22 @@ from ccf_operator.model.txid import TxID
 _EVIDENCE = re.compile(r"ce:(\d+)\.(\d+):[0-9a-f]{64}")
 _DIGEST = 32
 _KEY_ID, _TREE, _PROOFS, _INCLUSION = 4, 395, 396, -1
-"""Labels of COSE headers: of the protected ones whose key has signed and the kind of tree, of the others the proofs."""
+"""COSE header labels. The key ID and the tree type are protected, and the inclusion proofs are unprotected."""
 _CCF_LEDGER = 2
-"""The kind of tree that a CCF ledger is."""
+"""The tree type of a CCF ledger."""
 _LEAF, _PATH = 1, 2
 """Labels of a proof's parts."""
 
 
 class BadReceipt(Exception):
-    """It does not prove what it should."""
+    """A receipt is malformed or does not prove the entry."""
 
 
 def verify_receipt(receipt: bytes, claims: bytes, service: str | None) -> None:
-    """Check that a receipt proves an entry with these claims (a digest), and that its root is signed.
+    """Check that a receipt proves an entry with this claims digest, and that its root is signed.
 
-    `service` is the certificate (PEM) of the service whose node has signed, or that has; None: it is not known which.
-    Raises BadReceipt.
+    `service` is the certificate (PEM) of the service that signed the receipt or endorsed the signing node, or None if
+    it is unknown. Raises BadReceipt.
     """
     try:
         if receipt.startswith(b"{"):
@@ -48,7 +48,7 @@ def verify_receipt(receipt: bytes, claims: bytes, service: str | None) -> None:
         else:
             _verify_cose(receipt, claims, service)
     except (ValueError, KeyError, IndexError, TypeError, AttributeError, RecursionError, BadSignature) as error:
-        raise BadReceipt(f"the receipt does not hold: {error!r}") from error
+        raise BadReceipt(f"the receipt is invalid: {error!r}") from error
 
 
 def _verify_json(receipt: dict[str, Any], claims: bytes, service: str | None) -> None:
@@ -56,7 +56,7 @@ def _verify_json(receipt: dict[str, Any], claims: bytes, service: str | None) ->
     path = [(side == "left", bytes.fromhex(digest)) for step in receipt["proof"] for side, digest in step.items()]
     evidence = parts["commit_evidence"]
     root = _root(bytes.fromhex(parts["write_set_digest"]), evidence, bytes.fromhex(parts["claims_digest"]), path)
-    _require(parts["claims_digest"] == claims.hex(), "it is of other claims")
+    _require(parts["claims_digest"] == claims.hex(), "the claims digest does not match")
     verify_signature(
         Signature(
             tx_id=_entry(evidence),
@@ -67,52 +67,52 @@ def _verify_json(receipt: dict[str, Any], claims: bytes, service: str | None) ->
         )
     )
     node = load_certificate(receipt["cert"]).public_bytes(Encoding.DER)
-    _require(service is None or endorsed_by(node, service), "a node of another service has signed it")
+    _require(service is None or endorsed_by(node, service), "a node of another service signed the receipt")
 
 
 def _verify_cose(receipt: bytes, claims: bytes, service: str | None) -> None:
     message = read_sign1(receipt)
-    _require(message.header[_TREE] == _CCF_LEDGER, "it is of no ledger")
-    _require(message.payload is None, "its payload is not the root")
+    _require(message.header[_TREE] == _CCF_LEDGER, "the receipt is not for a CCF ledger")
+    _require(message.payload is None, "the receipt has an attached payload")
     roots = {_root_of_proof(decode(proof), claims) for proof in message.unprotected[_PROOFS][_INCLUSION]}
-    _require(len(roots) == 1, f"it proves {len(roots)} roots")
+    _require(len(roots) == 1, f"the receipt proves {len(roots)} roots instead of one")
     if service is None:
         return
     key = load_certificate(service).public_key()
-    _require(message.header[_KEY_ID] == key_fingerprint(service).encode(), "another service has signed it")
+    _require(message.header[_KEY_ID] == key_fingerprint(service).encode(), "another service signed the receipt")
     if not isinstance(key, ec.EllipticCurvePublicKey):
-        return  # a kind of key that this version knows nothing of
+        return  # this release cannot verify other key types
     _require(
         is_signed_by(key, ToSign(message.protected, roots.pop()), message.signature),
-        "the service has not signed its root",
+        "the service did not sign the root of the receipt",
     )
 
 
 def _root_of_proof(proof: Any, claims: bytes) -> bytes:
     write_set, evidence, claimed = proof[_LEAF]
-    _require(claimed == claims, "it is of other claims")
+    _require(claimed == claims, "the claims digest does not match")
     _entry(evidence)
     return _root(write_set, evidence, claimed, proof[_PATH])
 
 
 def _root(write_set: bytes, evidence: str, claims: bytes, path: Iterable[tuple[bool, bytes]]) -> bytes:
-    """The root of the tree with this entry; of each step of the path, whether what is beside it is on its left."""
-    _require(len(write_set) == _DIGEST, "a digest is of another length")
+    """Compute the Merkle root for an entry. Each step of `path` has a sibling digest and whether it is on the left."""
+    _require(len(write_set) == _DIGEST, "a digest has the wrong length")
     found = sha256(write_set + sha256(evidence.encode()).digest() + claims).digest()
-    for on_left, beside in path:
-        _require(len(beside) == _DIGEST, "a digest is of another length")
-        found = sha256(beside + found if on_left else found + beside).digest()
+    for on_left, sibling in path:
+        _require(len(sibling) == _DIGEST, "a digest has the wrong length")
+        found = sha256(sibling + found if on_left else found + sibling).digest()
     return found
 
 
 def _entry(evidence: str) -> TxID:
-    """The entry that the evidence of its commit names."""
+    """Return the TxID in a commit evidence string."""
     found = _EVIDENCE.fullmatch(evidence)
     if found is None:
-        raise ValueError(f"{evidence[:80]!r} is no evidence of a commit")
+        raise ValueError(f"{evidence[:80]!r} is not valid commit evidence")
     return TxID(int(found[1]), int(found[2]))
 
 
-def _require(holds: bool, otherwise: str) -> None:
-    if not holds:
-        raise ValueError(otherwise)
+def _require(condition: bool, error: str) -> None:
+    if not condition:
+        raise ValueError(error)

@@ -1,8 +1,8 @@
-"""The signatures that a CCF service puts into the ledger: COSE_Sign1 over the Merkle root before the entry.
+"""Verifies the signatures that a CCF service writes to the ledger: COSE_Sign1 over the preceding Merkle root.
 
-Ledgers since 6.0 have them beside those of the nodes (`signatures`), and an application may choose them alone (from
-7.0.0 on): then no node signs. The key is the service's, whose certificate is in the ledger too. A service that opens
-endorses the key of the one before it, so that a client who trusts the last can trust all.
+From CCF 6.0, a ledger has these in addition to node signatures (see `signatures`). From 7.0.0, an application can use
+only service signatures. The signing key is the service key, whose certificate is also in the ledger. When a service
+opens, it endorses its predecessor's key, so a client that trusts the latest service can trust all earlier ones.
 """
 
 from __future__ import annotations
@@ -22,25 +22,25 @@ SERVICE_SIGNATURES_TABLE = "public:ccf.internal.cose_signatures"
 ENDORSEMENTS_TABLE = "public:ccf.internal.previous_service_identity_endorsement"
 
 _CCF, _TX_ID = "ccf.v1", "txid"
-"""Labels of the protected header: CCF's own parameters, and of those the entry that holds the signature."""
+"""The protected header labels for CCF's parameters, and for the TxID of the signature entry within them."""
 _UNREADABLE = (ValueError, KeyError, TypeError, OverflowError, RecursionError)
 
 
 @dataclass(frozen=True)
 class ServiceSignature:
-    """A row of the table of services' signatures; `tx_id` is the entry that it says it is in."""
+    """A row of the service signatures table. `tx_id` is the entry that the signature claims to be in."""
 
     tx_id: TxID
     message: Sign1
 
 
 def parse_service_signature(row: bytes) -> ServiceSignature:
-    """Raises BadSignature."""
+    """Parse a row of the service signatures table. Raises BadSignature."""
     try:
         message = read_sign1(base64.b64decode(json.loads(row), validate=True))
         return ServiceSignature(TxID.parse(message.header[_CCF][_TX_ID]), message)
     except _UNREADABLE as error:
-        raise BadSignature(f"unreadable signature of the service: {error!r}") from error
+        raise BadSignature(f"a service signature is unreadable: {error!r}") from error
 
 
 def verify_service_signature(signature: ServiceSignature, root: bytes, certificate: str) -> None:
@@ -49,14 +49,17 @@ def verify_service_signature(signature: ServiceSignature, root: bytes, certifica
 
 
 def endorsed_key(row: bytes, certificate: str) -> str:
-    """The fingerprint of the key that a row of the endorsements endorses: the service's before, or its own if it is the
-    first. Raises BadSignature if the service with this certificate (PEM) has not signed it."""
+    """Return the fingerprint of the key that an endorsement row endorses.
+
+    This is the key of the previous service, or the service's own key if it is the first. Raises BadSignature unless the
+    service with this certificate (PEM) signed the row.
+    """
     try:
         message = read_sign1(base64.b64decode(json.loads(row)["endorsement"], validate=True))
     except _UNREADABLE as error:
-        raise BadSignature(f"unreadable endorsement of a service: {error!r}") from error
+        raise BadSignature(f"a service endorsement is unreadable: {error!r}") from error
     if message.payload is None:
-        raise BadSignature("an endorsement of no service")
+        raise BadSignature("an endorsement names no service key")
     _verify(message, message.payload, certificate)
     return sha256(message.payload).hexdigest()
 
@@ -64,8 +67,8 @@ def endorsed_key(row: bytes, certificate: str) -> str:
 def _verify(message: Sign1, payload: bytes, certificate: str) -> None:
     fingerprint, key = signing_key(certificate)
     if message.header.get(KEY_ID, fingerprint.encode()) != fingerprint.encode():
-        raise BadSignature(f"another service than {fingerprint[:8]} has signed this")
+        raise BadSignature(f"the signature is not from service {fingerprint[:8]}")
     if not isinstance(key, ec.EllipticCurvePublicKey):
-        raise BadSignature("not an elliptic curve key")
+        raise BadSignature("the service key is not an elliptic curve key")
     if not is_signed_by(key, ToSign(message.protected, payload), message.signature):
-        raise BadSignature(f"service {fingerprint[:8]} has not signed this")
+        raise BadSignature(f"the signature of service {fingerprint[:8]} is invalid")

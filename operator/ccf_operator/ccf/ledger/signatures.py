@@ -23,7 +23,7 @@ SIGNATURES_TABLE = "public:ccf.internal.signatures"
 
 
 class BadSignature(Exception):
-    """An entry of the signatures table that proves nothing."""
+    """A signature in the ledger is malformed or invalid."""
 
 
 @dataclass(frozen=True)
@@ -38,7 +38,7 @@ class Signature:
 
 
 def parse_signature(row: bytes) -> Signature:
-    """Raises BadSignature."""
+    """Parse a row of the signatures table. Raises BadSignature."""
     try:
         fields = json.loads(row)
         return Signature(
@@ -49,15 +49,15 @@ def parse_signature(row: bytes) -> Signature:
             certificate=str(fields["cert"]) if "cert" in fields else None,
         )
     except (ValueError, KeyError, TypeError, OverflowError, RecursionError) as error:
-        raise BadSignature(f"unreadable signature: {error!r}") from error
+        raise BadSignature(f"a node signature is unreadable: {error!r}") from error
 
 
 @lru_cache(maxsize=8)
 def signing_key(certificate: str) -> tuple[str, CertificatePublicKeyTypes]:
-    """The fingerprint of the key of a certificate (PEM), and the key. Raises BadCertificate.
+    """Return the key fingerprint and the public key of a certificate (PEM). Raises BadCertificate.
 
-    The last ones are remembered: the same node and service sign again and again, and to read a certificate takes half
-    as long as to verify a signature.
+    Results are cached because the same node and service sign repeatedly, and parsing a certificate takes half as long
+    as verifying a signature.
     """
     return key_fingerprint(certificate), load_certificate(certificate).public_key()
 
@@ -77,21 +77,21 @@ def signer_key(signature: Signature, recorded: str | None = None) -> ec.Elliptic
         except (BadCertificate, ValueError) as error:
             raise BadSignature(f"the certificate of node {node} is unreadable: {error!r}") from error
         if fingerprint != signature.signer:
-            raise BadSignature(f"the certificate is not of node {node}")
+            raise BadSignature(f"the certificate does not belong to node {node}")
     if key is None:
         raise BadSignature(f"the ledger has no certificate for node {node}")
     if not isinstance(key, ec.EllipticCurvePublicKey):
-        raise BadSignature("not an elliptic curve key")
+        raise BadSignature("the node key is not an elliptic curve key")
     return key
 
 
 def verify_signature(signature: Signature, recorded: str | None = None) -> None:
-    """Check that the node it names has signed the root it gives. `recorded` is as for `signer_key`.
+    """Check that the node named in a signature signed its root. Raises BadSignature.
 
-    Raises BadSignature.
+    `recorded` has the same meaning as in `signer_key`.
     """
     key = signer_key(signature, recorded)
     try:
         key.verify(signature.value, signature.root, ec.ECDSA(utils.Prehashed(SHA256())))
     except (ValueError, InvalidSignature) as error:
-        raise BadSignature(f"node {signature.signer[:8]} has not signed this: {error!r}") from error
+        raise BadSignature(f"the signature of node {signature.signer[:8]} is invalid: {error!r}") from error

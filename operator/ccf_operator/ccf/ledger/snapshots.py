@@ -1,7 +1,7 @@
-"""Snapshots: files with a service's state after a signature, and what proves them (CCF facts §5, §14.2).
+"""Finds and verifies snapshots, which hold the state of a service after a signature (CCF facts §5, §14.2).
 
-A node that starts from one reads and copies nothing of the ledger before it. One that does not belong to its ledger can
-freeze a service without a log line, so one is used only if the ledger itself tells its digest.
+A node that starts from a snapshot does not read or copy the earlier ledger. A snapshot from another ledger can freeze a
+service without any log message, so a snapshot is used only if the ledger records its digest.
 """
 
 from __future__ import annotations
@@ -26,38 +26,38 @@ _PIECE = 1 << 20
 
 @dataclass(frozen=True)
 class SnapshotFile:
-    """A snapshot whose name says that it is complete: the state after the signature at `seqno`."""
+    """A snapshot file that is named as complete. It holds the state after the signature at `seqno`."""
 
     path: Path
     seqno: int
     evidence: int
-    """Seqno of the entry that tells its digest."""
+    """The seqno of the entry that records the snapshot's digest."""
 
 
 def snapshot_file(path: Path) -> SnapshotFile | None:
-    """What the name says; None for anything that is not a complete snapshot."""
+    """Parse a file name. Return None if it is not the name of a complete snapshot."""
     match = _NAME.fullmatch(path.name)
     return SnapshotFile(path, int(match["seqno"]), int(match["evidence"])) if match is not None else None
 
 
 def complete_snapshots(directories: Iterable[Path]) -> list[SnapshotFile]:
-    """Those in these directories, the newest first; a directory need not be there. Raises OSError."""
+    """Return the complete snapshots in these directories, newest first, skipping missing ones. Raises OSError."""
     found = (snapshot_file(path) for path in _files(directories))
     return sorted((one for one in found if one is not None), key=lambda one: one.seqno, reverse=True)
 
 
 def unfinished_snapshots(directories: Iterable[Path], before: int) -> list[Path]:
-    """Snapshots that are not complete though their evidence is in the ledger before this seqno. Raises OSError.
+    """Return the incomplete snapshots whose evidence has a seqno below `before`. Raises OSError.
 
-    A node completes a snapshot once its evidence is committed. One that was no primary by then never does; nor does
-    whoever was killed while it fetched one, whose name ends with `.part`.
+    A node completes a snapshot when its evidence is committed, but only if it is still the primary. A process that is
+    killed during a download also leaves an incomplete snapshot, with the suffix `.part`.
     """
     found = ((path, _UNFINISHED.fullmatch(path.name)) for path in _files(directories))
     return [path for path, name in found if name is not None and int(name["evidence"]) < before]
 
 
 def _files(directories: Iterable[Path]) -> list[Path]:
-    """Nobody fails for want of a snapshot: a directory that may not be read counts as empty."""
+    """List the files. Snapshots are optional, so a missing or unreadable directory counts as empty."""
     found: list[Path] = []
     for directory in directories:
         with suppress(FileNotFoundError, PermissionError):
@@ -66,31 +66,28 @@ def _files(directories: Iterable[Path]) -> list[Path]:
 
 
 def is_proven(snapshot: SnapshotFile, survey: Survey) -> bool:
-    """Whether the ledger that was surveyed tells the digest of the state in this very file, and the receipt holds.
-
-    Raises OSError.
-    """
+    """Return whether the surveyed ledger records this snapshot's digest, and its receipt is valid. Raises OSError."""
     expected = survey.snapshots.get(snapshot.seqno)
     if expected is None:
         return False
     digest, receipt = _read(snapshot.path)
     if digest.hex() != expected:
         return False
-    # It is signed when the service of then is still there; of those before the present one the survey has no key.
+    # The service that created the snapshot signed it. The survey has only the key of the current service.
     signed_by_present = survey.opened_at is not None and snapshot.seqno >= survey.opened_at
-    return _holds(receipt, digest, survey.service_certificate if signed_by_present else None)
+    return _is_valid_receipt(receipt, digest, survey.service_certificate if signed_by_present else None)
 
 
 def is_signed_by_service(snapshot: SnapshotFile, certificate: str) -> bool:
-    """Whether a snapshot's receipt proves that its digest is in the ledger of the service with this certificate (PEM).
+    """Return whether a snapshot's receipt proves that it belongs to the service with this certificate (PEM).
 
-    It needs no ledger. One of a service before that does not pass. Raises OSError.
+    This check needs no ledger. A snapshot from an earlier service fails it. Raises OSError.
     """
     digest, receipt = _read(snapshot.path)
-    return _holds(receipt, digest, certificate)
+    return _is_valid_receipt(receipt, digest, certificate)
 
 
-def _holds(receipt: bytes, digest: bytes, certificate: str | None) -> bool:
+def _is_valid_receipt(receipt: bytes, digest: bytes, certificate: str | None) -> bool:
     try:
         verify_receipt(receipt, digest, certificate)
     except BadReceipt:
@@ -99,9 +96,9 @@ def _holds(receipt: bytes, digest: bytes, certificate: str | None) -> bool:
 
 
 def _read(path: Path) -> tuple[bytes, bytes]:
-    """SHA-256 of the state in a snapshot with its header, and the receipt that follows; both empty if it is cut off.
+    """Return the SHA-256 of a snapshot's header and state, and its receipt. Both are empty if the file is truncated.
 
-    The header has the size of the state in its upper 48 bits.
+    The upper 48 bits of the header hold the size of the state.
     """
     with path.open("rb") as file:
         header = file.read(_HEADER)
@@ -115,9 +112,9 @@ def _read(path: Path) -> tuple[bytes, bytes]:
 
 
 def chunks_up_to(files: Iterable[LedgerFile], seqno: int) -> list[LedgerFile] | None:
-    """The committed files that hold all entries from the first to this one, and none beyond; None: there are no such.
+    """Return the committed files that hold exactly the entries from 1 to `seqno`, or None if there are none.
 
-    A snapshot ends a chunk on every node, so that there are, where nothing is missing.
+    Every node closes a chunk at a snapshot, so these files exist for a snapshot's seqno unless some are missing.
     """
     found = chain(file for file in files if file.last is not None and file.last <= seqno)
     return found if (found[-1].last if found else 0) == seqno else None

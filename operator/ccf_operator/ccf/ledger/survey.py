@@ -1,8 +1,8 @@
-"""Surveying a ledger offline, read-only: what it holds, whether it is whole, whose it is.
+"""Surveys a ledger offline, to find how far it reaches, whether it is intact, and which service it belongs to.
 
-CCF itself does not notice, or does not say, much of what can be wrong with a ledger (CCF facts §4.6). The survey reads
-every entry, follows the Merkle tree to each signature and verifies signatures, those of nodes and those of services, as
-CCF's own offline reader does. What an earlier survey has verified need not be read again (`checkpoints`).
+CCF does not detect or report many kinds of ledger damage (CCF facts §4.6). Like CCF's own offline reader, the survey
+reads every entry, computes the Merkle root at each signature, and verifies node and service signatures. It can skip
+files that an earlier survey verified (see `checkpoints`), and it never changes the ledger.
 """
 
 from __future__ import annotations
@@ -46,24 +46,28 @@ from ccf_operator.ccf.ledger.signatures import (
 from ccf_operator.model.txid import TxID
 
 _TABLES = (SIGNATURES_TABLE, SERVICE_SIGNATURES_TABLE, *PUBLIC_STATE_TABLES)
-_MANY = 64
-"""Checkpoints that are kept before most of them are dropped."""
+_MAX_CHECKPOINTS = 64
+"""The number of checkpoints above which older ones are thinned out."""
 Progress = Callable[[LedgerFile, int], None]
-"""Told of each file before it is read (0), and now and then up to which byte it has been."""
+"""Called with offset 0 before each file is read, and then periodically with the number of bytes read."""
 
 
 @dataclass(frozen=True)
 class Survey:
-    """What a ledger holds.
+    """The result of a survey.
 
-    last_signed: the last signature up to which everything is proven whole: what a recovery will reach. last_entry: the
-    last entry read. committed_end: the last seqno that a committed file's name claims. sound: nothing is damaged or
-    missing, and no file may be of another branch; a torn tail, left by a killed writer, is a problem but no damage.
-    configurations: the Trusted nodes after their last changes, signed or not. recovery_count, service_key,
-    service_certificate (PEM), opened: of the service as of last_signed; opened: it was `Open` before that signature, so
-    it may have been open to clients, and opened_at says where. snapshots: digests (SHA-256, hex) of states that the
-    ledger tells of, by their seqnos. verified: what the next survey need not read again. first_service_key: of the
-    service that began the ledger.
+    `last_signed` is the last signature up to which the ledger is verified, which is the point that a recovery reaches.
+    `last_entry` is the last entry read. `committed_end` is the last seqno in the names of the committed files.
+
+    `sound` is true if nothing is damaged or missing and no file may belong to another branch. A partial last entry from
+    a killed node is listed in `problems`, but is not damage. Each problem is a sentence.
+
+    `recovery_count`, `service_key`, `service_certificate` (PEM) and `opened` describe the service at `last_signed`.
+    `opened` is true if the service became Open before that signature, at `opened_at`, so clients may have used it.
+    `first_service_key` belongs to the service that started the ledger.
+
+    `configurations` holds the most recent sets of Trusted nodes, signed or not. `snapshots` maps seqnos to the snapshot
+    digests (SHA-256, hex) that the ledger records. `verified` is what the next survey can skip.
     """
 
     last_signed: TxID | None
@@ -85,7 +89,7 @@ class Survey:
 def survey(ledgers: Sequence[Path], progress: Progress = lambda _file, _offset: None) -> Survey:
     """Survey the ledger in these directories of one lineage, oldest generation first.
 
-    Never raises for what the files hold; what cannot be read is damage. Raises OSError if a directory cannot be listed.
+    Invalid or unreadable files are reported as damage. Raises OSError only if a directory cannot be listed.
     """
     return survey_lineage(read_lineage(ledgers), progress)
 
@@ -93,20 +97,23 @@ def survey(ledgers: Sequence[Path], progress: Progress = lambda _file, _offset: 
 def survey_lineage(
     lineage: Lineage, progress: Progress = lambda _file, _offset: None, verified: VerifiedLedger = NOTHING
 ) -> Survey:
-    """Survey the files of a lineage, but for those before the last checkpoint of `verified`, which must be part of it.
+    """Survey a lineage, starting at the last checkpoint of `verified`, which must belong to this lineage.
 
-    What is found from a checkpoint on is true if it is sound; else it may be the checkpoint that is not.
+    A sound result is reliable. An unsound result can also mean that the checkpoint is wrong.
     """
     walk = _Walk(lineage, verified, _Verify.LAST_OF_FILE)
     ended = walk.run(progress)
-    if walk.on_trust:
-        # The signature that should have covered these does not hold: each of them tells how far the ledger does.
+    if walk.has_unverified_signatures:
+        # The signature that should cover the skipped ones is invalid. Verify each to find where the valid part ends.
         walk = _Walk(lineage, walk.verified, _Verify.ALL)
         ended = walk.run(progress)
-    problems = [*lineage.set_aside, *lineage.undecided, *([] if ended is None else [str(ended)])]
+    problems = [*lineage.set_aside, *lineage.undecided, *([] if ended is None else [f"{ended}."])]
     sound = not lineage.undecided and (ended is None or isinstance(ended, TornTail))
     if sound and walk.signed_seqno < lineage.committed_end:
-        problems.append(f"proven only up to {walk.signed_seqno}, committed files reach to {lineage.committed_end}")
+        problems.append(
+            f"The ledger is verified only up to seqno {walk.signed_seqno}, but committed files reach "
+            f"{lineage.committed_end}."
+        )
         sound = False
     service = walk.signed_service
     return Survey(
@@ -128,14 +135,14 @@ def survey_lineage(
 
 
 class _Verify(Enum):
-    """Which signatures of a file are verified: its last one covers all that is before it."""
+    """Selects which signatures of a file to verify. The last signature covers all earlier entries."""
 
     LAST_OF_FILE = "the last one"
     ALL = "all"
 
 
 class _Signed(NamedTuple):
-    """An entry with signatures, the root that they must be over, and the nodes and the service as of that entry."""
+    """A signature entry, the root that it must sign, and the state of the nodes and the service at that entry."""
 
     entry: Entry
     root: bytes
@@ -143,15 +150,15 @@ class _Signed(NamedTuple):
 
 
 class _Walk:
-    """The state of one pass over a ledger.
+    """The state of one read through a ledger.
 
-    `on_trust`: the last signatures were not verified, and are of an open file or of the service alone. (In a committed
-    file it will do that the signature of a node gives the root that it signed, which is compared.)
+    `has_unverified_signatures` is true if the last signatures were skipped and are in an uncommitted file or are service
+    signatures only. In a committed file, it is enough to compare the root that a node signature contains.
     """
 
     def __init__(self, lineage: Lineage, verified: VerifiedLedger, verify: _Verify) -> None:
         self._verify = verify
-        self.on_trust = False
+        self.has_unverified_signatures = False
         self._deferred: _Signed | None = None
         self._files = [*lineage.committed, *lineage.tail]
         self._by_first: dict[int, LedgerFile] = {}
@@ -173,13 +180,13 @@ class _Walk:
 
     @property
     def verified(self) -> VerifiedLedger:
-        """The committed files that have been found whole."""
+        """The committed files that were verified as intact."""
         return VerifiedLedger(
             tuple(self._read_files), tuple(self.state.snapshots), spread(self._checkpoints), self._read_at
         )
 
     def run(self, progress: Progress) -> TornTail | Damaged | OSError | None:
-        """Read every file that is left in order; returns what ended that early, TornTail only of the last file."""
+        """Read the remaining files in order and return the error that stopped it. Only the last file can be torn."""
         try:
             self._read_files_in_order(progress)
         except (TornTail, Damaged, OSError) as end:
@@ -190,26 +197,26 @@ class _Walk:
         following = self.signed_seqno + 1
         while file := self._by_first.get(following):
             progress(file, 0)
-            as_it_is = verified_file(file)
+            before_reading = verified_file(file)
             try:
                 digest = self._read(file, progress)
             except TornTail as torn:
                 kind = Damaged if file.committed or self._beyond(file.first) else TornTail
-                raise kind(f"{file.path.name}: {torn}") from torn
+                raise kind(f"{file.path.name} is incomplete: {torn}") from torn
             except (Damaged, Unreadable, BadSignature) as damage:
-                raise Damaged(f"{file.path.name}: {damage}") from damage
+                raise Damaged(f"{file.path.name} is damaged: {damage}") from damage
             after = following if self.last_entry is None else self.last_entry.seqno + 1
             if file.last is not None and after != file.last + 1:
-                raise Damaged(f"{file.path.name}: it holds entries up to {after - 1} only")
+                raise Damaged(f"{file.path.name} is incomplete: it ends at seqno {after - 1}")
             if after == following:
                 break
             if file.committed:
-                self._read_files.append(as_it_is._replace(digest=digest))
+                self._read_files.append(before_reading._replace(digest=digest))
                 self._set_checkpoint()
             following = after
         missing = self._beyond(following)
         if missing:
-            raise Damaged(f"entries {following} to {missing.first - 1} are missing before {missing.path.name}")
+            raise Damaged(f"Entries {following} to {missing.first - 1} are missing before {missing.path.name}")
 
     def _set_checkpoint(self) -> None:
         if self.last_signed is None or self.last_signed != self.last_entry:
@@ -227,14 +234,14 @@ class _Walk:
                 certificates=dict(self.state.certificates),
             )
         )
-        if len(self._checkpoints) > _MANY:
+        if len(self._checkpoints) > _MAX_CHECKPOINTS:
             self._checkpoints = list(spread(self._checkpoints))
 
     def _beyond(self, seqno: int) -> LedgerFile | None:
         return min((f for f in self._files if f.first > seqno), key=lambda f: f.first, default=None)
 
     def _read(self, file: LedgerFile, progress: Progress) -> str:
-        """Returns the digest of all bytes of the file."""
+        """Read a file and return the digest of all its bytes."""
         size = file.path.stat().st_size
         view = 0 if self.last_entry is None else self.last_entry.view
         with DigestingReader(file.path) as opened:
@@ -247,7 +254,7 @@ class _Walk:
                         self._add(read, file)
                     progress(file, opened.tell())
             finally:
-                # Which signature of an open file is the last shows only at its end, whole or not.
+                # The last signature of an uncommitted file is known only after reading stops, with or without an error.
                 self._verify_deferred()
             progress(file, size)
             return opened.digest
@@ -264,52 +271,52 @@ class _Walk:
             self.signed_service = self.state.service
 
     def _check_signatures(self, entry: Entry, file: LedgerFile) -> None:
-        """Those that a later one in the same file may cover are not verified, or not yet."""
+        """Check an entry's signatures. Skip or defer verification if a later signature in the file may cover them."""
         covered = self._verify is _Verify.LAST_OF_FILE and not (file.committed and entry.seqno == file.last)
         state = PublicState(self.state.nodes, service=self.state.service, certificates=self.state.certificates)
         signed = _Signed(entry, self._tree.root(), state)
-        self._check_of_node(signed, covered)
-        self._check_of_service(signed, covered)
+        self._check_node_signatures(signed, covered)
+        self._check_service_signatures(signed, covered)
         self._deferred = signed if covered and not file.committed else None
-        self.on_trust = self._deferred is not None or (covered and not _rows(entry, SIGNATURES_TABLE))
+        self.has_unverified_signatures = self._deferred is not None or (covered and not _rows(entry, SIGNATURES_TABLE))
 
     def _verify_deferred(self) -> None:
         signed, self._deferred = self._deferred, None
         if signed is not None:
-            self._check_of_node(signed, covered=False)
-            self._check_of_service(signed, covered=False)
-            self.on_trust = False
+            self._check_node_signatures(signed, covered=False)
+            self._check_service_signatures(signed, covered=False)
+            self.has_unverified_signatures = False
 
-    def _check_of_node(self, signed: _Signed, covered: bool) -> None:
+    def _check_node_signatures(self, signed: _Signed, covered: bool) -> None:
         entry, root, state = signed
         for row in _rows(entry, SIGNATURES_TABLE):
             signature = parse_signature(row)
-            _check_place(signature.tx_id, entry)
+            _check_tx_id(signature.tx_id, entry)
             if signature.root != root:
-                raise Damaged(f"{self._unsigned()} are not what was signed at {entry.view}.{entry.seqno}")
+                raise Damaged(f"{self._unsigned()} do not match the signature at {entry.view}.{entry.seqno}")
             recorded = state.certificates.get(signature.signer)
             if covered and signature.certificate is not None:
                 signer_key(signature, recorded)  # Only the expensive curve operation is left to a later signature.
             else:
                 verify_signature(signature, recorded)
             if not state.knows(signature.signer):
-                raise BadSignature(f"node {signature.signer[:8]} is not of this service")
+                raise BadSignature(f"node {signature.signer[:8]} signed the ledger but does not belong to this service")
 
-    def _check_of_service(self, signed: _Signed, covered: bool) -> None:
+    def _check_service_signatures(self, signed: _Signed, covered: bool) -> None:
         entry, root, state = signed
         if covered and _rows(entry, SIGNATURES_TABLE):
             return
         for row in _rows(entry, SERVICE_SIGNATURES_TABLE):
             signature = parse_service_signature(row)
-            _check_place(signature.tx_id, entry)
+            _check_tx_id(signature.tx_id, entry)
             if covered:
                 continue
             if state.service is None:
-                raise BadSignature("no service is known that could have signed this")
+                raise BadSignature("a service signature appears before any service is recorded")
             try:
                 verify_service_signature(signature, root, state.service.certificate)
             except BadSignature as bad:
-                raise BadSignature(f"{self._unsigned()} are not what was signed, or {bad}") from bad
+                raise BadSignature(f"{self._unsigned()} do not match the signature, or {bad}") from bad
 
     def _unsigned(self) -> str:
         return f"entries since {'the beginning' if self.last_signed is None else self.last_signed}"
@@ -319,6 +326,6 @@ def _rows(entry: Entry, table: str) -> list[bytes]:
     return [row for row in entry.tables.get(table, {}).values() if row is not None]
 
 
-def _check_place(signed: TxID, entry: Entry) -> None:
+def _check_tx_id(signed: TxID, entry: Entry) -> None:
     if signed != (entry.view, entry.seqno):
-        raise BadSignature(f"entry {entry.view}.{entry.seqno} holds a signature of {signed}")
+        raise BadSignature(f"entry {entry.view}.{entry.seqno} holds the signature for entry {signed}")

@@ -1,6 +1,6 @@
-"""What differs by the version of CCF, as far as an operator of networks notices it: one table.
+"""The table of behaviors that differ between CCF versions and that matter when you operate a network.
 
-Keys of the configuration file are in `configuration_keys`, beside this. `docs/reference/versions.md` is made from both.
+Configuration keys are listed in `configuration_keys`. `docs/reference/versions.md` is generated from both tables.
 """
 
 from __future__ import annotations
@@ -15,16 +15,16 @@ from ccf_operator.ccf.versions.version import CCFVersion
 
 
 class Evidence(StrEnum):
-    """How it is known that a release has something."""
+    """The kind of evidence that a release has a capability or a configuration key."""
 
     SEEN = "seen"
-    """In CCF's source, its schema, its changelog, or on a node that ran."""
+    """Confirmed in CCF's source, schema or changelog, or on a running node."""
     INFERRED = "inferred"
-    """From what other releases do, or from what the changelog leaves out."""
+    """Inferred from other releases, or from the absence of a changelog entry."""
 
 
 class Capability(StrEnum):
-    """What some versions of CCF do, and others do not."""
+    """A behavior that only some CCF versions have."""
 
     SINGLE_EXECUTABLE = "SingleExecutable"
     OWNER_ONLY_FILES = "OwnerOnlyFiles"
@@ -101,12 +101,12 @@ class Capability(StrEnum):
 
 @dataclass(frozen=True)
 class Row:
-    """Which releases have a capability, and what that means to the operator."""
+    """The releases that have a capability, and a description of its effect."""
 
     releases: Releases
     means: str
     source: str
-    """A pull request of microsoft/CCF (#), or the changelog, schema or section of the CCF facts that says it."""
+    """A microsoft/CCF pull request number, or the changelog, schema or CCF facts section that documents it."""
     evidence: Evidence = Evidence.SEEN
 
 
@@ -114,188 +114,198 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
     # The process and its files.
     Capability.SINGLE_EXECUTABLE: Row(
         since("7.0.0-dev2"),
-        "The application is the executable, and takes `--log-level`. Before, `cchost` loads it (`--enclave-file`), and "
-        "takes `--enclave-log-level`.",
+        "The application is the executable and accepts `--log-level`. In earlier releases, `cchost` loads the "
+        "application (`--enclave-file`) and accepts `--enclave-log-level`.",
         "#7128, #7104",
     ),
     Capability.OWNER_ONLY_FILES: Row(
         since("7.0.5"),
-        "Ledger, snapshots and certificates can be read by the node's user alone (mode 0600): whatever reads a volume "
-        "runs as that user.",
+        "Only the node's user can read the ledger, snapshots and certificates (mode 0600). Every pod that reads a "
+        "volume must run as that user.",
         "#7916",
     ),
     Capability.IPV6: Row(
         since("7.0.6"),
-        "Nodes can reach each other by IPv6; experimental. The operator's listen on IPv4 alone.",
+        "Nodes have experimental support for connecting to each other over IPv6. The operator's nodes listen only on "
+        "IPv4.",
         "#7671",
     ),
     Capability.MISSING_FILES_NAMED: Row(
-        since("7.0.18"), "A node that lacks a file its configuration names says which when it ends.", "#8309"
+        since("7.0.18"), "If a file in the configuration is missing, the node reports its name when it exits.", "#8309"
     ),
     Capability.EXTRA_WORKER_THREAD: Row(
         since("7.0.17"),
-        "A node runs one worker thread more than `workerThreads` says, two in all by default: it may use more CPU.",
+        "A node runs one more worker thread than `workerThreads` specifies, or two by default. It can use more CPU.",
         "#8404, #8411",
     ),
     Capability.MORE_ENDORSEMENT_RETRIES: Row(
         since("7.0.7"),
-        "A server of endorsements is asked again ten times unless `maxRetriesCount` is given. Before, three times. It "
-        "may have come with an earlier release.",
+        "A node retries an endorsement server ten times unless you set `maxRetriesCount`. Earlier releases retry "
+        "three times. This change may be older than the listed release.",
         "schema of 7.0.7",
         Evidence.INFERRED,
     ),
     Capability.ATTESTATION_LOGGED: Row(
         since("7.0.0-dev3"),
-        "A node logs what it attests as it starts. So members are told the values to allow for one that is refused.",
+        "A node logs its attestation at startup. If the service rejects the node, the operator uses this log to show "
+        "members which values to allow.",
         "#7256",
     ),
-    # What interfaces serve.
+    # Endpoints and interfaces.
     Capability.OPERATOR_FEATURES: Row(
         since("6.0.17", "7.0.0-dev5"),
-        "Snapshots are served only by interfaces that enable `SnapshotRead`. Before, by all.",
+        "Only interfaces that enable `SnapshotRead` serve snapshots. In earlier releases, all interfaces serve them.",
         "#7440",
     ),
     Capability.SNAPSHOT_CREATION: Row(
         since("7.0.0-rc0"),
-        "`POST /node/snapshot:create` makes a snapshot without a proposal, where `SnapshotCreate` is enabled. An "
-        "operator without a member closes the open chunk for a backup so, and keeps `spec.snapshots.timeInterval`.",
+        "On an interface that enables `SnapshotCreate`, `POST /node/snapshot:create` creates a snapshot without a "
+        "proposal. Without an operator member, the operator uses it to close the open chunk for a backup and to "
+        "apply `spec.snapshots.timeInterval`.",
         "#7767",
     ),
     Capability.LEDGER_CHUNKS: Row(
         since("7.0.0-dev13"),
-        "`/node/ledger_chunk` serves files of the ledger, where `LedgerChunkRead` is enabled. From 7.0.0-dev10 on it "
-        "was called `/node/ledger-chunk`.",
+        "On an interface that enables `LedgerChunkRead`, `/node/ledger_chunk` serves ledger files. From 7.0.0-dev10 "
+        "until this release, the endpoint was named `/node/ledger-chunk`.",
         "#7550, #7650; changelog of 7.0.0-dev13",
     ),
     Capability.COMMITTED_PREFIXES: Row(
         since("7.0.20"),
-        "On request, the committed part of the open chunk is served as a `.committed_prefix` file. Nothing may be "
-        "recovered from one: the operator asks for none, and takes none for a file of the ledger.",
+        "On request, a node serves the committed part of the open chunk as a `.committed_prefix` file. Such a file "
+        "must not be used for recovery. The operator never requests one or treats one as a ledger file.",
         "#8214; PyPI `ccf` 7.0.22",
         Evidence.INFERRED,
     ),
     Capability.INCLUSIVE_SNAPSHOT_SEARCH: Row(
         since("7.0.0-rc0"),
-        "`/node/snapshot?since=N` also finds a snapshot at N. Before, only later ones.",
+        "`/node/snapshot?since=N` also finds a snapshot at N. Earlier releases find only later snapshots.",
         "#7742",
     ),
     Capability.STANDARD_RANGES: Row(
         since("7.0.0-dev10"),
-        "`Content-Range` of a snapshot ends with its last byte. Before, with the one after it.",
+        "The `Content-Range` of a snapshot ends at its last byte. In earlier releases, it ends one byte later.",
         "#7650",
         Evidence.INFERRED,
     ),
     Capability.SUFFIX_RANGES_CLAMPED: Row(
         since("7.0.14"),
-        "A range of the last bytes may be longer than the file, and an empty one is answered with 400. The operator "
-        "asks for neither.",
+        "A request for the last bytes of a file can exceed the file size, and an empty range returns 400. The "
+        "operator sends neither kind of request.",
         "#8299",
     ),
     Capability.FEATURE_OFF_EXPLAINED: Row(
         since("7.0.18"),
-        "404 says `ResourceNotFound` where an interface lacks the feature. Before, it says nothing.",
+        "If an interface lacks an operator feature, the 404 response has the code `ResourceNotFound`. Earlier "
+        "releases give no reason.",
         "#8481",
     ),
     Capability.MEMORY_USAGE: Row(
         since("6.0.0", "7.0.0-dev5", until="7.0.0-rc2"),
-        "`/node/memory` says what a node uses. The operator does not ask.",
+        "`/node/memory` reports a node's memory usage. The operator does not use it.",
         "changelog of 7.0.0-rc2",
     ),
     Capability.FORWARDING_TIMEOUT_ANSWER: Row(
         since("7.0.19"),
-        "A backup answers 504 `ForwardingTimeout` when the primary does not answer it. Such a request may have been "
-        "done.",
+        "A backup node returns 504 `ForwardingTimeout` if the primary does not respond to a forwarded request. The "
+        "request may still have been applied.",
         "#8518",
     ),
     Capability.COSE_RECEIPTS: Row(
         since("7.0.0-rc2"),
-        "`/node/receipt/cose` proves a transaction by COSE. The operator does not ask.",
+        "`/node/receipt/cose` returns a COSE receipt for a transaction. The operator does not use it.",
         "#7772",
     ),
     Capability.HYBRID_KEY_EXCHANGE: Row(
         since("7.0.11"),
-        "TLS prefers key exchanges with ML-KEM. Clients without it still get the curves of before.",
+        "TLS prefers key exchanges with ML-KEM. Clients without ML-KEM can still use the same curves as before.",
         "#8107",
     ),
     Capability.UNSECURED_SESSION_LIMIT: Row(
         since("7.0.15"),
-        "A node survives too many sessions at an interface without TLS. The operator's nodes have no such interface.",
+        "Too many sessions on an interface without TLS do not crash the node. The operator's nodes have no such "
+        "interface.",
         "#8331",
     ),
     # Snapshots.
     Capability.BACKUP_SNAPSHOT_FETCH: Row(
         since("7.0.0-dev12"),
-        "Backups fetch each snapshot from the primary, so that every volume has one. Before, only who made it.",
+        "Backup nodes fetch each snapshot from the primary, so every volume has a copy. In earlier releases, only "
+        "the node that created a snapshot has it.",
         "#7630; changelog of 7.0.0-dev12",
     ),
     Capability.TIMED_SNAPSHOTS: Row(
         since("7.0.0-dev13"),
-        "Nodes make snapshots by time, too. Before, the operator's member proposes them.",
+        "Nodes can also create snapshots at a time interval. For earlier releases, the operator member proposes them.",
         "#7731",
     ),
     Capability.FILES_CLEANUP: Row(
         since("7.0.0-rc0"),
-        "Nodes can remove old snapshots and files of the ledger. The operator leaves that off, and removes what no "
-        "recovery needs.",
+        "Nodes can delete old snapshots and ledger files. The operator leaves this disabled, and deletes the files "
+        "that no recovery needs.",
         "changelog of 7.0.0-rc0",
     ),
     Capability.COSE_SNAPSHOT_RECEIPTS: Row(
-        since("7.0.0-dev12"), "Snapshots end with a COSE receipt. Before, with one in JSON.", "#7711"
+        since("7.0.0-dev12"), "Snapshots end with a COSE receipt. Earlier releases use a JSON receipt.", "#7711"
     ),
     Capability.READS_COSE_SNAPSHOT_RECEIPTS: Row(
         since("6.0.25", "7.0.0-dev12"), "Nodes can start from snapshots with COSE receipts.", "#7711, #7712"
     ),
     Capability.SKIPS_UNVERIFIED_SNAPSHOTS: Row(
         since("7.0.0-dev11"),
-        "A snapshot on the volume that does not verify is passed over. Before, it ends the node. So a node that was "
-        "to recover would do so once more if it were restarted: the operator's pods never are.",
+        "A node skips a snapshot on its volume that fails verification. In earlier releases, the node exits. As a "
+        "result, a restarted Recover node would start another recovery, but the operator never restarts its pods.",
         "#7630",
     ),
     Capability.SKIPS_BROKEN_SNAPSHOTS: Row(
-        since("7.0.12"), "A snapshot that cannot be read at all is passed over, too, for an older one.", "#8124"
+        since("7.0.12"), "A node also skips an unreadable snapshot, and uses an older one.", "#8124"
     ),
     Capability.SNAPSHOTS_OF_EARLIER_SERVICES: Row(
         since("7.0.11"),
-        "A recovery can begin at a snapshot that was made before the last recovery. Before, it reads the whole ledger.",
+        "A recovery can start from a snapshot that is older than the previous recovery. Earlier releases read the "
+        "whole ledger in that case.",
         "#8092",
     ),
     Capability.SNAPSHOTS_BEYOND_LEDGER: Row(
         since("6.0.28", "7.0.4"),
-        "A node whose snapshot is newer than its ledger goes on after the snapshot. Before, commits can freeze. The "
-        "gap stays.",
+        "If a node's snapshot is newer than its ledger, the node continues after the snapshot, and the gap in the "
+        "ledger remains. In earlier releases, commits can stall.",
         "#7901",
     ),
     Capability.IDENTITY_HISTORY_GIVEN_UP: Row(
         since("7.0.4"),
-        "A node stops looking for the identities of earlier services after `identity_history_fetch`, and then gives "
-        "no receipts of theirs. One that is backfilled is told to look on.",
+        "A node stops looking for the identities of earlier services at the limit in `identity_history_fetch`, and "
+        "then returns no receipts for those services. The operator configures a node that needs a backfill to keep "
+        "looking.",
         "#7922",
     ),
     Capability.IDENTITY_HISTORY_AFTER_STALE_SNAPSHOT: Row(
         since("7.0.8"),
-        "A node that has started from a stale snapshot tries again to find those identities.",
+        "A node that started from a stale snapshot retries the search for the identities of earlier services.",
         "#8042",
     ),
     # Joins.
     Capability.FETCHES_SNAPSHOT_WHEN_REFUSED: Row(
         since("7.0.0-dev11"),
-        "With `fetch_recent_snapshot`, a joiner fetches a snapshot only when it is refused with `StartupSeqnoIsOld`, "
-        "and asks again. Before, whenever it starts, and that answer ends it. The operator's joiners do not fetch, so "
-        "it ends them in every version: they are given a snapshot that the primary admits.",
+        "With `fetch_recent_snapshot`, a joiner fetches a snapshot only after it is rejected with "
+        "`StartupSeqnoIsOld`, and then retries. In earlier releases, it fetches one at every start and exits on that "
+        "error. The operator's joiners do not use this option, so they exit on that error in every version. The "
+        "operator gives them a snapshot that the primary accepts.",
         "#7630",
     ),
     Capability.DEMANDS_NEWEST_SNAPSHOT: Row(
         since("7.0.3"),
-        "A primary first refuses a joiner that starts before its newest snapshot, and admits it when it asks again. A "
-        "joiner without `fetch_recent_snapshot`, as the operator's are, is admitted at once.",
+        "If a joiner starts from a point before the primary's newest snapshot, the primary rejects its first request "
+        "and accepts the retry. A joiner without `fetch_recent_snapshot` is accepted immediately, which includes the "
+        "operator's joiners.",
         "#7844; source of 7.0.13 (`join_fetch_count`)",
     ),
     Capability.JOIN_NAMES_SERVER: Row(
-        since("6.0.20", "7.0.0-dev9"), "Joiners send the name of the server they ask (SNI).", "#7622"
+        since("6.0.20", "7.0.0-dev9"), "Joiners send the name of the target server in the TLS handshake (SNI).", "#7622"
     ),
     Capability.JOIN_CHECKS_HOST_NAME: Row(
         since("7.0.8"),
-        "The certificate of the node that a joiner asks must be good for the name it is asked by, or the joiner ends.",
+        "A joiner exits unless the certificate of its target node is valid for the host name that it connects to.",
         "#8040",
     ),
     Capability.PENDING_NODES_EXPIRE: Row(
@@ -306,63 +316,67 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
     # Consensus.
     Capability.CHECK_QUORUM_EVERYWHERE: Row(
         since("6.0.17", "7.0.0-dev5"),
-        "A primary steps down that misses the majority of any active configuration. Before, of some.",
+        "A primary steps down if it cannot reach a majority in any one of the active configurations. Earlier "
+        "releases check only some configurations.",
         "#7375",
     ),
     Capability.PRE_VOTE: Row(
         since("7.0.0-dev6"),
-        "The view of an isolated node does not grow, and its return forces no election.",
+        "An isolated node does not increase its view, so it does not force an election when it reconnects.",
         "#7462; CCF facts §14.6",
     ),
     Capability.HANDOVER_ON_STOP: Row(
         since("7.0.0-dev6"),
-        "With `ignore_first_sigterm`, a primary that is asked to end names its successor at once.",
+        "With `ignore_first_sigterm`, a primary that receives SIGTERM nominates its successor immediately.",
         "#7514; CCF facts §14.6",
     ),
     Capability.ABANDONED_FORKS_STAY_UNCOMMITTED: Row(
         since("7.0.13"),
-        "A follower never commits a fork that the primary has abandoned. Before, it could, and was then unavailable.",
+        "A follower never commits a fork that the primary abandoned. In earlier releases, it can do so and then "
+        "becomes unavailable.",
         "#8172",
     ),
     Capability.PEERS_RECONNECT: Row(
         since("7.0.14"),
-        "Two nodes that call each other at the same moment hear each other. Before, they could stay silent until one "
-        "was replaced.",
+        "Two nodes that connect to each other at the same time can communicate. In earlier releases, they can stay "
+        "disconnected until one is replaced.",
         "#8233",
     ),
     Capability.REPLICATION_RESUMES: Row(
         since("7.0.15"),
-        "After elections and lost connections a primary goes on sending its ledger. Before, what it had written last "
-        "could hold that up.",
+        "A primary resumes replication after elections and lost connections. In earlier releases, its most recent "
+        "writes can block replication.",
         "#8242, #8293, #8336",
     ),
     Capability.BACKPRESSURE_OF_SLOW_DISKS: Row(
         since("7.0.19"),
-        "A node whose disk lags answers 503, backups too, and ignores the primary meanwhile: slow disks cause "
-        "elections.",
+        "A primary or backup node whose disk falls behind returns 503. A backup node also ignores the primary during "
+        "that time, so slow disks can cause elections.",
         "#8405",
     ),
     # Ledgers.
     Capability.COSE_ONLY_LEDGERS: Row(
         since("7.0.0-rc2"),
-        "An application may sign its ledger with COSE alone: there is no `public:ccf.internal.signatures`. Its "
-        "nodes refuse a joiner that signs both ways, unless they are built with `CoseAllowDualJoin`.",
+        "An application can sign its ledger only with COSE, without `public:ccf.internal.signatures`. Its nodes "
+        "reject a joiner that uses both kinds of signature, unless they are built with `CoseAllowDualJoin`.",
         "#7772",
     ),
     Capability.EQUAL_CHUNKS: Row(
         since("7.0.14"),
-        "Nodes divide the ledger into the same files, also after elections. Before, they can differ.",
+        "All nodes split the ledger into the same files, even after elections. In earlier releases, the files can "
+        "differ.",
         "#8243 to #8246",
     ),
     Capability.CHUNKS_CLOSED_BEFORE_RENAMING: Row(
         since("7.0.10"),
-        "A file of a recovery is closed before it loses `.recovery`, which volumes on SMB need. Files are named as "
-        "before.",
+        "A node closes a recovery file before it removes the `.recovery` suffix, which SMB volumes require. File "
+        "names are unchanged.",
         "#8072",
     ),
     Capability.TRANSACTION_SIZE_LIMIT: Row(
         since("7.0.13"),
-        "Too large a transaction is answered with 413 `TransactionTooLarge`. Before, it can end the node.",
+        "A transaction that is too large returns 413 `TransactionTooLarge`. In earlier releases, it can crash the "
+        "node.",
         "#7992",
     ),
     Capability.SEPARATE_SIZE_LIMITS: Row(
@@ -372,75 +386,76 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
         "`src/host/run.cpp`",
     ),
     Capability.START_CHECKS_READ_ONLY_LEDGERS: Row(
-        since("7.0.0-dev6"), "A first node refuses to start if a read-only directory holds a ledger.", "#7355"
+        since("7.0.0-dev6"), "A Start node does not start if a read-only ledger directory contains a ledger.", "#7355"
     ),
     # Recoveries.
     Capability.FORMER_NODES_DELETED: Row(
         since("7.0.13"),
-        "A recovery deletes the rows of the former nodes. Before, they stay as Retired.",
+        "A recovery deletes the rows of the previous nodes. In earlier releases, they remain as Retired.",
         "#8177",
     ),
     Capability.OPENING_SURVIVES_ELECTION: Row(
         since("7.0.18"),
-        "The next primary opens a recovered service whose opening an election has rolled back. Before, it can never "
-        "open, and is recovered again.",
+        "If an election rolls back the opening of a recovered service, the next primary opens it. In earlier "
+        "releases, the service can never open and must be recovered again.",
         "#8450, #8452",
     ),
     Capability.UNFINISHED_CHUNKS_NOT_REUSED: Row(
         since("7.0.19"),
-        "A recovered node does not go on in unfinished files of the former service. Before, transactions could be "
-        "misplaced.",
+        "A recovered node does not append to incomplete files from the previous service. In earlier releases, "
+        "transactions can be written to the wrong position.",
         "#8522",
     ),
     Capability.UNSAFE_ACTIONS_REFUSED_WHILE_RECOVERING: Row(
         since("7.0.7"),
-        "Changes of recovery members, shares and ledger secrets fail while the service recovers. Before, they seem to "
-        "succeed. A constitution of your own must refuse them.",
+        "Changes to recovery members, shares and ledger secrets fail during a recovery. In earlier releases, they "
+        "appear to succeed. A custom constitution must reject them itself.",
         "#7980",
     ),
     Capability.SEALING_RECOVERY: Row(
         since("7.0.0-dev12"),
-        "On AMD SEV-SNP, nodes can seal ledger secrets, and choose by themselves what to recover. The operator leaves "
-        "that off: it chooses by the ledgers.",
+        "On AMD SEV-SNP, nodes can seal ledger secrets and choose the ledger to recover automatically. The operator "
+        "leaves this disabled, and chooses by comparing the ledgers.",
         "#7679",
     ),
     Capability.UVM_MINIMUM_KEPT: Row(
         since("6.0.24", "7.0.0-dev12"),
-        "On AMD SEV-SNP, a recovery keeps the lower of two security versions of the utility VM: the former service's, "
-        "and its own node's.",
+        "On AMD SEV-SNP, a recovery keeps the lower of two utility VM security versions: that of the previous "
+        "service, and that of the recovering node.",
         "#7716",
     ),
     Capability.TCB_MINIMUM_KEPT: Row(
         since("7.0.18"),
-        "On AMD SEV-SNP, a recovery keeps the least firmware version that nodes must have, if its own node has it.",
+        "On AMD SEV-SNP, a recovery keeps the minimum required firmware version if the recovering node meets it.",
         "#8468",
     ),
     # Governance.
     Capability.GOVERNANCE_WITHOUT_API_VERSION: Row(
         since("7.0.13"),
-        "`/gov` without `api-version` answers in the newest form, which may change. The operator always sends it.",
+        "A `/gov` request without `api-version` uses the newest API version, which can change. The operator always "
+        "sends `api-version`.",
         "#8147",
     ),
     Capability.CONSTITUTION_CHECK: Row(
         since("7.0.0-dev3"),
-        "`ccf.gov.validateConstitution` lets a constitution refuse another one that could not run.",
+        "A constitution can call `ccf.gov.validateConstitution` to reject a new constitution that cannot run.",
         "#7226",
     ),
-    Capability.BALLOT_SUBMITTERS: Row(since("7.0.2"), "Proposals say who has voted.", "#7840"),
+    Capability.BALLOT_SUBMITTERS: Row(since("7.0.2"), "Proposals list the members who voted.", "#7840"),
     Capability.STRICT_MEMBER_KEYS: Row(
         since("7.0.5"),
-        "The sample constitutions refuse a member whose encryption key is no RSA key.",
+        "The sample constitutions reject a member whose encryption key is not an RSA key.",
         "#7924",
     ),
     Capability.BALLOTS_BOUNDED: Row(
         since("7.0.15"),
-        "Ballots and the constitution are stopped at the limits of `set_js_runtime_options`. Before, only "
-        "applications.",
+        "The limits of `set_js_runtime_options` apply to ballots and the constitution. In earlier releases, they "
+        "apply only to applications.",
         "#8341",
     ),
     Capability.STATE_DIGEST_ON_UPDATE: Row(
         since("7.0.17"),
-        "A member has a state digest to acknowledge only once it has asked for one (`:update`).",
+        "A member must request a state digest (`:update`) before it can acknowledge one.",
         "#8407",
     ),
     Capability.DETACHED_PROPOSALS_IN_HISTORY: Row(
@@ -450,17 +465,17 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
     ),
     Capability.FULLY_SPECIFIED_ALGORITHMS: Row(
         since("7.0.14"),
-        "Members may also sign with ESP256, ESP384 and ESP512. The operator and `kubectl ccf` keep to what every "
-        "version takes.",
+        "Members can also sign with ESP256, ESP384 and ESP512. The operator and `kubectl ccf` use only the "
+        "algorithms that every version accepts.",
         "#8267",
     ),
 }
-"""By capability, in the order of the reference page."""
+"""The row for each capability, in the order of the reference page."""
 
 
 def supports(version: CCFVersion, capability: Capability) -> bool:
-    """Whether nodes of this version have a capability; those of an unknown major version have none.
+    """Return whether a version has a capability. An unknown major version has none.
 
-    What `releases.support` calls newer than all that are known has what the newest of them has.
+    A version that is newer than all known releases of its major version has the capabilities of the newest one.
     """
     return version in CAPABILITIES[capability].releases

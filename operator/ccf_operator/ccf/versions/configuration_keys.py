@@ -1,7 +1,7 @@
-"""Which keys the configuration file of a node may have, by the version of CCF.
+"""Lists the keys that a node's configuration file can contain in each CCF version.
 
-A node that finds a key it does not know ends at once, with SIGABRT. In a path, `*` stands for a name that is free to
-choose, and `[]` for the items of a list. Keys are those of `doc/host_config_schema` in CCF's source.
+A node aborts with SIGABRT if it finds an unknown key. In a key path, `*` stands for any name and `[]` for the items of
+a list. The keys come from `doc/host_config_schema` in CCF's source.
 """
 
 from __future__ import annotations
@@ -19,12 +19,12 @@ from ccf_operator.ccf.versions.version import CCFVersion
 
 @dataclass(frozen=True)
 class Change:
-    """Keys that some releases know, and others do not."""
+    """A group of keys that only some releases accept."""
 
     keys: tuple[str, ...]
     releases: Releases
     source: str
-    """As of a capability."""
+    """The reference that documents the change, as in `capabilities.Row`."""
     evidence: Evidence = Evidence.SEEN
 
 
@@ -65,7 +65,7 @@ COMMON: Final[tuple[str, ...]] = (
     *_keys("", "historical_cache_soft_limit"),
     *_keys("memory", "circuit_size max_msg_size max_fragment_size"),
 )
-"""Keys that every version knows."""
+"""The keys that every version accepts."""
 
 CHANGES: Final[tuple[Change, ...]] = (
     Change(_keys("enclave", "file platform type"), since("6.0.0"), "CCF facts §12"),
@@ -132,11 +132,11 @@ CHANGES: Final[tuple[Change, ...]] = (
     Change(("observability.fluentd",), since("7.0.21"), "`host_config.json`"),
     Change(_keys("network.node_to_node_tls_interface", "bind_address published_address"), since("7.0.22"), "#8617"),
 )
-"""Keys that some versions know."""
+"""The keys that only some versions accept."""
 
 
 def releases_of(key: str) -> Releases:
-    """The releases that know a key. Raises KeyError if none does."""
+    """Return the releases that accept a key. Raises KeyError if none does."""
     if key in COMMON:
         return ALL
     for change in CHANGES:
@@ -147,25 +147,25 @@ def releases_of(key: str) -> Releases:
 
 @cache
 def keys_of(version: CCFVersion) -> frozenset[str]:
-    """Every key that a version knows whose value is no object with keys of its own."""
+    """Return every leaf key that a version accepts."""
     return frozenset(COMMON).union(*(change.keys for change in CHANGES if version in change.releases))
 
 
 def known_part(configuration: Mapping[str, Any], version: CCFVersion) -> dict[str, Any]:
-    """A configuration without the keys that a version does not know, and without objects that are empty by that."""
+    """Remove the keys that a version does not accept, and any objects that become empty as a result."""
     known: dict[str, Any] = _known(configuration, "", keys_of(version))
     return known
 
 
 def unknown_keys(configuration: Mapping[str, Any], version: CCFVersion) -> frozenset[str]:
-    """The keys of a configuration that would end a node of this version."""
+    """Return the keys of a configuration that would make a node of this version abort."""
     return frozenset(keys_in(configuration)) - keys_of(version)
 
 
 def keys_in(value: Any, path: str = "") -> Iterator[str]:
-    """The keys of a configuration whose values are no objects."""
+    """Yield the paths of the leaf keys in a configuration."""
     match value:
-        case dict() if path not in _FREE:
+        case dict() if path not in _OPAQUE:
             for name, inner in value.items():
                 yield from keys_in(inner, _inside(path, name))
         case [dict(), *_]:
@@ -177,7 +177,7 @@ def keys_in(value: Any, path: str = "") -> Iterator[str]:
 
 def _known(value: Any, path: str, keys: frozenset[str]) -> Any:
     match value:
-        case dict() if path not in _FREE:
+        case dict() if path not in _OPAQUE:
             inner = {name: _known(one, _inside(path, name), keys) for name, one in value.items()}
             return {name: one for name, one in inner.items() if one is not _UNKNOWN} or _UNKNOWN
         case [dict(), *_]:
@@ -193,12 +193,12 @@ def _inside(path: str, name: str) -> str:
 
 _UNKNOWN: Final = object()
 _NAMED: Final = frozenset({"network.rpc_interfaces", "network.acme.configurations"})
-"""Objects whose keys are names that are free to choose."""
-_FREE: Final = frozenset(
+"""The objects whose keys are arbitrary names."""
+_OPAQUE: Final = frozenset(
     {
         "network.acme.configurations.*",
         f"{INTERFACE}.redirections.to_primary.target",
         f"{INTERFACE}.redirections.to_backup.target",
     }
 )
-"""Objects that the table takes as one value."""
+"""The objects that the table treats as a single value."""

@@ -1,4 +1,4 @@
-"""Which versions of CCF have written the service's ledger: by them it is judged who may go on with it."""
+"""Tracks which CCF versions wrote a service's ledger. This determines which versions can continue it."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ from ccf_operator.model.txid import TxID
 def updated_versions(
     known: LedgerVersions | None, trusted: Set[CCFVersion], commit: TxID | None
 ) -> LedgerVersions | None:
-    """What is known of a ledger's writers, with the versions of the nodes that are trusted now.
+    """Update the recorded ledger versions with the versions of the currently trusted nodes.
 
-    `commit` is the last TxID known to be committed.
+    `commit` is the last TxID that is known to be committed.
     """
     if not trusted:
         return known

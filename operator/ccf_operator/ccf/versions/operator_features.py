@@ -1,4 +1,4 @@
-"""Features that an interface of a node may offer to operators and other nodes (`enabled_operator_features`)."""
+"""Selects the features that a node's interface offers to operators and other nodes (`enabled_operator_features`)."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from ccf_operator.ccf.versions.version import CCFVersion
 
 
 class OperatorFeature(StrEnum):
-    """In CCF's words."""
+    """CCF's names for the operator features."""
 
     SNAPSHOT_READ = "SnapshotRead"
     LEDGER_CHUNK_READ = "LedgerChunkRead"
@@ -24,21 +24,22 @@ SERVED: Final[Mapping[OperatorFeature, Capability]] = {
     OperatorFeature.LEDGER_CHUNK_READ: Capability.LEDGER_CHUNKS,
     OperatorFeature.SNAPSHOT_CREATE: Capability.SNAPSHOT_CREATION,
 }
-"""What a node must be capable of to serve a feature."""
+"""The capability that a node needs to serve each feature."""
 
 PARSED: Final[Mapping[OperatorFeature, Releases]] = {
     OperatorFeature.SNAPSHOT_READ: since("6.0.17", "7.0.0-dev5"),
     OperatorFeature.LEDGER_CHUNK_READ: since("6.0.18", "7.0.0-dev10"),
     OperatorFeature.SNAPSHOT_CREATE: since("6.0.27", "7.0.0-rc0"),
 }
-"""Releases that understand a node that offers the feature (#7440, #7578, #7773). Others that know any feature cannot
-read such a node's row, and it cannot join them."""
+"""The releases that can parse each feature (#7440, #7578, #7773). Other releases with operator features cannot read the
+row of a node that offers it, so that node cannot join them.
+"""
 
 
 def enabled_features(
     wanted: Iterable[OperatorFeature], version: CCFVersion, peers: Collection[CCFVersion]
 ) -> list[OperatorFeature]:
-    """Those of the wanted features that a node of this version serves, and that every peer understands."""
+    """Return the wanted features that this version serves and that every peer can parse."""
     return [
         feature
         for feature in wanted
@@ -47,5 +48,5 @@ def enabled_features(
 
 
 def _understands(peer: CCFVersion, feature: OperatorFeature) -> bool:
-    """A version that knows no feature reads past the whole key."""
+    """Return whether a peer can parse a feature. A version without operator features ignores the whole key."""
     return peer in PARSED[feature] or not supports(peer, Capability.OPERATOR_FEATURES)

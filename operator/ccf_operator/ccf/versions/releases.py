@@ -1,6 +1,6 @@
-"""The releases of CCF that the operator knows, and which of them have something.
+"""Lists the CCF releases that the operator knows, and represents ranges of releases.
 
-CCF is released in lines, one for each major version: fixes and some features of 7.0 are in later releases of 6.0, too.
+CCF has one release line for each major version. Fixes and some features of 7.0 are backported to 6.0.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from ccf_operator.ccf.versions.version import CCFVersion
 
 @dataclass(frozen=True)
 class Line:
-    """The releases of one major version that are known, from the oldest to the newest."""
+    """The oldest and the newest known release of one major version."""
 
     oldest: CCFVersion
     newest: CCFVersion
@@ -25,32 +25,32 @@ LINES: Final[Mapping[int, Line]] = {
     6: Line(CCFVersion.parse("6.0.0"), CCFVersion.parse("6.0.28")),
     7: Line(CCFVersion.parse("7.0.0-dev5"), CCFVersion.parse("7.0.24")),
 }
-"""By major version."""
+"""The release line of each known major version."""
 
 
 ASSUMED: Final = LINES[7].oldest
-"""What a node counts as whose version nobody knows: later releases take whatever it is given."""
+"""The version that is assumed for a node of unknown version. Later releases also accept its configuration."""
 
 
 class Support(StrEnum):
-    """What the operator knows of a version."""
+    """Whether the operator supports a version."""
 
     KNOWN = "Known"
     NEWER = "Newer"
-    """Newer than all that are known of its major version: it is treated as the newest of them."""
+    """Newer than every known release of its major version. The operator treats it as the newest known one."""
     TOO_OLD = "TooOld"
-    """Older than all that are known: nodes of it are not run."""
+    """Older than every known release. The operator does not run it."""
     UNKNOWN_MAJOR = "UnknownMajor"
-    """Of a major version that came later: nodes of it are not run."""
+    """A later major version. The operator does not run it."""
 
     @property
     def runs(self) -> bool:
-        """Whether nodes of such a version are run."""
+        """Whether the operator runs nodes of such a version."""
         return self in (Support.KNOWN, Support.NEWER)
 
 
 def support(version: CCFVersion) -> Support:
-    """What the operator knows of a version."""
+    """Return whether and how the operator supports a version."""
     line = LINES.get(version.major)
     if line is None:
         return Support.TOO_OLD if version.major < min(LINES) else Support.UNKNOWN_MAJOR
@@ -60,25 +60,25 @@ def support(version: CCFVersion) -> Support:
 
 
 def counterpart(version: CCFVersion) -> CCFVersion:
-    """The known release that a version is treated as: itself, or the newest of its line where it came later.
+    """Return the release that a version is treated as: itself, or the newest known one of its line if it is newer.
 
-    Raises KeyError for a major version that is not known.
+    Raises KeyError for an unknown major version.
     """
     return min(version, LINES[version.major].newest)
 
 
 NEWEST: Final = LINES[max(LINES)].newest
-"""The newest release that is known."""
+"""The newest known release."""
 
 
 @dataclass(frozen=True)
 class Releases:
-    """Releases that have something: of each line those from one on, and before another."""
+    """A set of releases, given as one range for each release line."""
 
     since: tuple[CCFVersion, ...]
-    """At most one of each line. A line without one never had it."""
+    """The first release in the set, at most one for each line. A line without an entry is not in the set."""
     until: tuple[CCFVersion, ...] = ()
-    """At most one of each line: the first release that has it no more."""
+    """The first release that is no longer in the set, at most one for each line."""
 
     def __contains__(self, version: CCFVersion) -> bool:
         began = any(first.major == version.major and first <= version for first in self.since)
@@ -86,15 +86,15 @@ class Releases:
         return began and not ended
 
     def first_of(self, major: int) -> CCFVersion | None:
-        """The first release of a line that has it."""
+        """Return the first release of a major version in the set, or None."""
         return next((first for first in self.since if first.major == major), None)
 
 
 def since(*first: str, until: str | None = None) -> Releases:
-    """The releases from these on, one named for each line; `until` is the first release that has it no more."""
+    """Return the releases from `first`, one for each line, up to but excluding `until`."""
     ended = (CCFVersion.parse(until),) if until is not None else ()
     return Releases(tuple(CCFVersion.parse(name) for name in first), ended)
 
 
 ALL: Final = Releases(tuple(line.oldest for line in LINES.values()))
-"""Every release that is known, and those after them."""
+"""Every known release, and all later releases of the same lines."""

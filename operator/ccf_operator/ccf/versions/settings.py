@@ -1,6 +1,6 @@
-"""Where each key of a node's configuration comes from: a field of the spec, or the operator.
+"""Maps each key of a node's configuration to its source, which is a spec field or the operator.
 
-`docs/reference/ccf-configuration.md` is made from these tables.
+`docs/reference/ccf-configuration.md` is generated from these tables.
 """
 
 from __future__ import annotations
@@ -82,18 +82,18 @@ FIELDS: Final[Mapping[str, str]] = {
     "historical_cache_soft_limit": "historicalCacheSoftLimit",
     "enclave.platform": "enclave.platform",
 }
-"""By key of the configuration, the field of the spec that sets it."""
+"""The spec field that sets each configuration key."""
 
 
 class Origin(StrEnum):
-    """Who decides the value of a key."""
+    """The source of a configuration key's value."""
 
     SPEC = "Spec"
     OPERATOR = "Operator"
 
 
 def origin(key: str) -> Origin:
-    """Who decides the value of a key. Raises KeyError for one that nobody does."""
+    """Return the source of a key's value. Raises KeyError if neither the spec nor the operator sets it."""
     if key in FIELDS:
         return Origin.SPEC
     why_owned(key)
@@ -101,45 +101,45 @@ def origin(key: str) -> Origin:
 
 
 class Objection(StrEnum):
-    """Why nodes of a version cannot be configured as a field of the spec says."""
+    """The reason why a CCF version cannot apply a spec field."""
 
     UNKNOWN = "Unknown"
     """The version does not know the key."""
     LARGER_THAN_MESSAGES = "LargerThanMessages"
-    """A transaction must fit a message between CCF's threads, or nodes do not start."""
+    """A transaction must fit in a message between CCF's threads. Otherwise, nodes do not start."""
 
 
 @dataclass(frozen=True)
 class UnsupportedSetting:
-    """A field of the spec that nodes of a version cannot be configured by."""
+    """A spec field that a CCF version cannot apply."""
 
     field: str
-    """Such as `ledger.maxTransactionSize`."""
+    """The path of the field, such as `ledger.maxTransactionSize`."""
     version: CCFVersion
     objection: Objection
     since: CCFVersion | None = None
     """The first release of the same major version that knows the key; None if none does."""
 
     def __str__(self) -> str:
-        """What is wrong, and what to write instead."""
+        """Describe the problem and how to fix it, in complete sentences."""
         if self.objection is Objection.LARGER_THAN_MESSAGES:
             overhead = _read_overhead(self.version)
             rule = f"be at least {overhead} bytes less than" if overhead else "not exceed"
-            return f"spec.{self.field} must {rule} spec.memory.maxMsgSize: lower the first, or raise the second"
+            return f"spec.{self.field} must {rule} spec.memory.maxMsgSize. Lower the first value or raise the second."
         if self.since is None:
-            return f"spec.{self.field} is not known to CCF {self.version}: leave it out"
-        known = f"is known from CCF {self.since} on, and the image holds {self.version}"
-        return f"spec.{self.field} {known}: leave it out, or use a later image"
+            return f"CCF {self.version} does not support spec.{self.field}. Remove the field."
+        known = f"requires CCF {self.since} or later, but the image contains {self.version}"
+        return f"spec.{self.field} {known}. Remove the field or use a newer image."
 
 
 _DONE_BY_OPERATOR: Final = frozenset({"snapshots.timeInterval"})
-"""Fields that the operator does itself what they say where a version does not know the key."""
+"""The fields that the operator implements itself if the CCF version lacks the key."""
 
 
 def unsupported_settings(spec: CCFNetworkSpec, version: CCFVersion) -> tuple[UnsupportedSetting, ...]:
-    """The fields of a spec that nodes of this version cannot be configured by, in the order of the spec's keys.
+    """Return the spec fields that this version cannot apply, in the order of `FIELDS`.
 
-    One that says its default counts as left out, as it does for what nodes are made of.
+    A field that is set to its default counts as unset, as it does when the operator computes a revision.
     """
     given = spec.model_dump(mode="json", by_alias=True, exclude_none=True, exclude_defaults=True)
     unknown = (
@@ -176,6 +176,6 @@ _UNITS: Final = {"B": 1, "KB": 1024, "MB": 1024**2, "GB": 1024**3}
 
 
 def _size(text: str) -> int:
-    """Bytes of a size in CCF's words, such as `5MB`."""
+    """Convert a CCF size string, such as `5MB`, to bytes."""
     number = text.rstrip("BKMG")
     return int(number) * _UNITS[text.removeprefix(number)]

@@ -1,9 +1,9 @@
-"""Which version of CCF may go on with what others have written and run: the steps of an upgrade that are legal.
+"""Defines which CCF versions can join a network or recover a ledger, and therefore which upgrades are allowed.
 
-Any releases of one major version work together, whichever is newer: they run side by side and read each other's ledgers
-(CCF's release policy, "Operations compatibility"). So one can go back to the release before, though not by mistake:
-that is `refused_downgrade`. The next major version takes over from the last releases of the one before it, through a
-snapshot that those have made (the same, and CCF's guide from 6 to 7).
+All releases of one major version can run together and read each other's ledgers (CCF's release policy, "Operations
+compatibility"). A downgrade is therefore possible, but `refused_downgrade` prevents an accidental one. The next major
+version can take over only from late releases of the previous one, through a snapshot that they created (see the same
+policy, and CCF's migration guide from 6 to 7).
 """
 
 from __future__ import annotations
@@ -17,71 +17,72 @@ from ccf_operator.ccf.versions.releases import LINES, NEWEST, support
 from ccf_operator.ccf.versions.version import CCFVersion, Stage
 
 UPGRADABLE_SINCE: Final = {6: CCFVersion.parse("6.0.21")}
-"""By major version, the first release whose ledger and snapshots the next major version goes on with: older ones divide
-the ledger into other files than that (changelog of 6.0.21; CCF's guide from 6 to 7)."""
+"""For each major version, the oldest release that can upgrade to the next major version. Older releases split the
+ledger into files differently (changelog of 6.0.21; CCF's migration guide from 6 to 7).
+"""
 
 
 class Refusal(StrEnum):
-    """Why a node of an image is not started."""
+    """The reason why the operator does not start nodes from an image."""
 
     UNKNOWN_VERSION = "UnknownVersion"
-    """Nobody knows which version the image holds."""
+    """The CCF version in the image is unknown."""
     UNSUPPORTED_VERSION = "UnsupportedVersion"
     """The operator does not run nodes of that version."""
     OLDER_THAN_LEDGER = "OlderThanLedger"
-    """A newer major version has written the ledger, or runs beside it; of a development build, any newer version."""
+    """A newer major version wrote the ledger or is running. For a prerelease image, any newer version counts."""
     DOWNGRADE = "Downgrade"
-    """A newer release of the same major version has written the ledger, and nobody has asked to go back."""
+    """A newer release of the same major version wrote the ledger, and downgrades are not allowed."""
     SKIPS_MAJOR = "SkipsMajor"
-    """A major version lies between."""
+    """The upgrade skips a major version."""
     TOO_OLD_TO_UPGRADE = "TooOldToUpgrade"
-    """The next major version does not take over from releases as old as these."""
+    """The current release is too old to upgrade to the next major version."""
     NEEDS_SNAPSHOT = "NeedsSnapshot"
-    """No snapshot is there that the next major version can start from."""
+    """There is no snapshot that the next major version can start from."""
 
 
 class Action(StrEnum):
-    """What makes an upgrade go on."""
+    """The action that unblocks an upgrade."""
 
     NAME_VERSION = "NameVersion"
     """Write the image's version in `spec.ccfVersion`."""
     USE_VERSION = "UseVersion"
     """Use an image of the step's version, or a later one of the same major version."""
     ALLOW_DOWNGRADE = "AllowDowngrade"
-    """The same, or else set `spec.rollout.allowDowngrade`."""
+    """Use an image as for `UseVersion`, or set `spec.rollout.allowDowngrade`."""
     MAKE_SNAPSHOT = "MakeSnapshot"
-    """Have the nodes that run make a snapshot: the governance action `trigger_snapshot`, or wait for the next one."""
+    """Create a snapshot with the governance action `trigger_snapshot`, or wait for the next one."""
 
 
 @dataclass(frozen=True)
 class Step:
-    """The next legal step towards an image that is refused."""
+    """The next allowed step towards running an image that was refused."""
 
     action: Action
     version: CCFVersion | None = None
-    """Of `UseVersion` and `AllowDowngrade`."""
+    """The version to use, for `UseVersion` and `AllowDowngrade`."""
 
 
 @dataclass(frozen=True)
 class Refused:
-    """An image whose nodes are not started."""
+    """The reason why an image was refused, and the next step."""
 
     why: Refusal
     next: Step | None
-    """None: the operator knows of no step that leads there."""
+    """None if the operator knows no upgrade path to the image."""
 
 
 def refused_first_node(image: CCFVersion | None) -> Refused | None:
-    """Why a node of an image may not make a new service; None if it may."""
+    """Return why an image cannot start a new service, or None if it can."""
     if image is None:
         return Refused(Refusal.UNKNOWN_VERSION, Step(Action.NAME_VERSION))
     return None if support(image).runs else Refused(Refusal.UNSUPPORTED_VERSION, _use(NEWEST))
 
 
 def refused_candidate(image: CCFVersion | None, ledger: CCFVersion) -> Refused | None:
-    """Why nodes of an image may not recover a ledger; None if they may.
+    """Return why an image cannot recover a ledger, or None if it can.
 
-    `ledger` is the newest version that has written it. A candidate reads the ledger itself and needs no snapshot.
+    `ledger` is the newest version that wrote the ledger. A candidate reads the ledger directly and needs no snapshot.
     """
     return _refused(image, (ledger,))
 
@@ -89,11 +90,13 @@ def refused_candidate(image: CCFVersion | None, ledger: CCFVersion) -> Refused |
 def refused_joiner(
     image: CCFVersion | None, nodes: Collection[CCFVersion], snapshot: CCFVersion | None
 ) -> Refused | None:
-    """Why nodes of an image may not join a network; None if they may.
+    """Return why nodes of an image cannot join a network, or None if they can.
 
-    `nodes` are the versions of all that run, at least one; `snapshot` is the oldest that ran when the newest snapshot
-    was made, None if there is none. Who copies what an earlier major version has written divides it into other files
-    than its peers, and so has to start after it. Once the last of those has left, the primary sees to that itself.
+    `nodes` holds the versions of all running nodes, and must not be empty. `snapshot` is the oldest version that was
+    running when the newest snapshot was created, or None if there is no snapshot.
+
+    A joiner that copies entries from an earlier major version splits them into different files than its peers, so it
+    must start from a snapshot. After the last node of the earlier version leaves, the primary enforces this.
     """
     refused = _refused(image, nodes)
     if refused is not None or image is None or min(nodes).major == image.major:
@@ -104,10 +107,11 @@ def refused_joiner(
 
 
 def refused_downgrade(image: CCFVersion, newest: CCFVersion, running: CCFVersion) -> Refused | None:
-    """Why nodes of an image that CCF would take are not started unless somebody asks for it; None if they are.
+    """Return a refusal if an image is a downgrade that needs explicit permission, or None otherwise.
 
-    An older release lacks what has been mended since, in recoveries too (CCF facts §12). `newest` has written the
-    ledger; `running` is the oldest that runs, or ran last: while that is as old as the image, nothing goes back.
+    An older release lacks later fixes, including fixes for recovery (CCF facts §12). `newest` is the newest version
+    that wrote the ledger. `running` is the oldest version that is running, or that ran last. The image is not a
+    downgrade while `running` is at least as old.
     """
     if image >= newest or (running.major == image.major and running <= image):
         return None
@@ -115,10 +119,10 @@ def refused_downgrade(image: CCFVersion, newest: CCFVersion, running: CCFVersion
 
 
 def least_snapshot(image: CCFVersion, oldest: CCFVersion, running: CCFVersion, running_since: int) -> int:
-    """The least seqno of a snapshot that joiners of an image may start from; 0: they may copy all of the ledger.
+    """Return the minimum snapshot seqno for joiners of an image, or 0 if they can copy the whole ledger.
 
-    `oldest` is the oldest version that has written the ledger, `running` the oldest that runs, which it is since the
-    seqno `running_since`. Where that is of the image's own major version, the primary says by itself whom it admits.
+    `oldest` is the oldest version that wrote the ledger. `running` has been the oldest running version since the seqno
+    `running_since`. If it has the same major version as the image, the primary decides which joiners to accept.
     """
     if running.major == image.major:
         return 0
@@ -141,13 +145,13 @@ def _refused(image: CCFVersion | None, others: Collection[CCFVersion]) -> Refuse
 
 
 def _is_upgradable(version: CCFVersion, image: CCFVersion) -> bool:
-    """Whether nodes of an image can go on with what a version has made."""
+    """Return whether nodes of `image` can use the ledger and snapshots that `version` wrote."""
     first = UPGRADABLE_SINCE.get(version.major)
     return version.major == image.major or (first is not None and first <= version)
 
 
 def _next_upgrade(version: CCFVersion) -> Step | None:
-    """The farthest that nodes of a version can be upgraded at once, as far as is known."""
+    """Return the step to the newest known release that a version can upgrade to directly."""
     line, following = LINES.get(version.major), LINES.get(version.major + 1)
     if line is None:
         return None

@@ -1,4 +1,4 @@
-"""The version of a CCF release, as nodes and images name it, and the order of releases."""
+"""Parses and orders the versions of CCF releases, as nodes and images report them."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import Final
 
 
 class Stage(IntEnum):
-    """How far a release is: development builds come before release candidates, those before the release."""
+    """The maturity of a release. Development builds sort first, then release candidates, then the final release."""
 
     DEVELOPMENT = 0
     CANDIDATE = 1
@@ -40,20 +40,20 @@ class CCFVersion:
     patch: int
     stage: Stage = Stage.RELEASE
     stage_number: int = 0
-    """Of a development build or a release candidate; 0 for a release."""
+    """The number of a development build or a release candidate, or 0 for a final release."""
 
     build: str = field(default="", compare=False)
-    """What follows the release's name in a build from source, such as `-12-gabc1234`."""
+    """The suffix of a build from source, such as `-12-gabc1234`."""
 
     @classmethod
     def parse(cls, text: str) -> CCFVersion:
-        """From `ccf-7.0.0-dev7` (as `/node/version` and tags say), also without `ccf-`, also with a build's suffix.
+        """Parse a version such as `ccf-7.0.0-dev7`, as `/node/version` and Git tags give it.
 
-        Raises ValueError on anything else.
+        The `ccf-` prefix and a build suffix are optional. Raises ValueError for any other text.
         """
         match = _VERSION.fullmatch(text.strip())
         if match is None:
-            raise ValueError(f"not a version of CCF (such as 7.0.22, 7.0.0-rc1 or ccf-7.0.0-dev7): {text!r}")
+            raise ValueError(f"{text!r} is not a CCF version such as 7.0.22, 7.0.0-rc1 or ccf-7.0.0-dev7")
         stage = match["stage"]
         return cls(
             major=int(match["major"]),
@@ -65,14 +65,14 @@ class CCFVersion:
         )
 
     def __str__(self) -> str:
-        """Without `ccf-`."""
+        """Format the version without the `ccf-` prefix."""
         stage = "" if self.stage is Stage.RELEASE else f"-{_WORDS[self.stage]}{self.stage_number}"
         return f"{self.major}.{self.minor}.{self.patch}{stage}{self.build}"
 
 
-@lru_cache(maxsize=64)  # a pass asks for the same few many times
+@lru_cache(maxsize=64)  # a reconcile parses the same few versions many times
 def version_or_none(text: str | None) -> CCFVersion | None:
-    """The version that a text names; None where there is no text, or it names none."""
+    """Parse a version. Return None if the text is missing or invalid."""
     try:
         return CCFVersion.parse(text) if text else None
     except ValueError:

@@ -152,8 +152,8 @@ class _Signed(NamedTuple):
 class _Walk:
     """The state of one read through a ledger.
 
-    `has_unverified_signatures` is true if the last signatures were skipped and are in an uncommitted file or are service
-    signatures only. In a committed file, it is enough to compare the root that a node signature contains.
+    `has_unverified_signatures` means that the last signatures were skipped and are in an uncommitted file or are
+    service signatures only. In a committed file, it is enough to compare the root that a node signature contains.
     """
 
     def __init__(self, lineage: Lineage, verified: VerifiedLedger, verify: _Verify) -> None:

@@ -65,9 +65,7 @@ def copy_ledger(
     manifests, unreadable = _manifests(store)
     manifest = next((one for one in manifests if one.backup == order.backup), None)
     if isinstance(newer := unreadable.get(order.backup), NewerFormat):
-        return BackupReport(
-            problem=(f"A backup named {order.backup} already exists in a newer format. Choose another name: {newer}")
-        )
+        return BackupReport(problem=f"Choose another name. A backup with this name exists in a newer format: {newer}")
     if order.backup in unreadable or (manifest is not None and manifest.backup_uid != order.backup_uid):
         return BackupReport(
             problem=(

@@ -94,7 +94,7 @@ class _Incoming:
         try:
             return self._verified_chunks()
         except NotFilled as error:
-            self.say("verification-failed", why=str(error))
+            self.say("not-proven", why=str(error))
             return None
 
     def received(self, receive: Receive) -> Sequence[LedgerFile]:

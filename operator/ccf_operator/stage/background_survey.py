@@ -62,7 +62,7 @@ def _follow(volume: Path, directory: Path, read: int, over: threading.Event, say
         if not found.sound:
             break
         verified = found.verified
-        say("verified-in-background", upTo=files[read - 1].path.name)
+        say("surveyed-meanwhile", upTo=files[read - 1].path.name)
     return verified
 
 

@@ -58,7 +58,7 @@ def fetch_chunks(
                 nodes[offer.source].download(offer, partial, reading)
                 partial.replace(directory / offer.name)
             except NotToBeHad as error:
-                say("fetch-failed", file=offer.name, source=offer.source, error=str(error))
+                say("not-fetched", file=offer.name, source=offer.source, error=str(error))
                 break
             finally:
                 partial.unlink(missing_ok=True)
@@ -74,13 +74,13 @@ def _offers(nodes: list[NodeFiles], after: int, up_to: int, say: Say) -> list[Of
             try:
                 offer = _beginning_at(node, after + 1)
             except NotToBeHad as error:
-                say("source-unavailable", error=f"{node.source}: {error}")
+                say("not-answered", error=f"{node.source}: {error}")
                 nodes.remove(node)
                 continue
             if offer is not None:
                 break
         else:
-            say("chunk-unavailable", seqno=after + 1)
+            say("not-served", seqno=after + 1)
             break
         offers.append(offer)
         after = offer.seqno

@@ -104,7 +104,7 @@ class SnapshotFetcher:
             partial.path.rename(wanted.path)
             sync_directory(self.directory)
         except (NotToBeHad, OSError) as error:  # the caller can continue without the snapshot, only more slowly
-            self.say("fetch-failed", snapshot=offer.name, source=offer.source, error=str(error))
+            self.say("not-fetched", snapshot=offer.name, source=offer.source, error=str(error))
             return False
         finally:
             partial.path.unlink(missing_ok=True)

@@ -73,7 +73,7 @@ def is_readable_and_proven(snapshot: SnapshotFile, found: Survey, say: Say) -> b
     try:
         return is_proven(snapshot, found)
     except OSError as error:
-        say("snapshot-unreadable", snapshot=snapshot.path.name, error=str(error))
+        say("not-read", snapshot=snapshot.path.name, error=str(error))
         return False
 
 

@@ -201,6 +201,6 @@ def gather_offers(
             continue
         unanswered -= 1
         if isinstance(answer, NotToBeHad):
-            say("source-unavailable", error=str(answer))
+            say("not-answered", error=str(answer))
         else:
             offers += answer

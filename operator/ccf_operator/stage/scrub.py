@@ -176,7 +176,7 @@ def _remove_old_snapshots(directories: Sequence[Path], among: Sequence[Path], ke
         try:
             path.unlink(missing_ok=True)
         except OSError as error:
-            say("remove-failed", snapshot=path.name, error=str(error))
+            say("not-removed", snapshot=path.name, error=str(error))
 
 
 def _empty(generation: Path) -> None:

@@ -210,7 +210,7 @@ class Receiver:
                     try:
                         return self._receive_from(connection, context, request, generation)
                     except (TransferFailed, ssl.SSLError, ConnectionError, TimeoutError) as error:
-                        self.say("receive-failed", error=str(error) or type(error).__name__)
+                        self.say("not-received", error=str(error) or type(error).__name__)
         return False
 
     def _receive_from(self, plain: socket.socket, context: _Context, request: HistoryRequest, generation: Path) -> bool:

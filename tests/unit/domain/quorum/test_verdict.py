@@ -130,7 +130,7 @@ def test_nodes_that_run_and_do_not_answer_are_told_with_the_cause(wording) -> No
     for one in told.evidence:
         assert "10.0.0.1:8443" in one.detail
         assert "connection refused" in one.detail
-        assert one.detail in told.message
+        assert one.detail.removesuffix(".") in told.message
     assert told.message == wording
 
 

@@ -72,7 +72,7 @@ def _start_candidate(draft: Draft, candidate: Candidate) -> None:
 
 
 def skip_if_silent(draft: Draft, candidate: Candidate) -> None:
-    """Give up a volume that waiting cannot free. Call this only if the other candidates hold all committed data."""
+    """Skip a volume that waiting cannot free. Call this only if the other candidates hold all committed data."""
     if (why := fencing.why_never_free(draft, candidate)) is not None:
         _give_up(draft, candidate, f"{why} The other volumes hold all committed data.")
 

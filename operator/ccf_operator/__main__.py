@@ -1,4 +1,4 @@
-"""Entry point of the operator: `python -m ccf_operator [--shard INDEX/COUNT]`; see `controller.settings`."""
+"""The operator's entry point: `python -m ccf_operator [--shard INDEX/COUNT]`. See `controller.settings`."""
 
 from __future__ import annotations
 
@@ -12,21 +12,22 @@ from ccf_operator.controller.settings import BadSettings, load
 from ccf_operator.model import logs, tracing
 
 TLS_BUFFER_BYTES = 16 * 1024
-"""Of each connection. Python's own default of 256 KiB is for bulk data, and a node at rest says a few hundred bytes."""
+"""The buffer size of each TLS connection. Python's default of 256 KiB suits bulk data, but an idle node sends only a
+few hundred bytes."""
 GC_THRESHOLD = 20_000
-"""Objects made between two collections of garbage. At Python's 700 each list of pods brings several, and outlives them
-into the old generation."""
+"""The number of allocations between two garbage collections. At Python's default of 700, each pod list triggers several
+collections and survives into the oldest generation."""
 
 
 def _prepare_for_many_connections() -> None:
-    """Each node at rest holds one, and containers are often started with 1024 open files allowed at first."""
+    """Raise the limit on open files, which often starts at 1024, because each idle node needs a connection."""
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     asyncio.sslproto.SSLProtocol.max_size = TLS_BUFFER_BYTES
 
 
 def main() -> int:
-    """Run until told to stop; 2 where the settings make no sense."""
+    """Run the operator until it is stopped. Return exit code 2 if the settings are invalid."""
     try:
         settings = load(sys.argv[1:])
     except BadSettings as error:
@@ -39,7 +40,7 @@ def main() -> int:
     _prepare_for_many_connections()
     from ccf_operator.controller.application import serve
 
-    gc.freeze()  # what was imported stays for ever: no collection of garbage need walk through it
+    gc.freeze()  # Imported objects live until exit, so the garbage collector does not need to scan them.
     gc.set_threshold(GC_THRESHOLD)
     asyncio.run(serve(settings))
     return 0

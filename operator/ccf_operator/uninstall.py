@@ -1,7 +1,7 @@
-"""`python -m ccf_operator.uninstall`: fails while there are networks the operator looks after.
+"""`python -m ccf_operator.uninstall` fails if the operator still manages any network.
 
-The chart runs it before an uninstall: without the operator a deleted network hangs on its finalizer, and a lost
-majority stays lost.
+The chart runs it before an uninstall. Without the operator, a deleted network is stuck on its finalizer, and a network
+that loses quorum is not recovered.
 """
 
 from __future__ import annotations
@@ -15,9 +15,10 @@ from ccf_operator.kube.gateway import Gateway
 
 
 async def remaining(gateway: Gateway, namespaces: list[str]) -> list[str]:
-    """`namespace/name` of the networks in these namespaces, or in all where none is named; none without the CRD.
+    """Return `namespace/name` for each network in these namespaces, or in all namespaces if the list is empty.
 
-    Raises KubeError if the API server cannot be asked: then nobody knows, and the uninstall must not go on.
+    The result is empty if the CRD is not installed. Raises KubeError if the request fails. Networks may exist in that
+    case, so the uninstall must not continue.
     """
     try:
         if namespaces:
@@ -30,7 +31,7 @@ async def remaining(gateway: Gateway, namespaces: list[str]) -> list[str]:
 
 
 async def free_rights(gateway: Gateway, binding: str, namespaces: list[str]) -> None:
-    """Take our finalizer off the operator's RoleBindings: once it is gone, nobody else does. Raises KubeError."""
+    """Remove the finalizer from the operator's RoleBindings, because nothing else will. Raises KubeError."""
     for namespace in namespaces if binding else ():
         found = await gateway.get_role_binding(namespace, binding)
         if found is not None:
@@ -38,19 +39,20 @@ async def free_rights(gateway: Gateway, binding: str, namespaces: list[str]) -> 
 
 
 def refusal(networks: list[str], keep: str) -> str:
-    """What to tell a person who wants to uninstall in spite of these networks; `keep` takes the uninstall back.
+    """Return the message that explains why the uninstall is refused. `keep` is the command that cancels it.
 
-    Helm leaves a release whose uninstall was refused as `uninstalling`, and upgrades no such release.
+    After a refused uninstall, Helm leaves the release in the state `uninstalling` and refuses to upgrade it.
     """
     return (
-        f"Not uninstalling: the operator still looks after {', '.join(networks)}. Delete them first (their volumes "
-        "stay): kubectl delete ccfnetwork --namespace NAMESPACE NAME. To leave them without an operator: "
-        f"helm uninstall --no-hooks. To keep the operator, before the next upgrade: {keep}"
+        f"The operator was not uninstalled, because it still manages these networks: {', '.join(networks)}.\n"
+        "Delete each network first. Its volumes are kept: kubectl delete ccfnetwork --namespace NAMESPACE NAME\n"
+        "To uninstall anyway and leave the networks unmanaged, run helm uninstall again with --no-hooks.\n"
+        f"To keep the operator, run this command before the next upgrade: {keep}"
     )
 
 
 async def main() -> int:
-    """Exit code 1 and a message if there are networks, else 0."""
+    """Print a message and return exit code 1 if any network exists. Otherwise return 0."""
     namespaces = [n.strip() for n in os.environ.get("CCF_OPERATOR_WATCH_NAMESPACES", "").split(",") if n.strip()]
     async with await Gateway.connect() as gateway:
         networks = await remaining(gateway, namespaces)

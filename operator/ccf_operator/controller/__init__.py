@@ -1,1 +1,1 @@
-"""The loop: observe, decide, write the status, execute; and what kopf is asked to watch."""
+"""The controller watches Kubernetes objects and reconciles them: it observes, decides, writes the status and acts."""

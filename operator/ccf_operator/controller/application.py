@@ -1,4 +1,4 @@
-"""The operator, put together."""
+"""Connects the operator's components and runs them: the watches, the reconcile loops and the health server."""
 
 from __future__ import annotations
 
@@ -48,12 +48,12 @@ from ccf_operator.render.node_spec import Platform
 
 @dataclass
 class Operator:
-    """What kopf's handlers drive (`controller.watches.kopf_handlers.Application`)."""
+    """Passes watch events to the reconcilers. It implements `controller.watches.kopf_handlers.Application`."""
 
     settings: Settings
     definitions: Definitions
     leadership: Leadership | None = None
-    """What it holds, of several operators."""
+    """The leader election, or None if the operator runs without a Lease."""
     decide: Decide = decide
     clock: Clock = now
     metrics: Metrics = field(default_factory=Metrics)
@@ -64,13 +64,13 @@ class Operator:
     _closing: bool = False
     _queue: ReconcileQueue = field(init=False)
     _gateway: Gateway | None = None
-    _watchers: NetworkLoops = field(init=False)
+    _loops: NetworkLoops = field(init=False)
     _orphans: OrphanedPods | None = None
     _backups: Backups | None = None
     _schedules: BackupSchedules | None = None
     _reachability: Reachability = field(init=False)
     _awaited: AwaitedConfigMaps | None = None
-    _awaiting: asyncio.Task[None] | None = None
+    _config_map_polling: asyncio.Task[None] | None = None
     _rights: asyncio.Task[None] | None = None
 
     def __post_init__(self) -> None:
@@ -78,7 +78,7 @@ class Operator:
         self._reachability = Reachability(
             OperatorView(pod=settings.pod_name, namespace=settings.pod_namespace, machine=settings.machine), self.clock
         )
-        self._watchers = NetworkLoops(self._build)
+        self._loops = NetworkLoops(self._build)
 
     async def start(self) -> None:
         """Connect to the API server."""
@@ -96,12 +96,12 @@ class Operator:
             self._gateway, self.clock, withheld=lambda: self.definitions.problem_of(labels.SCHEDULE_KIND)
         )
         self._awaited = AwaitedConfigMaps(self._gateway)
-        self._awaiting = asyncio.create_task(self._awaited.run(), name="awaited ConfigMaps")
-        self.definitions.listeners.add(self._watchers.wake_all)
+        self._config_map_polling = asyncio.create_task(self._awaited.run(), name="awaited ConfigMaps")
+        self.definitions.listeners.add(self._loops.wake_all)
         self._started.set()
 
     async def lead(self, ended: asyncio.Event) -> None:
-        """Look after the networks once it has started and holds the Lease, if there is one, until cancelled.
+        """Wait for startup and for the Lease, if one is configured. Then manage the networks until cancelled.
 
         `ended` is set when the Lease is lost.
         """
@@ -120,82 +120,83 @@ class Operator:
             await asyncio.Future()
 
     async def close(self) -> None:
-        """End every loop, let another operator go on, and disconnect."""
+        """Stop all loops, release the Lease so that another replica can take over, and disconnect."""
         self._closing = True
-        self.definitions.listeners.discard(self._watchers.wake_all)
+        self.definitions.listeners.discard(self._loops.wake_all)
         await cancel_and_wait(self._rights)
-        await self._watchers.close()
-        await cancel_and_wait(self._awaiting)
+        await self._loops.close()
+        await cancel_and_wait(self._config_map_polling)
         if self._orphans is not None:
             await self._orphans.close()
         if self._backups is not None:
             await self._backups.close()
         if self._schedules is not None:
             await self._schedules.close()
-        if self.leadership is not None:  # now, for kopf may wait for seconds until the last node has answered
+        # Release it now, because kopf's shutdown can wait seconds for the last node to answer.
+        if self.leadership is not None:
             await self.leadership.give_back()
         if self._gateway is not None:
             await self._gateway.close()
 
     def on_network(self, raw: Raw) -> None:
-        """A CCFNetwork exists or has changed."""
-        self._watchers.on_network(raw)
+        """Handle a CCFNetwork that was listed, created or changed."""
+        self._loops.on_network(raw)
 
     def network_gone(self, namespace: str, network: str) -> None:
-        """A CCFNetwork is not there any more."""
-        self._watchers.wake(namespace, network)
+        """Handle the deletion of a CCFNetwork."""
+        self._loops.wake(namespace, network)
         if self._orphans is not None:
             self._orphans.network_gone(namespace, network)
 
     def on_pod(self, raw: Raw) -> None:
-        """A pod of some network exists."""
-        self._watchers.on_pod(raw)
+        """Handle a pod of any network that was listed, created or changed."""
+        self._loops.on_pod(raw)
         if self._orphans is not None:
             self._orphans.on_pod(raw)
         if self._backups is not None:
             self._backups.on_pod(raw)
 
     def on_backup(self, raw: Raw) -> None:
-        """A CCFBackup exists, or has changed."""
+        """Handle a CCFBackup that was listed, created or changed."""
         if self._backups is not None:
             self._backups.on_backup(raw)
         if self._schedules is not None:
             self._schedules.on_backup(raw)
 
     def backup_gone(self, raw: Raw) -> None:
-        """A CCFBackup is not there any more."""
+        """Handle the deletion of a CCFBackup."""
         if self._backups is not None:
             self._backups.backup_gone(raw)
         if self._schedules is not None:
             self._schedules.on_backup(raw)
 
     def on_schedule(self, raw: Raw) -> None:
-        """A CCFBackupSchedule exists, or has changed."""
+        """Handle a CCFBackupSchedule that was listed, created or changed."""
         if self._schedules is not None:
             self._schedules.on_schedule(raw)
 
     def listed(self) -> None:
-        """A watch has begun with a list: it may have missed something before."""
+        """Record that a watch started with a list, which means that it may have missed earlier events."""
         self.gaps.listed()
 
     def wake(self, namespace: str, network: str) -> None:
-        """Something of this network has changed."""
-        self._watchers.wake(namespace, network)
+        """Wake a network's loop because one of its objects has changed."""
+        self._loops.wake(namespace, network)
 
     def on_owned_object(self, raw: Raw, *, deleted: bool) -> None:
-        """An object that a network owns exists, has changed or is gone."""
-        self._watchers.on_owned_object(raw, deleted=deleted)
+        """Handle an event about an object that a network owns."""
+        self._loops.on_owned_object(raw, deleted=deleted)
 
     def cluster_object_changed(self, kind: str, name: str) -> None:
-        """A machine or a PersistentVolume has changed in a way that matters."""
-        self._watchers.cluster_object_changed(kind, name)
+        """Handle a relevant change to a Kubernetes node or a PersistentVolume."""
+        self._loops.cluster_object_changed(kind, name)
 
     def watched(self) -> int:
-        """How many networks are looked after."""
-        return len(self._watchers)
+        """Return how many networks the operator manages."""
+        return len(self._loops)
 
     def _build(self, namespace: str, name: str, uid: str) -> NetworkLoop:
-        assert self._gateway is not None, "a network is seen before the operator has started"
+        assert self._gateway is not None, "a network event arrived before the operator started"
         settings, wake = self.settings, WakeEvent()
         operator_pods = OperatorPods(settings.pod_namespace, settings.pod_labels) if settings.pod_labels else None
         platform = Platform(settings.image, settings.cluster_domain, operator_pods)
@@ -239,20 +240,20 @@ class Operator:
 
 
 async def serve(settings: Settings, stop: asyncio.Event | None = None, clock: Clock = now) -> None:
-    """Run the operator until it is told to stop, by a signal or by `stop`.
+    """Run the operator until it receives a signal or `stop` is set.
 
-    Raises `kubernetes.aio.config.ConfigException` where nothing says how to reach the API server.
+    Raises `kubernetes.aio.config.ConfigException` if there is no configuration for reaching the API server.
     """
     metrics = Metrics(settings.shard)
     async with await Gateway.connect(identity=settings.pod_name, answered=metrics.api_answered) as gateway:
         definitions = Definitions(gateway)
-        lives = KopfRunner(definitions, stop if stop is not None else asyncio.Event())
+        runner = KopfRunner(definitions, stop if stop is not None else asyncio.Event())
         operator = Operator(settings, definitions, clock=clock, metrics=metrics)
         leadership = (
             Leadership(gateway, settings.pod_namespace, settings.lease, settings.pod_name) if settings.lease else None
         )
 
-        async def live(ended: asyncio.Event) -> None:
+        async def run_kopf(ended: asyncio.Event) -> None:
             nonlocal operator
             operator = Operator(settings, definitions, leadership, clock=clock, metrics=metrics)
             allowed = await asyncio.gather(*map(gateway.may_list, CLUSTER_KINDS))
@@ -261,15 +262,17 @@ async def serve(settings: Settings, stop: asyncio.Event | None = None, clock: Cl
 
             @kopf.on.startup(registry=handlers, id="signals")
             async def handle_signals(**_: Any) -> None:
-                asyncio.get_running_loop().call_soon(lives.handle_signals)  # kopf takes them over once this has begun
+                # Reinstall our signal handlers, because kopf replaces them during its startup.
+                asyncio.get_running_loop().call_soon(runner.handle_signals)
 
-            leading = asyncio.create_task(operator.lead(ended), name="leading")  # before kopf, which would wait for it
+            # Create this task before kopf starts. kopf waits for all tasks that are created later.
+            leading = asyncio.create_task(operator.lead(ended), name="leading")
             leading.add_done_callback(lambda done: None if done.cancelled() else ended.set())
             try:
                 await kopf.operator(
                     registry=handlers,
                     standalone=True,
-                    # Named here, for kopf would look for the name of a user that the image does not have.
+                    # Without an identity, kopf would look up the user name, and the image's user has none.
                     identity=cast(Any, settings.pod_name),  # kopf's type for it is not public
                     clusterwide=not settings.namespaces,
                     namespaces=settings.namespaces,
@@ -284,7 +287,7 @@ async def serve(settings: Settings, stop: asyncio.Event | None = None, clock: Cl
             settings.health_port,
             lambda: operator.watched(),
             metrics.networks_measured,
-            lambda: lives.problems,
+            lambda: runner.problems,
             metrics.exposition,
         ):
-            await lives.run(live)
+            await runner.run(run_kopf)

@@ -37,7 +37,7 @@ class BackupSchedules:
     gateway: Gateway
     clock: Clock
     withheld: Callable[[], str | None] = lambda: None
-    """Returns the reason why no schedule may be reconciled now, if there is one: its status would not be kept."""
+    """Returns the reason why schedules cannot be reconciled now, if any. The API server would drop their status."""
     _tasks: ObjectTasks[PollingWorker] = field(default_factory=lambda: ObjectTasks("schedule"))
 
     def on_schedule(self, raw: Raw) -> None:
@@ -56,7 +56,7 @@ class BackupSchedules:
 
     def _worker(self, key: ObjectKey) -> PollingWorker:
         log = _log.bind(namespace=key.namespace, schedule=key.name)
-        message = "a schedule of backups could not be reconciled"
+        message = "failed to reconcile backup schedule"
         return PollingWorker(partial(self.reconcile, *key), LONGEST_WAIT, log, message, interruptible=True)
 
     async def reconcile(self, namespace: str, name: str, uid: str) -> float | None:
@@ -95,19 +95,20 @@ class BackupSchedules:
         if status != view.status:
             await self.gateway.write_backup_schedule_status(namespace, name, uid, to_wire(status))
         try:
-            # Those with a VolumeSnapshot last: where one of them is refused, all are.
+            # Delete backups with a VolumeSnapshot last. If one of those deletions is forbidden, all of them are.
             for one in sorted(plan.delete, key=lambda one: one.status.snapshot_source is not None):
                 await self._delete(namespace, one)
         except Forbidden:
             note = (
-                "old backups stay: the operator deletes VolumeSnapshots only with the chart value pruneVolumeSnapshots"
+                "Expired backups were not deleted, because the operator does not have permission to delete "
+                "VolumeSnapshots. To allow it, set the chart value pruneVolumeSnapshots."
             )
             await self.gateway.publish_event(raw, reason="RetentionRefused", note=note, warning=True, key="")
         until = (status.next_at - now).total_seconds() if status.next_at is not None else LONGEST_WAIT
         return min(LONGEST_WAIT, max(1.0, until))
 
     async def _delete(self, namespace: str, backup: BackupRecord) -> None:
-        """The record goes last: nothing else would lead to its VolumeSnapshot again."""
+        """Delete the VolumeSnapshot first, because the operator can find it only through the CCFBackup."""
         found = None
         if backup.status.snapshot_source is not None:
             found = await self.gateway.get_volume_snapshot(namespace, backup.name)
@@ -119,6 +120,6 @@ class BackupSchedules:
 def _record(raw: Raw) -> BackupRecord:
     metadata = raw["metadata"]
     created = moment(metadata.get("creationTimestamp"))
-    assert created is not None, "the API server says when an object was created"
+    assert created is not None, "the API server always sets creationTimestamp"
     status = CCFBackupStatus.model_validate(raw.get("status") or {})
     return BackupRecord(metadata["name"], str(metadata["uid"]), created, status)

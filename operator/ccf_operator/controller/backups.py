@@ -39,30 +39,30 @@ from ccf_operator.model import labels, logs, names
 from ccf_operator.render.backup_pods import BackupOrder, backup_snapshot, copier_pod, verifier_pod
 
 EVERY_SECONDS = 2.0
-"""How often a backup is looked at while it is made or verified."""
-PUT_OFF_FOR = timedelta(minutes=1)
-"""After how long one is looked at again whose verification has given way."""
+"""Seconds between two reconciles of a backup that is being copied or verified."""
+POSTPONED_VERIFICATION_DELAY = timedelta(minutes=1)
+"""The delay before the next reconcile of a backup whose verification was postponed."""
 
 _log = logs.get(__name__)
 
 
 @dataclass
 class Backups:
-    """Has backups made and verified."""
+    """Runs the pods and VolumeSnapshots that create and verify backups."""
 
     gateway: Gateway
     image: str
     clock: Clock
     metrics: Metrics = field(default_factory=Metrics)
     withheld: Callable[[], str | None] = lambda: None
-    """Why nothing may be done for any backup now, if it may not: what has been done would not be kept."""
+    """Returns the reason why backups cannot be reconciled now, if any. The API server would drop their status."""
     _tasks: ObjectTasks[PollingWorker] = field(default_factory=lambda: ObjectTasks("backup"))
     _verifying: dict[str, str] = field(default_factory=dict)
-    """The backups that pods read now, each with its network, by UIDs."""
+    """Maps the UID of each backup that is being verified to the UID of its network."""
     _timers: dict[str, asyncio.TimerHandle] = field(default_factory=dict)
 
     def on_backup(self, raw: Raw) -> None:
-        """A CCFBackup exists: see to it when something is due. Until then it costs no request."""
+        """Handle a listed, created or changed CCFBackup. Its worker starts only when work is due."""
         metadata = raw["metadata"]
         spec, status = (
             CCFBackupSpec.model_validate(raw["spec"]),
@@ -75,12 +75,12 @@ class Backups:
         self._start_at(raw, due_at(spec, status, _verify_request(raw), self.clock()))
 
     def backup_gone(self, raw: Raw) -> None:
-        """A CCFBackup is not there any more."""
+        """Handle the deletion of a CCFBackup."""
         self.metrics.backup_gone(raw["metadata"]["uid"])
         self._start_at(raw, None)
 
     def on_pod(self, raw: Raw) -> None:
-        """A pod exists: if it is of a backup, see to that, though it may have finished or be gone by now."""
+        """Reconcile the backup that a pod belongs to, if any, even if that backup is finished or deleted."""
         metadata = raw["metadata"]
         uid = (metadata.get("labels") or {}).get(labels.BACKUP_UID)
         name = (metadata.get("annotations") or {}).get(labels.BACKUP)
@@ -109,7 +109,7 @@ class Backups:
 
     def _worker(self, key: ObjectKey) -> PollingWorker:
         log = _log.bind(namespace=key.namespace, backup=key.name)
-        return PollingWorker(partial(self._poll, key), EVERY_SECONDS, log, "a backup could not be reconciled")
+        return PollingWorker(partial(self._poll, key), EVERY_SECONDS, log, "failed to reconcile backup")
 
     async def _poll(self, key: ObjectKey) -> float | None:
         if not await self._reconcile(*key):
@@ -118,13 +118,13 @@ class Backups:
         return None
 
     async def _reconcile(self, namespace: str, name: str, uid: str) -> bool:
-        """Decide, write the status, and only then do what was decided; whether nothing is left to do for now."""
+        """Decide, write the status, and then apply the plan. Return whether no work is left for now."""
         if self.withheld() is not None:
             return False
         raw = await self.gateway.get_backup(namespace, name)
         pods = tuple(pod_view(one) for one in await self.gateway.list_backup_pods(namespace, uid))
         if raw is None or raw["metadata"]["uid"] != uid or is_deleting(raw):
-            self.metrics.backup_gone(uid)  # a watch that began anew has not said so
+            self.metrics.backup_gone(uid)  # A restarted watch may have missed the deletion.
             for pod in pods:
                 await self.gateway.delete_pod(namespace, pod.name, pod.uid)
             return True
@@ -143,12 +143,12 @@ class Backups:
             except Unavailable:
                 raise
             except KubeError as error:
-                why = f"its {manifest['kind']} was refused: {error}"
+                why = f"The API server rejected the backup's {manifest['kind']}: {error}"
                 await self._write(raw, plan.status, record_refusal(plan.status, why, view.now))
         if not is_finished(plan.status) or is_verification_pending(view.spec, plan.status, view.verify_request):
             return False
         due = due_at(view.spec, plan.status, view.verify_request, view.now)
-        self._start_at(raw, view.now + PUT_OFF_FOR if due is not None and due <= view.now else due)
+        self._start_at(raw, view.now + POSTPONED_VERIFICATION_DELAY if due is not None and due <= view.now else due)
         return True
 
     async def _observe(self, raw: Raw, network: Raw | None, pods: tuple[PodView, ...]) -> BackupView:
@@ -199,8 +199,8 @@ class Backups:
                 await self.gateway.publish_event(
                     raw, reason=one.reason, note=one.message, warning=one.warning, action="Copy", key=key
                 )
-            except KubeError as error:  # the status says it, too
-                _log.warning("an event could not be published", reason=one.reason, error=str(error))
+            except KubeError as error:  # The status has the same information.
+                _log.warning("failed to publish event", reason=one.reason, error=str(error))
 
 
 def _earlier_backup(raw: Raw) -> EarlierBackup:
@@ -216,10 +216,11 @@ def _verify_request(raw: Raw) -> str | None:
 
 
 async def _seqno_to_await(network: NetworkStatus) -> int | None:
-    """What is committed now, if its chunk is going to be closed: by a snapshot that the operator's member proposes, or
-    else by one that the primary is asked for here, where its version can be.
+    """Return the latest committed seqno if a snapshot will close its ledger chunk, or None otherwise.
 
-    The primary is asked: the high-water mark in the status may be a minute old.
+    The operator member proposes that snapshot. Without a usable member, this function requests it from the primary, if
+    its CCF version supports that. The seqno comes from the primary, because the high-water mark in the status can be a
+    minute old.
     """
     member, primary = network.operator_member, primary_of(network)
     if primary is None or primary.pod_ip is None or primary.node_id is None:
@@ -236,6 +237,6 @@ async def _seqno_to_await(network: NetworkStatus) -> int | None:
         try:
             await node_client.create_snapshot(primary.pod_ip, names.OPERATOR_PORT, primary.node_id, CHANCE_SECONDS)
         except node_client.SnapshotRefused as error:
-            _log.warning("the open chunk is left out of a backup", node=primary.name, error=str(error))
+            _log.warning("snapshot refused, so the backup omits the open chunk", node=primary.name, error=str(error))
             return None
     return answers.commit.seqno

@@ -1,4 +1,4 @@
-"""What the operator says over HTTP: that it lives, whether it is ready to look after networks, and its metrics."""
+"""Serves the operator's liveness probe, readiness probe and metrics over HTTP."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ async def serving(
     problems: Callable[[], tuple[str, ...]],
     metrics: Callable[[], bytes],
 ) -> AsyncIterator[None]:
-    """Serve all pages on `port` of every address.
+    """Serve the endpoints on `port` on all addresses.
 
-    `/healthz` answers as long as the event loop turns, with how many networks are `watched`, and how many of them a
-    pass has `observed`. `/readyz` is 200 where there are no `problems`, else 503; either way its
-    body, JSON, names them: `{"ready": false, "problems": ["..."]}`. `/metrics` has what `metrics` returns, in
-    Prometheus' text format.
+    `/healthz` responds as long as the event loop runs. It reports how many networks are `watched`, and how many of them
+    a reconcile has `observed`. `/readyz` returns 200 if there are no `problems`, and 503 otherwise. Its JSON body lists
+    them: `{"ready": false, "problems": ["..."]}`. `/metrics` returns the result of `metrics`, in the Prometheus text
+    format.
     """
 
     async def live(_: web.Request) -> web.Response:
@@ -37,7 +37,8 @@ async def serving(
         return web.json_response({"ready": not found, "problems": list(found)}, status=503 if found else 200)
 
     async def measured(_: web.Request) -> web.Response:
-        # The first time it takes seconds for a thousand networks, in which nodes that answer would pass for silent.
+        # The first scrape of a thousand networks takes seconds. If it blocked the event loop, healthy nodes would
+        # appear unresponsive.
         body = await asyncio.to_thread(metrics)
         return web.Response(body=body, headers={"Content-Type": CONTENT_TYPE_PLAIN_0_0_4})
 

@@ -1,6 +1,6 @@
-"""The operator's metrics: of each network as its last pass left it, and of the operator itself.
+"""Prometheus metrics for the operator itself, and for each network as of its last reconcile.
 
-A scrape shows the networks that are known then, so that one that is gone leaves no series.
+A scrape includes only the networks that are known at that time, so a deleted network leaves no series behind.
 """
 
 from __future__ import annotations
@@ -28,14 +28,14 @@ _TIMED_STEPS = tuple(step for step in TITLES if step is not AttemptStep.LOSERS_G
 
 
 @dataclass(frozen=True)
-class _Measured:
+class _NetworkSamples:
     network: tuple[str, str]
     samples: list[Sample]
     first_key: str | None
 
     @cached_property
     def lines(self) -> dict[str, bytes]:
-        """Its samples in the text format, by metric. Written at each scrape they would cost much at rest."""
+        """The samples in the text format, by metric. They are cached to keep scrapes of idle networks cheap."""
         found = dict.fromkeys(METRICS, b"")
         for line in generate_latest(_Networks({"": self})).splitlines(keepends=True):
             if not line.startswith(b"#"):
@@ -44,17 +44,17 @@ class _Measured:
 
 
 class _Networks(Collector):
-    """The samples of every network that is looked after."""
+    """Collects the samples of all managed networks."""
 
-    def __init__(self, samples: dict[str, _Measured]) -> None:
+    def __init__(self, samples: dict[str, _NetworkSamples]) -> None:
         self.samples = samples
 
     def describe(self) -> Iterable[Metric]:
-        """Names alone: they do not depend on which networks there are."""
+        """Return the metric families without samples. They are the same for any set of networks."""
         return [GaugeMetricFamily(name, text) for name, text in METRICS.items()]
 
     def collect(self) -> Iterator[Metric]:
-        """All samples of one metric after the other, as the text format wants them."""
+        """Yield the samples grouped by metric, as the text format requires."""
         families = {family.name: family for family in self.describe()}
         for measured in self.snapshot():
             namespace, network = measured.network
@@ -64,7 +64,7 @@ class _Networks(Collector):
         yield from families.values()
 
     def exposition(self) -> bytes:
-        """The same in the text format, of the lines that each network has had since its last pass."""
+        """Return the samples in the text format, using the lines cached since each network's last reconcile."""
         measured, pieces = self.snapshot(), list[bytes]()
         for line in generate_latest(_Networks({})).splitlines(keepends=True):
             pieces.append(line)
@@ -73,31 +73,31 @@ class _Networks(Collector):
                 pieces.extend(one.lines[name] for one in measured)
         return b"".join(pieces)
 
-    def snapshot(self) -> list[_Measured]:
-        """What there is now. It is collected in a thread, while passes go on."""
+    def snapshot(self) -> list[_NetworkSamples]:
+        """Return a copy of the current samples. A scrape runs in a thread while reconciles update them."""
         return list(self.samples.values())
 
 
 class _Backups(Collector):
-    """The newest verified backup of every network that is looked after, by what the CCFBackups say."""
+    """Collects the newest verified backup of each managed network from the status of the CCFBackups."""
 
     def __init__(self, networks: _Networks) -> None:
         self._networks = networks
         self.verified: dict[str, tuple[tuple[str, str], VerifiedBackup]] = {}
 
     def collect(self) -> Iterator[Metric]:
-        """All samples of one metric after the other."""
+        """Yield the samples grouped by metric."""
         names = ["namespace", "network"]
-        about = "of the newest verified backup of a network"
+        about = "the network's newest verified backup"
         completed = GaugeMetricFamily(
             "ccf_backup_verified_timestamp_seconds",
-            f"When the copy {about} was there, in seconds since 1970",
+            f"Unix time at which {about} was completed",
             labels=names,
         )
-        view = GaugeMetricFamily("ccf_backup_verified_view", f"View of the last TxID {about}", labels=names)
-        seqno = GaugeMetricFamily("ccf_backup_verified_seqno", f"Seqno of the last TxID {about}", labels=names)
+        view = GaugeMetricFamily("ccf_backup_verified_view", f"View of the last TxID in {about}", labels=names)
+        seqno = GaugeMetricFamily("ccf_backup_verified_seqno", f"Seqno of the last TxID in {about}", labels=names)
         lag = GaugeMetricFamily(
-            "ccf_backup_lag_transactions", f"Transactions that were committed after the last {about}", labels=names
+            "ccf_backup_lag_transactions", f"Number of committed transactions that are not in {about}", labels=names
         )
         measured = self._networks.snapshot()
         committed = {
@@ -112,7 +112,7 @@ class _Backups(Collector):
             if network not in first_keys:
                 continue  # backups outlive their network
             if backup.first_service_key and first_keys[network] not in (None, backup.first_service_key):
-                continue  # of another network that had the name before
+                continue  # The backup belongs to an earlier network with the same name.
             if network not in newest or newest[network].completed_at < backup.completed_at:
                 newest[network] = backup
         for network, backup in newest.items():
@@ -125,7 +125,7 @@ class _Backups(Collector):
 
 
 class Metrics:
-    """What one operator counts. `registry` has everything that `/metrics` shows."""
+    """The metrics of one operator process. `registry` contains everything that `/metrics` serves."""
 
     def __init__(self, shard: Shard = ALL) -> None:
         self.registry, self._own = CollectorRegistry(), CollectorRegistry()
@@ -134,63 +134,63 @@ class Metrics:
         self.registry.register(self._networks)
         self.registry.register(self._own)
         self._own.register(self._backups)
-        self._passes = Counter(
+        self._reconciles = Counter(
             "ccf_operator_reconcile",
-            "Reconcile passes by result, success or error",
+            "Number of reconciles, by result (success or error)",
             ["result"],
             registry=self._own,
         )
-        self._pass_seconds = Histogram(
-            "ccf_operator_reconcile_duration_seconds", "Duration of reconcile passes", registry=self._own
+        self._reconcile_seconds = Histogram(
+            "ccf_operator_reconcile_duration_seconds", "Duration of reconciles", registry=self._own
         )
         self._queue_seconds = Histogram(
             "ccf_operator_queue_duration_seconds",
-            "Time from when something has changed about a network to the pass that looks at it",
+            "Time from a change to a network until the reconcile that handles it starts",
             registry=self._own,
         )
         self._polls = Counter(
             "ccf_operator_node_polls",
-            "Times that a CCF node was asked for its state, by result, answered or silent",
+            "Number of times the operator polled a CCF node, by result (answered or silent)",
             ["result"],
             registry=self._own,
         )
         self._requests = Counter(
             "ccf_operator_api_requests",
-            "Requests to the API server, by method and status code; code 0: no answer. The watches, and the lists "
-            "that they begin with, are not counted",
+            "Number of requests to the API server, by method and status code. Code 0 means no response. Watches and "
+            "their initial lists are not counted",
             ["method", "code"],
             registry=self._own,
         )
         self._steps = Histogram(
             "ccf_recovery_step_duration_seconds",
-            "Time that recoveries took from the step before to this one; accepted is up to the members",
+            "Time from the previous recovery step to this step. The step accepted depends on when the members vote",
             ["step"],
             buckets=_SECONDS,
             registry=self._own,
         )
         self._leader = Gauge(
             "ccf_operator_leader",
-            "Whether this operator is the one that looks after the networks of its shard",
+            "Whether this replica is the leader that manages the networks of its shard (1) or not (0)",
             ["shard"],
             registry=self._own,
         ).labels(str(shard.index))
-        shards = Gauge("ccf_operator_shards", "Among how many operators networks are split", registry=self._own)
+        shards = Gauge("ccf_operator_shards", "Number of shards that the networks are split across", registry=self._own)
         shards.set(shard.count)
-        # From 0 on: Prometheus sees no increase in the first sample of a series, and recoveries are rare.
+        # Start each series at 0. Prometheus cannot see an increase in a first sample, and recoveries are rare.
         for step in _TIMED_STEPS:
             self._steps.labels(step.value)
         for result in ("success", "error"):
-            self._passes.labels(result)
+            self._reconciles.labels(result)
         for result in ("answered", "silent"):
             self._polls.labels(result)
 
     def exposition(self) -> bytes:
-        """All of `registry` in Prometheus' text format 0.0.4."""
+        """Return all metrics of `registry` in the Prometheus text format 0.0.4."""
         return self._networks.exposition() + generate_latest(self._own)
 
     @contextmanager
     def leading(self) -> Iterator[None]:
-        """This operator looks after the networks meanwhile; what it knew of them is another's to show then."""
+        """Report this replica as the leader. On exit, drop the network metrics, which the next leader reports."""
         self._leader.set(1)
         try:
             yield
@@ -202,21 +202,21 @@ class Metrics:
     @contextmanager
     def measure_reconcile(self) -> Iterator[None]:
         """Count a reconcile and measure its duration."""
-        with self._pass_seconds.time():
+        with self._reconcile_seconds.time():
             try:
                 yield
             except Exception:
-                self._passes.labels("error").inc()
+                self._reconciles.labels("error").inc()
                 raise
-        self._passes.labels("success").inc()
+        self._reconciles.labels("success").inc()
 
     def woken(self, waited: float | None) -> None:
-        """A pass begins, so many seconds after what it was woken by; None: nothing had happened."""
+        """Record how many seconds a reconcile waited after its loop was woken. None means it was not woken."""
         if waited is not None:
             self._queue_seconds.observe(waited)
 
     def counting_polls(self, ask: Ask) -> Ask:
-        """The same way of asking nodes, counted."""
+        """Wrap `ask` so that each poll is counted."""
 
         async def counted(*where: Any, **how: Any) -> NodeAnswers:
             answers = await ask(*where, **how)
@@ -226,43 +226,43 @@ class Metrics:
         return counted
 
     def node_polled(self, answered: bool) -> None:
-        """A node was asked for its state, in a pass or between two."""
+        """Count a poll of a node, made during a reconcile or between reconciles."""
         self._polls.labels("answered" if answered else "silent").inc()
 
     def api_answered(self, method: str, code: int) -> None:
-        """The API server has answered a request with this status code; 0: it did not."""
+        """Count a request to the API server. A status code of 0 means that there was no response."""
         self._requests.labels(method, str(code)).inc()
 
     def network_measured(
         self, uid: str, namespace: str, name: str, samples: Iterable[Sample], first_key: str | None = None
     ) -> None:
-        """A pass has left a network like this. `first_key` is of the service that began its ledger."""
-        self._networks.samples[uid] = _Measured((namespace, name), list(samples), first_key)
+        """Store a network's samples after a reconcile. `first_key` is the key of the ledger's first service."""
+        self._networks.samples[uid] = _NetworkSamples((namespace, name), list(samples), first_key)
 
     def networks_measured(self) -> int:
-        """Of how many networks a pass has told."""
+        """Return how many networks have samples from a reconcile."""
         return len(self._networks.samples)
 
     def network_gone(self, uid: str) -> None:
-        """A network is not looked after any more."""
+        """Drop the samples of a network that the operator no longer manages."""
         self._networks.samples.pop(uid, None)
 
     def backup_verified(self, uid: str, namespace: str, network: str, backup: VerifiedBackup) -> None:
-        """There is a CCFBackup with this UID whose copy is whole."""
+        """Record that the CCFBackup with this UID is verified and intact."""
         self._backups.verified[uid] = (namespace, network), backup
 
     def backup_gone(self, uid: str) -> None:
-        """The CCFBackup with this UID is not there any more, or its copy is not whole."""
+        """Forget the CCFBackup with this UID, because it was deleted or is not verified as intact."""
         self._backups.verified.pop(uid, None)
 
     def recovery_ended(self, past: AttemptSummary) -> None:
-        """An attempt has ended: count how long its steps took."""
+        """Record the step durations of a finished recovery attempt."""
         for step, seconds in step_durations(past.timeline):
             self._steps.labels(step.value).observe(seconds)
 
 
 def step_durations(timeline: Timeline) -> Iterator[tuple[AttemptStep, float]]:
-    """The steps that were reached, each with the seconds since the one before it that was."""
+    """Yield each step that was reached, with the seconds since the previous step that was reached."""
     for part in parts(timeline):
         if part.ended is not None and part.step in _TIMED_STEPS:
             yield part.step, max(0.0, (part.ended - part.begun).total_seconds())

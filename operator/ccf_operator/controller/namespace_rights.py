@@ -1,8 +1,8 @@
-"""The operator's rights in one namespace, which must not go before what they are needed for.
+"""Keeps the operator's RoleBinding in a namespace for as long as the operator needs it.
 
-Whoever deletes a namespace has all in it deleted at once, the operator's RoleBinding with the rest, and then nobody may
-take the finalizers off pods and networks. The chart puts a finalizer on the RoleBinding; the operator takes it off when
-nothing is left that it holds, or at once where only the rights are to go.
+Deleting a namespace deletes all its objects concurrently, including that RoleBinding. Without it, the operator could
+not remove its finalizers from pods and networks. The chart therefore puts a finalizer on the RoleBinding. The operator
+removes it when no network or held pod is left, or immediately if only the RoleBinding is being deleted.
 """
 
 from __future__ import annotations
@@ -15,50 +15,48 @@ from ccf_operator.kube.errors import Forbidden, KubeError
 from ccf_operator.kube.gateway import Gateway, Outcome
 from ccf_operator.model import labels, logs
 
-AGAIN_SECONDS = 5.0
-"""Between two reads of the RoleBinding of a namespace."""
+POLL_INTERVAL = 5.0
+"""Seconds between two reads of a namespace's RoleBinding."""
 
 _log = logs.get(__name__)
 
 
 @dataclass
 class NamespaceRights:
-    """Looks after the RoleBindings of this name, one in each namespace."""
+    """Manages the finalizer of the RoleBinding with this name in each namespace."""
 
     gateway: Gateway
     binding: str
     namespaces: tuple[str, ...]
 
     async def run(self) -> None:
-        """Until cancelled."""
+        """Check the RoleBindings periodically until cancelled."""
         request_queue.priority.set(request_queue.Priority.BACKGROUND)
         while True:
             for namespace in self.namespaces:
                 try:
                     if await self.let_go(namespace):
-                        _log.info("the operator's rights are let go", namespace=namespace)
+                        _log.info("removed finalizer from operator RoleBinding", namespace=namespace)
                 except Forbidden:
-                    continue  # they are gone, or were given otherwise
+                    continue  # The RoleBinding is gone, or the permissions were granted in another way.
                 except KubeError as error:
-                    _log.warning(
-                        "the operator's rights could not be looked after", namespace=namespace, error=str(error)
-                    )
-            await asyncio.sleep(AGAIN_SECONDS)
+                    _log.warning("failed to check operator RoleBinding", namespace=namespace, error=str(error))
+            await asyncio.sleep(POLL_INTERVAL)
 
     async def let_go(self, namespace: str) -> bool:
-        """Take the finalizer off a RoleBinding that is being deleted and not needed any more. Raises KubeError."""
+        """Remove the finalizer from a terminating RoleBinding that is no longer needed. Raises KubeError."""
         found = await self.gateway.get_role_binding(namespace, self.binding)
         if found is None or not found["metadata"].get("deletionTimestamp"):
             return False
         if labels.RIGHTS_FINALIZER not in (found["metadata"].get("finalizers") or ()):
             return False
-        if await self.gateway.is_namespace_terminating(namespace) and await self._are_needed(namespace):
+        if await self.gateway.is_namespace_terminating(namespace) and await self._is_binding_needed(namespace):
             return False
         uid = str(found["metadata"]["uid"])
         return await self.gateway.remove_rights_finalizer(namespace, self.binding, uid) is Outcome.DONE
 
-    async def _are_needed(self, namespace: str) -> bool:
-        """Whether a network or a pod is there that our finalizer may hold."""
+    async def _is_binding_needed(self, namespace: str) -> bool:
+        """Return whether the namespace has a network, or a pod with the operator's finalizer."""
         if await self.gateway.list_networks(namespace):
             return True
         pods = await self.gateway.list_managed_pods(namespace)

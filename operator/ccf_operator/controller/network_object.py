@@ -1,4 +1,4 @@
-"""From the API server's JSON to a network's spec and status."""
+"""Parses the spec and status of a CCFNetwork from the API server's JSON."""
 
 from __future__ import annotations
 
@@ -17,27 +17,27 @@ from ccf_operator.model.names import NetworkRef
 
 
 class Unreadable(Exception):
-    """A spec or status that this operator does not understand; nothing may be done on a guess of what it says."""
+    """The operator cannot parse a spec or status. It must not act on a guess of the content."""
 
     def __init__(self, part: str, error: ValidationError) -> None:
         problems = [f"{'.'.join(str(p) for p in e['loc']) or part}: {e['msg']}" for e in error.errors()[:3]]
-        super().__init__(f"{part} cannot be read: {'; '.join(problems)}")
+        super().__init__(f"The operator cannot parse the {part} of the CCFNetwork: {'; '.join(problems)}")
         self.part = part
 
 
 def network_ref(raw: Raw) -> NetworkRef:
-    """Who the network object is."""
+    """Return the name, namespace and UID of a CCFNetwork."""
     metadata = raw["metadata"]
     return NetworkRef(metadata["name"], metadata["namespace"], metadata["uid"])
 
 
 def is_deleting(raw: Raw) -> bool:
-    """Whether the network object is being deleted."""
+    """Return whether the object is being deleted."""
     return raw["metadata"].get("deletionTimestamp") is not None
 
 
 def spec_of(raw: Raw) -> CCFNetworkSpec:
-    """The spec. Raises Unreadable; of an object that is being deleted the defaults stand in for what cannot be read."""
+    """Return the spec. Raises Unreadable, unless the object is being deleted: then a default spec is returned."""
     try:
         return CCFNetworkSpec.model_validate(raw.get("spec") or {})
     except ValidationError as error:
@@ -48,14 +48,15 @@ def spec_of(raw: Raw) -> CCFNetworkSpec:
 
 
 def status_json(raw: Raw) -> dict[str, Any]:
-    """The status as JSON with current names only, whichever release stored it."""
+    """Return the status as JSON with only the current field names, whichever release stored it."""
     return from_stored(raw.get("status") or {})
 
 
 def status_of(raw: Raw) -> NetworkStatus:
-    """The status; none yet is an empty one. Raises Unreadable, unless the object is being deleted.
+    """Return the status, or an empty status if the object has none yet.
 
-    An empty status in place of one that cannot be read would start a second service beside the first.
+    Raises Unreadable, unless the object is being deleted. Treating an unreadable status as empty would start a second
+    service alongside the first.
     """
     try:
         status = NetworkStatus.model_validate(status_json(raw))
@@ -64,10 +65,11 @@ def status_of(raw: Raw) -> NetworkStatus:
             return NetworkStatus()
         raise Unreadable("status", error) from error
     if (failures := status.join_failures) is not None and failures.refused is None:
-        failures.refused = refused_attestation(failures.said or "")  # earlier operators keep only CCF's words
+        # Previous operator releases stored only CCF's message.
+        failures.refused = refused_attestation(failures.said or "")
     return status
 
 
 def to_wire(status: StatusModel) -> dict[str, Any]:
-    """A status as JSON. That of a network goes through `compatibility.to_stored` before it is written."""
+    """Return a status as JSON. Pass a network's status through `compatibility.to_stored` before you write it."""
     return status.model_dump(mode="json", by_alias=True, exclude_none=True)

@@ -116,7 +116,9 @@ class ObjectTasks(Generic[W]):
         try:
             await worker.run()
         except Exception as error:
-            _log.error("a loop has ended", namespace=key.namespace, **{self._kind: key.name}, error=repr(error))
+            _log.error(
+                "worker exited with an error", namespace=key.namespace, **{self._kind: key.name}, error=repr(error)
+            )
         finally:
             # A done callback would run later, and an event in between would wake a worker that has already returned.
             same_name = self._by_name[key.namespace, key.name]

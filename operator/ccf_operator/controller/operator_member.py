@@ -1,6 +1,7 @@
-"""The operator's member: who it is, by its Secret, and what is signed in its name.
+"""Reads the operator member from its Secret, and signs governance messages as that member.
 
-The key is read for each signature, checked, and kept nowhere: what an observation has of it is the member's id.
+The private key is read and validated for each signature, and is never cached. An observation contains only the member
+ID.
 """
 
 from __future__ import annotations
@@ -33,18 +34,18 @@ from ccf_operator.model.user_keys import read_member_identity
 from ccf_operator.model.user_text import BadInput
 
 SIGN_SECONDS = 3.0
-"""How long a message to a node may take, with its answer; one that takes longer may have arrived, as the next pass
-shows."""
+"""Timeout in seconds for sending a message and receiving the response. A message that timed out may still have arrived.
+The next reconcile finds out."""
 
 ReadSecret = Callable[[str, str], Awaitable[Raw | None]]
-"""The Secret of this namespace and name (`Gateway.get_secret`). Raises KubeError."""
+"""Returns a Secret by namespace and name, like `Gateway.get_secret`. Raises KubeError."""
 
 CERTIFICATE, KEY = "tls.crt", "tls.key"
 """Keys of a Secret of type kubernetes.io/tls."""
 
 
 class NotSigned(RequestFailed):
-    """What was to be signed was not, or CCF did not take it."""
+    """A governance message was not signed, or CCF did not accept it."""
 
 
 class _Unusable(Exception):
@@ -57,7 +58,7 @@ class _Unusable(Exception):
 
 @dataclass(frozen=True)
 class Recipient:
-    """The node that a message goes to: where it is, the id it must prove, the certificate (PEM) of its service."""
+    """The node that receives a message: its address, the node ID it must prove, and its service certificate (PEM)."""
 
     host: str
     node_id: str
@@ -66,14 +67,14 @@ class Recipient:
 
 @dataclass
 class OperatorMember:
-    """Signs for one network."""
+    """Signs governance messages for one network."""
 
     read: ReadSecret
     clock: Callable[[], float] = time.time
     _refused: dict[str, str] = field(default_factory=dict)
 
     async def see(self, namespace: str, secret: str) -> OperatorMemberView:
-        """The member as its Secret shows it. Never raises: what is wrong is part of it."""
+        """Return the member that the Secret describes. Problems are reported in the result and never raised."""
         refused = dict(self._refused)
         try:
             member = await self._member(namespace, secret)
@@ -84,29 +85,30 @@ class OperatorMember:
     async def sign(
         self, message: SignAsMember, namespace: str, secret: str, recipient: Recipient, confirm: Confirm
     ) -> str:
-        """Sign and send a message; a word for the log. Raises NotSigned, and what `confirm` raises.
+        """Sign and send a message, and return a short outcome for the log.
 
-        `confirm` is called last before anything is sent: it raises what it must if the message is out of date.
+        `confirm` runs immediately before sending, and raises an exception if the message is outdated. Raises NotSigned,
+        and any exception from `confirm`.
         """
         try:
             member = await self._member(namespace, secret)
         except _Unusable as error:
             raise NotSigned(str(error)) from error
         if member.member_id != message.member_id:
-            raise NotSigned(f"Secret {secret} holds the key of another member by now")
+            raise NotSigned(f"Secret {secret} has changed and now holds the key of a different member.")
         await confirm()
         try:
             async with asyncio.timeout(SIGN_SECONDS), self._client(recipient) as client:
                 outcome = await self._send(client, member, message)
         except GovernanceError as error:
-            # The service takes no message at all where it has no primary.
+            # A service without a primary rejects every message, so a 503 is not a refusal of this one.
             if not error.may_have_been_done and error.status != HTTPStatus.SERVICE_UNAVAILABLE:
-                self._refused = {message.token: str(error)}  # of the last message: no other is asked about
+                self._refused = {message.token: str(error)}  # Only the refusal of the latest message is ever needed.
             raise NotSigned(error.answer if error.status != HTTPStatus.OK else str(error)) from error
         except Unreadable as error:
             raise NotSigned(UnusableAnswer.unreadable(_endpoint(message), HTTPStatus.OK, error)) from error
         except (TimeoutError, NotTheNode, BadCertificate) as error:
-            problem = str(error) or f"no answer within {SIGN_SECONDS:g} s"
+            problem = str(error) or f"no response within {SIGN_SECONDS:g} s"
             raise NotSigned(UnusableAnswer.of(_endpoint(message), None, problem)) from error
         self._refused.pop(message.token, None)
         return outcome
@@ -131,7 +133,9 @@ class OperatorMember:
             case Propose(actions=actions):
                 made = await client.propose(member, actions)
                 if made.state not in (VotingState.OPEN, VotingState.ACCEPTED):
-                    raise GovernanceError("propose", 200, made.state, "the constitution's resolve() says so")
+                    raise GovernanceError(
+                        "propose", 200, made.state, "the constitution's resolve() returned this state"
+                    )
                 return f"proposed: {made.proposal_id} is {made.state}"
 
     async def _member(self, namespace: str, secret: str) -> Member:
@@ -140,15 +144,17 @@ class OperatorMember:
         except Forbidden as error:
             raise _Unusable(
                 MemberReason.SECRET_FORBIDDEN,
-                f"the operator may not read Secret {secret}: add {{namespace: {namespace}, secret: {secret}}} to the "
-                "chart value operatorMembers",
+                f"The operator does not have permission to read Secret {secret}. "
+                f"Add {{namespace: {namespace}, secret: {secret}}} to the chart value operatorMembers.",
             ) from error
         except KubeError as error:
-            raise _Unusable(MemberReason.SECRET_UNUSABLE, f"Secret {secret} cannot be read: {error}") from error
+            raise _Unusable(
+                MemberReason.SECRET_UNUSABLE, f"The operator cannot read Secret {secret}: {error}"
+            ) from error
         if raw is None:
             files = "--cert", "FILE", "--key", "FILE"
             create = kubectl_command("create", "secret", "tls", secret, *files, namespace=namespace)
-            raise _Unusable(MemberReason.SECRET_MISSING, f"Secret {secret} does not exist: {create}")
+            raise _Unusable(MemberReason.SECRET_MISSING, f"Secret {secret} does not exist. Create it with: {create}")
         return _member_in(raw, secret)
 
 
@@ -163,23 +169,25 @@ def _endpoint(message: SignAsMember) -> str:
 
 
 def _member_in(raw: Raw, secret: str) -> Member:
-    """The member of a Secret. Raises _Unusable, whose text has nothing of the key."""
+    """Return the member in a Secret. Raises _Unusable, whose message never includes key material."""
     certificate, key = _value(raw, secret, CERTIFICATE), _value(raw, secret, KEY)
     try:
-        pems = read_member_identity(certificate, f"{CERTIFICATE} of Secret {secret}", key, f"{KEY} of Secret {secret}")
+        pems = read_member_identity(
+            certificate, f"key {CERTIFICATE} of Secret {secret}", key, f"key {KEY} of Secret {secret}"
+        )
     except BadInput as error:
-        raise _unusable(str(error)) from None
+        raise _unusable(error.sentences) from None
     return Member(*pems)
 
 
 def _value(raw: Raw, secret: str, key: str) -> bytes:
     data: dict[str, Any] = raw.get("data") or {}
     if not data.get(key):
-        raise _unusable(f"Secret {secret} has no {key}")
+        raise _unusable(f"Secret {secret} has no {key}.")
     try:
         return base64.b64decode(data[key], validate=True)
     except binascii.Error as error:
-        raise _unusable(f"{key} of Secret {secret} is not valid base64") from error
+        raise _unusable(f"Key {key} of Secret {secret} is not valid base64.") from error
 
 
 def _unusable(detail: str) -> _Unusable:

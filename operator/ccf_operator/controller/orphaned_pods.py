@@ -1,8 +1,8 @@
-"""Pods whose network object is gone: nobody looks after them, and our finalizer must not hold them for ever.
+"""Removes the operator's finalizer from pods whose CCFNetwork no longer exists.
 
-A network is only let go by its loop when no pod is held any more. But a person may take its finalizer off, and an
-order for a pod may arrive after that. Garbage collection then asks for the pod's end; all that is left to do is to let
-it go by the same rule as in any deletion.
+A network's loop removes the network's finalizer only after it has released every pod. However, an administrator can
+remove that finalizer manually, and a request to create a pod can arrive late. Garbage collection then deletes the pod,
+and this module releases it under the same rule as in a normal deletion.
 """
 
 from __future__ import annotations
@@ -23,18 +23,19 @@ from ccf_operator.kube.ownership import network_name, owner_uid
 from ccf_operator.kube.parsing import machine_view, persistent_volume_view, pod_view
 from ccf_operator.model import labels, logs
 
-AGAIN_SECONDS = 2.0
-"""How long to wait before a pod that could not be let go is looked at again."""
+RETRY_DELAY = 2.0
+"""Seconds before the operator retries a pod that it could not release."""
 
 UNSERVED_SECONDS = 60.0
-"""For how long networks may not be served before they pass for gone: a definition that is replaced is back sooner."""
+"""Seconds for which the CCFNetwork CRD must be missing before networks count as deleted. Replacing a CRD takes less
+time."""
 
 _log = logs.get(__name__)
 
 
 @dataclass
 class OrphanedPods:
-    """Lets orphaned pods go, one task for each."""
+    """Releases orphaned pods, with one task for each pod."""
 
     gateway: Gateway
     _pods: ObjectTasks[PollingWorker] = field(default_factory=lambda: ObjectTasks("pod"))
@@ -42,22 +43,22 @@ class OrphanedPods:
     _unserved_since: float | None = None
 
     def on_pod(self, raw: Raw) -> None:
-        """A pod of some network exists: see to it if its end was asked for and we hold it."""
+        """Start a worker for a pod if it is terminating and has the operator's finalizer."""
         metadata = raw["metadata"]
         if metadata.get("deletionTimestamp") is None or labels.POD_FINALIZER not in (metadata.get("finalizers") or ()):
             return
         key = ObjectKey.of(raw)
         log = _log.bind(namespace=key.namespace, network=network_name(raw), node=key.name)
-        release, message = partial(self._release, key, log), "an orphaned pod could not be let go"
+        release, message = partial(self._release, key, log), "failed to release orphaned pod"
         # The fingerprint never changes, because no later event about the pod needs an extra reconcile.
-        self._pods.start_or_wake(key, lambda: PollingWorker(release, AGAIN_SECONDS, log, message), fingerprint=key.uid)
+        self._pods.start_or_wake(key, lambda: PollingWorker(release, RETRY_DELAY, log, message), fingerprint=key.uid)
 
     def network_gone(self, namespace: str, network: str) -> None:
         """Search for the pods that a deleted network has left behind."""
         key = ObjectKey(namespace, network, uid=f"{namespace}/{network}")  # a search covers all networks of this name
         log = _log.bind(namespace=namespace, network=network)
-        search, message = partial(self._search, namespace, network), "orphans could not be looked for"
-        self._searches.start_or_wake(key, lambda: PollingWorker(search, AGAIN_SECONDS, log, message))
+        search, message = partial(self._search, namespace, network), "failed to search for orphaned pods"
+        self._searches.start_or_wake(key, lambda: PollingWorker(search, RETRY_DELAY, log, message))
 
     async def close(self) -> None:
         """Stop all workers."""
@@ -73,7 +74,7 @@ class OrphanedPods:
         now = await self.gateway.get_pod(namespace, name)
         if now is None or now["metadata"]["uid"] != uid:
             return None
-        if await self._owned(now):
+        if await self._has_network(now):
             return None
         pod = pod_view(now)
         try:
@@ -82,14 +83,18 @@ class OrphanedPods:
             machines = None
         else:
             machines = {machine: machine_view(raw) for machine, raw in found.items()}
-        if not may_release(pod, machines, datetime.now(UTC)) or await self._would_take_along(now, log):
-            return AGAIN_SECONDS
+        if not may_release(pod, machines, datetime.now(UTC)) or await self._would_delete_ledger(now, log):
+            return RETRY_DELAY
         await self.gateway.remove_pod_finalizer(namespace, name, uid)
-        log.info("let an orphaned pod go")
+        log.info("released orphaned pod")
         return None
 
-    async def _would_take_along(self, raw: Raw, log: Any) -> bool:
-        """Whether a ledger would go with the pod: one whose claim is being deleted, in a namespace that stays."""
+    async def _would_delete_ledger(self, raw: Raw, log: Any) -> bool:
+        """Return whether releasing the pod would delete a ledger.
+
+        That happens if its PVC is terminating and the PersistentVolume is not retained. A terminating namespace is
+        exempt.
+        """
         namespace = raw["metadata"]["namespace"]
         for volume in (raw.get("spec") or {}).get("volumes") or []:
             name = (volume.get("persistentVolumeClaim") or {}).get("claimName")
@@ -102,14 +107,12 @@ class OrphanedPods:
                 continue
             if await self.gateway.is_namespace_terminating(namespace):
                 continue
-            log.warning(
-                "an orphaned pod is kept, for the ledger that it holds would go along", claim=name, volume=bound
-            )
+            log.warning("keeping orphaned pod, because releasing it would delete its ledger", claim=name, volume=bound)
             return True
         return False
 
-    async def _owned(self, raw: Raw) -> bool:
-        """Whether the pod's network object is there, whose loop sees to its pods."""
+    async def _has_network(self, raw: Raw) -> bool:
+        """Return whether the pod's CCFNetwork exists. If it does, the network's loop handles the pod."""
         metadata = raw["metadata"]
         network = network_name(raw)
         try:

@@ -1,4 +1,4 @@
-"""The operator's settings, from its environment and its command line; the chart sets them."""
+"""Reads the operator's settings from environment variables and command-line arguments, which the chart sets."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from ccf_operator.controller.replicas.sharding import ALL, Shard
 
 
 class BadSettings(ValueError):
-    """A setting is missing or makes no sense."""
+    """A setting is missing or invalid."""
 
 
 class Settings(BaseSettings):
-    """What the operator is told when it starts, by the variables of its environment."""
+    """The operator's startup settings. Each one comes from an environment variable."""
 
     model_config = SettingsConfigDict(
         frozen=True,
@@ -32,61 +32,67 @@ class Settings(BaseSettings):
 
     image: str = Field(
         validation_alias="CCF_OPERATOR_IMAGE",
-        description="the operator's own image, with which nodes stage their volumes",
+        description="the operator's own image, which node pods use to prepare their volumes",
     )
     namespaces: tuple[str, ...] = Field(
         default=(),
         validation_alias="CCF_OPERATOR_WATCH_NAMESPACES",
-        description="the namespaces that it watches, with commas between; empty: all",
+        description="comma-separated namespaces to watch, or empty for all namespaces",
     )
     role_binding: str = Field(
         default="",
         validation_alias="CCF_OPERATOR_ROLE_BINDING",
-        description="the RoleBinding that gives the operator its rights in each of them; empty: it has them otherwise",
+        description="the RoleBinding that grants the operator its permissions in each watched namespace, if any",
     )
     lease: str = Field(
         default="",
         validation_alias="CCF_OPERATOR_LEASE",
-        description="the Lease, in the operator's namespace, that one of several operators holds; empty: there is one",
+        description="the Lease for leader election in the operator's namespace, or empty for a single replica",
     )
     shard: Shard = Field(
         default=ALL,
         validation_alias="CCF_OPERATOR_SHARD",
-        description="which share of the networks it looks after, INDEX/COUNT from 0/COUNT on; empty: all",
+        description="the shard of networks to manage as INDEX/COUNT, starting at 0, or empty for all networks",
     )
     cluster_domain: str = Field(
         default="cluster.local", validation_alias="CCF_OPERATOR_CLUSTER_DOMAIN", description="the cluster's DNS domain"
     )
     log_level: Literal["debug", "info", "warning", "error"] = Field(
-        default="info", validation_alias="CCF_OPERATOR_LOG_LEVEL", description="how much it logs"
+        default="info", validation_alias="CCF_OPERATOR_LOG_LEVEL", description="the lowest level that is logged"
     )
     log_format: Literal["json", "console"] = Field(
-        default="json", validation_alias="CCF_OPERATOR_LOG_FORMAT", description="for programs or for people"
+        default="json", validation_alias="CCF_OPERATOR_LOG_FORMAT", description="the format of log lines"
     )
     health_port: int = Field(
         default=8080,
         ge=1,
         le=65535,
         validation_alias="CCF_OPERATOR_HEALTH_PORT",
-        description="the port of its probes and metrics",
+        description="the port that serves health probes and metrics",
     )
     traces_endpoint: str = Field(
         default="",
         validation_alias="OTEL_EXPORTER_OTLP_ENDPOINT",
-        description="the collector that gets traces, by OTLP over HTTP; empty: none are made",
+        description="the OTLP/HTTP endpoint that receives traces, or empty to disable tracing",
     )
-    pod_name: str = Field(default="ccf-operator", validation_alias="POD_NAME", description="signs events")
-    pod_namespace: str = Field(default="", validation_alias="POD_NAMESPACE", description="where its Lease is")
+    pod_name: str = Field(
+        default="ccf-operator",
+        validation_alias="POD_NAME",
+        description="the operator's identity in Events and in the Lease",
+    )
+    pod_namespace: str = Field(
+        default="", validation_alias="POD_NAMESPACE", description="the namespace of the operator's pod and Lease"
+    )
     pod_labels: dict[str, str] = Field(
         default={},
         validation_alias="CCF_OPERATOR_POD_LABELS",
-        description="labels that the operator's pods alone bear, KEY=VALUE with commas between: a NetworkPolicy then "
-        "keeps everybody else from the nodes' operator interfaces; empty: none is made",
+        description="comma-separated KEY=VALUE labels that only the operator's pods have, which a NetworkPolicy uses "
+        "to restrict access to the nodes' operator interface, or empty for no NetworkPolicy",
     )
     machine: str = Field(
         default="",
         validation_alias="NODE_NAME",
-        description="the Kubernetes Node it runs on; people are told where it reaches no node from there",
+        description="the Kubernetes node that runs the operator, which is reported if no CCF node is reachable",
     )
 
     @model_validator(mode="before")
@@ -111,14 +117,14 @@ class Settings(BaseSettings):
             return given
         pairs = [pair.strip().partition("=") for pair in given.split(",")]
         if not all(key and value for key, _, value in pairs):
-            raise ValueError("should be KEY=VALUE, with commas between")
+            raise ValueError("must be a comma-separated list of KEY=VALUE pairs")
         if not info.data.get("pod_namespace"):
-            raise ValueError("POD_NAMESPACE must say where those pods are")
+            raise ValueError("POD_NAMESPACE must also be set, to the namespace of the operator's pods")
         return {key: value for key, _, value in pairs}
 
     @field_validator("log_level", "log_format", mode="before")
     @classmethod
-    def _in_any_case(cls, given: str) -> str:
+    def _lowercase(cls, given: str) -> str:
         return given.lower()
 
     @field_validator("cluster_domain")
@@ -128,12 +134,12 @@ class Settings(BaseSettings):
 
 
 def load(arguments: Sequence[str]) -> Settings:
-    """Settings from the variables of this process, of which an empty one counts as absent, and the arguments of its
-    command line, which win.
+    """Read the settings from the environment and from `arguments`, which take precedence.
 
-    Raises BadSettings, naming the variable; SystemExit for --help, --version and invalid arguments.
+    An empty variable counts as unset. Raises BadSettings, which names the variable. Raises SystemExit for --help,
+    --version and invalid arguments.
     """
-    parser = argparse.ArgumentParser(prog="ccf-operator", epilog="All else is set by variables of the environment.")
+    parser = argparse.ArgumentParser(prog="ccf-operator", epilog="All other settings come from environment variables.")
     parser.add_argument("--version", action="version", version=f"%(prog)s {__version__}")
     parser.add_argument(
         "--shard",
@@ -141,19 +147,19 @@ def load(arguments: Sequence[str]) -> Settings:
         type=_shard_argument,
         default=argparse.SUPPRESS,
         metavar="INDEX/COUNT",
-        help="which share of the networks it looks after, from 0/COUNT on; in place of CCF_OPERATOR_SHARD",
+        help="Shard of networks to manage. INDEX starts at 0. Overrides CCF_OPERATOR_SHARD.",
     )
     try:
         return Settings(**vars(parser.parse_args(arguments)))
     except ValidationError as error:
         [first, *_] = error.errors()
         name = str(first["loc"][0])
-        meant = {field.validation_alias: field.description for field in Settings.model_fields.values()}
-        raise BadSettings(f"{name} ({meant[name]}): {first['msg']}") from error
+        descriptions = {field.validation_alias: field.description for field in Settings.model_fields.values()}
+        raise BadSettings(f"{name} ({descriptions[name]}): {first['msg']}") from error
 
 
 def _shard_argument(text: str) -> Shard:
     try:
         return Shard.parse(text)
-    except ValueError as error:  # argparse shows the words of no other error than its own
+    except ValueError as error:  # argparse shows a custom message only for ArgumentTypeError.
         raise argparse.ArgumentTypeError(str(error)) from error

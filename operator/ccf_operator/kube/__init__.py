@@ -1,1 +1,1 @@
-"""The Kubernetes side: one gateway to the API server, and views of what it answers."""
+"""The Kubernetes client: a single gateway to the API server, and parsers for the objects that it returns."""

@@ -1,4 +1,4 @@
-"""Requests to the API server, by kind and name: what each call of the gateway is made of."""
+"""Generic requests to the API server, by kind and name. The gateway's methods are built from them."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from ccf_operator.model import labels
 Raw = dict[str, Any]
 
 Answered = Callable[[str, int], None]
-"""Told of each request: its method, and the status code of the answer; 0: there was none."""
+"""Called after each request with its method and status code. Code 0 means that there was no response."""
 
 _PLURALS = {
     "Pod": "pods",
@@ -45,20 +45,20 @@ _PAGE = 500
 
 
 class Outcome(StrEnum):
-    """What became of a write that names its object by UID."""
+    """The result of a write that identifies its object by UID."""
 
     DONE = "done"
-    """It was accepted, or there was nothing to change."""
+    """The API server accepted the write, or there was nothing to change."""
     GONE = "gone"
     """No object of that name exists."""
     REPLACED = "replaced"
-    """The name belongs to another object: ours is gone."""
+    """The object was deleted, and a different object now has its name."""
 
 
 def resource_path(
     api_version: str, kind: str, namespace: str | None, name: str | None = None, subresource: str = ""
 ) -> str:
-    """The URL path of an object of a kind, or without a name of all; `subresource` such as `status`."""
+    """Return the URL path of an object, or of the collection if `name` is None. `subresource` can be `status`."""
     parts = ["api" if "/" not in api_version else "apis", *api_version.split("/")]
     if namespace is not None:
         parts += ["namespaces", namespace]
@@ -71,24 +71,26 @@ def resource_path(
 
 
 def is_out_of_date(error: Exception) -> bool:
-    """Whether a write was refused because the object is not, or not any more, as it was read."""
-    # A UID that does not match is a conflict to some API servers and an immutable field to others.
+    """Return whether a write may have been rejected because the object has changed since it was read."""
+    # Some API servers report a UID mismatch as a conflict, and others as a change to an immutable field.
     return isinstance(error, (Conflict, Invalid))
 
 
 class ApiRequests:
-    """Each request ends within a set time once it is its turn, and raises `KubeError` (see `kube.errors`) and nothing
-    else."""
+    """Sends requests through a queue. Each has a timeout that starts when it leaves the queue.
+
+    Requests raise only `KubeError` (see `kube.errors`).
+    """
 
     def __init__(self, client: Any, call_timeout: float, answered: Answered) -> None:
-        """`client` is what `kube.connection.connect` returns; `call_timeout` in seconds."""
+        """`client` comes from `kube.connection.connect`. `call_timeout` is in seconds."""
         self._client = client
         self._timeout = call_timeout
         self._answered = answered
         self._turns = RequestQueue()
 
     def is_busy(self) -> bool:
-        """Whether so many requests await their answers that another would make each slower."""
+        """Return whether so many requests are in flight that another one would slow them down."""
         return self._turns.is_busy
 
     async def _get(self, api_version: str, kind: str, namespace: str | None, name: str) -> Raw | None:
@@ -160,14 +162,14 @@ class ApiRequests:
         except NotFound:
             return Outcome.GONE
         except (Conflict, Invalid):
-            # A UID that does not match is a conflict to some API servers and an immutable field to others.
-            outcome = await self._whose("v1", kind, namespace, name, uid)
+            # Some API servers report a UID mismatch as a conflict, and others as a change to an immutable field.
+            outcome = await self._check_uid("v1", kind, namespace, name, uid)
             if outcome is Outcome.DONE:
                 raise
             return outcome
         return Outcome.DONE
 
-    async def _whose(self, api_version: str, kind: str, namespace: str, name: str, uid: str) -> Outcome:
+    async def _check_uid(self, api_version: str, kind: str, namespace: str, name: str, uid: str) -> Outcome:
         existing = await self._get(api_version, kind, namespace, name)
         if existing is None:
             return Outcome.GONE
@@ -188,7 +190,7 @@ class ApiRequests:
         except Conflict:
             if uid is None:
                 raise
-            outcome = await self._whose(api_version, kind, namespace, name, uid)
+            outcome = await self._check_uid(api_version, kind, namespace, name, uid)
             if outcome is Outcome.DONE:
                 raise
             return outcome
@@ -236,9 +238,9 @@ class ApiRequests:
         try:
             parsed = json.loads(content)
         except ValueError as error:
-            raise Unavailable(f"{method} {path}: the answer is not JSON", status=status) from error
+            raise Unavailable(f"The response to {method} {path} is not JSON.", status=status) from error
         if not isinstance(parsed, dict):
-            raise Unavailable(f"{method} {path}: the answer is not an object", status=status)
+            raise Unavailable(f"The response to {method} {path} is not a JSON object.", status=status)
         return parsed
 
     async def _fetch(
@@ -251,7 +253,7 @@ class ApiRequests:
         content_type: str = "application/json",
         accept: str = "application/json",
     ) -> tuple[int, bytes]:
-        """The HTTP status of an answer that is no error, and its body."""
+        """Return the HTTP status and body of a successful response. Raises KubeError otherwise."""
         try:
             async with self._turns.turn(), asyncio.timeout(self._timeout):
                 request = await self._client.param_serialize(
@@ -268,10 +270,12 @@ class ApiRequests:
                 content: bytes = await answer.read()
         except TimeoutError as error:
             self._answered(method, 0)
-            raise Unavailable(f"{method} {path}: no answer within {self._timeout:g} s") from error
+            raise Unavailable(
+                f"The API server did not respond to {method} {path} within {self._timeout:g} s."
+            ) from error
         except (aiohttp.ClientError, OSError) as error:
             self._answered(method, 0)
-            raise Unavailable(f"{method} {path}: {type(error).__name__}: {error}") from error
+            raise Unavailable(f"The request {method} {path} failed: {type(error).__name__}: {error}") from error
         self._answered(method, answer.status)
         if not 200 <= answer.status <= 299:
             # In kubernetes 37.0.2, only the synchronous client waits for Retry-After by default. The asyncio client

@@ -1,4 +1,4 @@
-"""Whether an object is still what an apply has made it, so that an operator that starts need not write it again."""
+"""Checks whether an object still matches its applied manifest, so that a restarted operator can skip the write."""
 
 from __future__ import annotations
 
@@ -10,14 +10,17 @@ from ccf_operator.model.digests import digest
 
 
 def with_digest(manifest: Mapping[str, Any]) -> dict[str, Any]:
-    """The manifest with an annotation that tells it from every other, also from one that has more fields."""
+    """Return the manifest with its digest as an annotation. The digest also reveals fields removed from a manifest."""
     metadata = manifest["metadata"]
     annotations = {**(metadata.get("annotations") or {}), labels.APPLIED_DIGEST: digest(manifest)}
     return {**manifest, "metadata": {**metadata, "annotations": annotations}}
 
 
 def is_as_applied(existing: Mapping[str, Any], manifest: Mapping[str, Any]) -> bool:
-    """Whether it has all that the manifest (`with_digest`) says, and nobody else has written more than its status."""
+    """Return whether an object contains the whole manifest, and other managers have written only its status.
+
+    The manifest must come from `with_digest`.
+    """
     writers = {
         one.get("manager") for one in existing["metadata"].get("managedFields") or () if not one.get("subresource")
     }
@@ -25,7 +28,10 @@ def is_as_applied(existing: Mapping[str, Any], manifest: Mapping[str, Any]) -> b
 
 
 def _contains(found: object, wanted: object) -> bool:
-    """The API server adds defaults; and whoever only removes a field is not recorded as a writer."""
+    """Compare only the wanted fields, because the API server adds defaults.
+
+    `managedFields` alone is not enough, because it does not record a client that only removes a field.
+    """
     if isinstance(wanted, Mapping) and isinstance(found, Mapping):
         return all(_contains(found.get(key), value) for key, value in wanted.items())
     if isinstance(wanted, list) and isinstance(found, list):

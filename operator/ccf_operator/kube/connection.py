@@ -1,4 +1,4 @@
-"""Where the API server is and who we are: inside a pod, or by a kubeconfig."""
+"""Connects to the API server with the pod's ServiceAccount or with a kubeconfig."""
 
 from __future__ import annotations
 
@@ -15,17 +15,18 @@ _IN_CLUSTER_TOKEN = Path("/var/run/secrets/kubernetes.io/serviceaccount/token")
 
 
 def in_cluster() -> bool:
-    """Whether this process runs in a pod with a service account."""
+    """Return whether this process runs in a pod with a ServiceAccount token."""
     return "KUBERNETES_SERVICE_HOST" in os.environ and _IN_CLUSTER_TOKEN.exists()
 
 
 async def connect(kubeconfig: str | None = None, context: str | None = None) -> Any:
-    """An API client (`kubernetes.aio`); close it with `await client.close()`.
+    """Return a `kubernetes.aio` API client. Close it with `await client.close()`.
 
-    A given kubeconfig comes first, then `KUBECONFIG`, then the pod's service account, then `~/.kube/config`.
-    Raises `kubernetes.aio.config.ConfigException` where none is usable.
+    The order of precedence is `kubeconfig`, `KUBECONFIG`, the pod's ServiceAccount and `~/.kube/config`. Raises
+    `kubernetes.aio.config.ConfigException` if none is usable.
     """
-    configuration: Any = type.__call__(Configuration)  # a copy of nothing: the class itself copies a shared default
+    # Start from an empty configuration. Calling the class directly would copy a shared default.
+    configuration: Any = type.__call__(Configuration)
     loader: Any = config
     path = kubeconfig or os.environ.get("KUBECONFIG")
     if path is None and in_cluster():
@@ -34,7 +35,8 @@ async def connect(kubeconfig: str | None = None, context: str | None = None) -> 
         await loader.load_kube_config(
             config_file=path, context=context, client_configuration=configuration, persist_config=False
         )
-    # aiohttp would look for a proxy and a .netrc anew for each request, in a thread: a sixth of a busy operator's time.
+    # With trust_env, aiohttp looks up the proxy and .netrc in a thread for every request. That takes a sixth of a busy
+    # operator's time, so enable it only if a proxy is set.
     configuration.client_session_kwargs = {"trust_env": not getproxies().keys().isdisjoint({"http", "https"})}
     client = ApiClient(configuration=configuration)
     client.user_agent = "ccf-operator"

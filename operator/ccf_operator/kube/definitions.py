@@ -1,8 +1,8 @@
-"""Whether the API server serves our kinds, with every field that the operator writes.
+"""Checks that the operator's CRDs are installed and have every field that the operator writes.
 
-An API server that serves an older definition, or one that somebody has cut down, drops fields without a word. It is
-asked at the start, now and then, and whenever something gives reason to doubt; until all of them are there whole the
-operator is not ready, and nothing is done for networks, backups or their schedules while their own is not.
+With an outdated or edited CRD, the API server silently drops fields. The check runs at startup, periodically, and after
+any error that suggests a CRD problem. The operator is not ready until all CRDs are complete. It does not reconcile
+networks, backups or schedules while the CRD of that kind is incomplete.
 """
 
 from __future__ import annotations
@@ -21,18 +21,18 @@ from ccf_operator.model.backoff import Backoff
 from ccf_operator.model.interruptible_sleep import interruptible_sleep
 
 WELL_SECONDS = 60.0
-"""How often the API server is asked while nothing is amiss."""
+"""Seconds between two checks while all CRDs are complete."""
 PROBLEM_BACKOFF = Backoff(1.0, 5.0)
 """Seconds between two checks while a CRD is missing or outdated."""
-_NAMED = 5
-"""How many fields that are missing are named."""
+_MAX_LISTED = 5
+"""How many missing fields a message lists."""
 
 _log = logs.get(__name__)
 
 
 @dataclass(frozen=True)
 class Definition:
-    """What is known of one kind: whether it is served, and what its schema lacks."""
+    """The state of one CRD: whether it is served, and which fields its schema lacks."""
 
     kind: str
     plural: str
@@ -41,60 +41,63 @@ class Definition:
 
     @property
     def problem(self) -> str | None:
-        """What is amiss, in a sentence."""
-        name = f"CustomResourceDefinition {self.plural}.{labels.GROUP}"
+        """A message that describes the problem with this CRD, or None if there is none."""
+        name = f"CRD {self.plural}.{labels.GROUP}"
         if not self.served:
-            return f"{self.kind} is not served in {labels.API_VERSION}: {name} is missing, or not established yet"
+            return f"{self.kind} is not served in {labels.API_VERSION}. {name} is missing or not established yet."
         if self.lacks:
-            more = f" and {len(self.lacks) - _NAMED} more" if len(self.lacks) > _NAMED else ""
-            return f"{name} is not of this version: it lacks {', '.join(self.lacks[:_NAMED])}{more}"
+            more = f" and {len(self.lacks) - _MAX_LISTED} more" if len(self.lacks) > _MAX_LISTED else ""
+            return (
+                f"{name} does not match the operator's version: it lacks {', '.join(self.lacks[:_MAX_LISTED])}{more}. "
+                "Install the CRDs of this operator version."
+            )
         return None
 
 
 @dataclass
 class Definitions:
-    """The kinds of ours, as the API server serves them."""
+    """Tracks the state of the operator's CRDs on the API server."""
 
     gateway: Gateway
     listeners: set[Callable[[], None]] = field(default_factory=set)
-    """Called when what is known has changed."""
+    """Called when the state of a CRD changes."""
     found: tuple[Definition, ...] | None = None
-    """None until the API server has been asked."""
+    """The state of each CRD, or None until the first check succeeds."""
     _refresh: asyncio.Event = field(default_factory=asyncio.Event)
 
     @property
     def problems(self) -> tuple[str, ...]:
-        """What is amiss with any of our kinds."""
+        """The problems with all of the operator's CRDs."""
         if self.found is None:
-            return ("the API server has not said yet which kinds it serves",)
+            return ("The operator has not checked its CRDs with the API server yet.",)
         return tuple(one.problem for one in self.found if one.problem is not None)
 
     def problem_of(self, kind: str) -> str | None:
-        """Why nothing may be done for the objects of a kind: its definition is not served, or not whole."""
+        """Return why objects of a kind cannot be reconciled, or None if their CRD is served and complete."""
         if self.found is None:
             return self.problems[0]
         return next((one.problem for one in self.found if one.kind == kind), None)
 
     @property
     def served(self) -> frozenset[str]:
-        """The kinds of ours that are served."""
+        """The operator's kinds that the API server serves."""
         return frozenset(one.kind for one in self.found or () if one.served)
 
     def refresh(self) -> None:
-        """Ask again soon: something did not behave as a definition that is whole."""
+        """Request an early check, because an error suggests that a CRD is missing or outdated."""
         self._refresh.set()
 
     async def run(self) -> None:
-        """Ask for ever."""
+        """Check the CRDs periodically until cancelled."""
         failures = 0
         while True:
             self._refresh.clear()
             try:
                 await self.check()
             except KubeError as error:
-                _log.warning("it could not be found out which kinds are served", error=str(error))
+                _log.warning("failed to check CRDs", error=str(error))
             except Exception:
-                _log.exception("it could not be found out which kinds are served")
+                _log.exception("failed to check CRDs")
             failures = failures + 1 if self.problems else 0
             if self.problems:
                 await asyncio.sleep(PROBLEM_BACKOFF.delay(failures))
@@ -102,19 +105,19 @@ class Definitions:
             await interruptible_sleep(self._refresh, WELL_SECONDS)
 
     async def check(self) -> None:
-        """Ask now. Raises KubeError where the API server cannot be asked; what was known before then stays known."""
-        found = await self._ask()
+        """Check the CRDs now. Raises KubeError if the request fails, and keeps the previous state in that case."""
+        found = await self._discover()
         if found == self.found:
             return
         self.found = found
         for problem in self.problems:
-            _log.error("a definition is not as it must be", problem=problem)
+            _log.error("CRD is missing or outdated", problem=problem)
         if not self.problems:
-            _log.info("our kinds are served with every field")
+            _log.info("all CRDs are up to date")
         for listener in tuple(self.listeners):
             listener()
 
-    async def _ask(self) -> tuple[Definition, ...]:
+    async def _discover(self) -> tuple[Definition, ...]:
         resources = await self.gateway.served_resources()
         schemas = await self._schemas() if resources else {}
         return tuple(
@@ -122,9 +125,9 @@ class Definitions:
                 kind,
                 plural,
                 served={plural, f"{plural}/status"} <= resources,
-                lacks=_lacks(made, schemas[kind]) if kind in schemas else (),
+                lacks=_missing_fields(expected, schemas[kind]) if kind in schemas else (),
             )
-            for kind, plural, made in (
+            for kind, plural, expected in (
                 (labels.KIND, labels.PLURAL, crd.definition(deprecated_fields=False)),
                 (labels.DECISION_KIND, labels.DECISION_PLURAL, crd.decision_definition()),
                 (labels.BACKUP_KIND, labels.BACKUP_PLURAL, crd.backup_definition()),
@@ -133,19 +136,19 @@ class Definitions:
         )
 
     async def _schemas(self) -> dict[str, Any]:
-        """The schemas by kind; none where they may not be read: a status that is not kept is found out all the same."""
+        """Return the schemas by kind, or none if access is denied. Dropped fields are still detected on writes."""
         try:
             return await self.gateway.served_schemas()
         except Unavailable:
             raise
         except KubeError as error:
-            _log.warning("the schemas of our kinds cannot be read", error=str(error))
+            _log.warning("failed to read CRD schemas", error=str(error))
             return {}
 
 
-def _lacks(made: dict[str, Any], served: dict[str, Any]) -> tuple[str, ...]:
-    """What the operator writes, and the served schema has no place for: all of the status."""
-    [version] = made["spec"]["versions"]
+def _missing_fields(expected: dict[str, Any], served: dict[str, Any]) -> tuple[str, ...]:
+    """Return the status fields that the served schema lacks. The status is the only part that the operator writes."""
+    [version] = expected["spec"]["versions"]
     wanted = version["schema"]["openAPIV3Schema"]["properties"]["status"]
     found = (served.get("properties") or {}).get("status")
     if found is None:

@@ -1,19 +1,19 @@
-"""What can go wrong between the operator and the API server."""
+"""The errors that a request to the API server can raise."""
 
 from __future__ import annotations
 
 import json
 
 LONGEST_RETRY_AFTER = 20.0
-"""Seconds: no proxy on the way may put a recovery off for longer."""
+"""The maximum Retry-After in seconds, so that a proxy cannot delay a recovery for longer."""
 
 
 class KubeError(Exception):
-    """The API server refused or could not be asked.
+    """The API server rejected a request or could not be reached.
 
-    `status` is the HTTP status (0: no answer), `reason` Kubernetes' own word for it, `about` the object that was to be
-    written, as `Kind name`, where that is known; `retry_after` the seconds for which the API server wants to be left
-    alone.
+    `status` is the HTTP status, or 0 if there was no response. `reason` is the reason that Kubernetes returned. `about`
+    is the object that was being written, as `Kind name`, if known. `retry_after` is the delay in seconds that the API
+    server requested.
     """
 
     def __init__(self, message: str, *, status: int = 0, reason: str = "") -> None:
@@ -30,19 +30,19 @@ class NotFound(KubeError):
 
 
 class NotServed(KubeError):
-    """The API server knows nothing of the kind: nothing is said of any object of it."""
+    """The API server does not serve the kind. This does not show whether a particular object exists."""
 
 
 class Conflict(KubeError):
-    """The object is not the one, or not at the version, that the request was made for."""
+    """The object has a different UID or resourceVersion than the request expected."""
 
 
 class MadeOtherwise(Conflict):
-    """An object of ours bears the name already, and is made of something else."""
+    """The operator already created an object with this name, but from a different spec or configuration."""
 
 
 class Newer(Conflict):
-    """What exists is newer than what was to take its place."""
+    """The existing object is newer than its intended replacement."""
 
 
 class AlreadyExists(KubeError):
@@ -50,7 +50,7 @@ class AlreadyExists(KubeError):
 
 
 class Forbidden(KubeError):
-    """Not allowed: permissions, quota, admission or a namespace that is going away."""
+    """The request was denied by authentication, RBAC, a quota, admission control or a terminating namespace."""
 
 
 class Invalid(KubeError):
@@ -58,25 +58,25 @@ class Invalid(KubeError):
 
 
 class Unavailable(KubeError):
-    """No usable answer: network, time-out, overload or a failure inside the API server. Worth trying again."""
+    """A network error, timeout, overload or internal error prevented a usable response. A retry may succeed."""
 
 
 class NameTaken(KubeError):
-    """An object bears the name of one of ours but belongs to someone else."""
+    """An object has a name that the network needs, but belongs to another owner."""
 
     def __init__(self, kind: str, name: str) -> None:
-        super().__init__(f"{kind} {name} exists and does not belong to this network", status=409, reason="NameTaken")
+        super().__init__(f"{kind} {name} exists and does not belong to this network.", status=409, reason="NameTaken")
         self.kind = kind
         self.name = name
 
 
 def retry_after(error: Exception) -> float:
-    """Seconds that must pass before what has failed with this error is tried again."""
+    """Return the minimum seconds to wait before retrying after this error."""
     return error.retry_after if isinstance(error, KubeError) else 0.0
 
 
 def from_answer(status: int, body: bytes, retry_after: str = "") -> KubeError:
-    """The error for a failed answer (`metav1.Status` as body, where the API server sent one), and its Retry-After."""
+    """Return the error for a failed response, given its body (usually a `metav1.Status`) and Retry-After header."""
     message, reason = body.decode(errors="replace")[:500], ""
     try:
         answer = json.loads(body)
@@ -87,7 +87,8 @@ def from_answer(status: int, body: bytes, retry_after: str = "") -> KubeError:
         reason = str(answer.get("reason") or "")
     kind: type[KubeError]
     if status == 404:
-        kind = NotFound if reason == "NotFound" else NotServed  # of a kind it does not serve it says nothing in JSON
+        # For a kind that is not served, the body is not a JSON Status.
+        kind = NotFound if reason == "NotFound" else NotServed
     elif status == 409:
         kind = AlreadyExists if reason == "AlreadyExists" else Conflict
     elif status in (401, 403):

@@ -1,11 +1,10 @@
-"""The one way to the Kubernetes API.
+"""The gateway is the operator's interface to the Kubernetes API.
 
-Every read is fresh (no resourceVersion, so the API server answers from a quorum read), every call ends within a set
-time once it is its turn, and every write names the very object it is meant for: by UID, or by resourceVersion. Objects
-go in and out as plain JSON: the generated models cost tens of megabytes and know nothing of our own kind.
+Every read is fresh: it sets no resourceVersion, so the API server performs a quorum read. Every call has a timeout, and
+every write identifies its object by UID or resourceVersion. Objects are plain JSON, because the generated models need
+tens of megabytes and do not cover the operator's own kinds.
 
-What finds an object changed is tried again by the client's own `on_error`, with client-go's pauses: there is no
-loop of ours that a library for retries would replace.
+Conflicts are retried with the client library's `on_error`, which uses the same delays as client-go.
 """
 
 from __future__ import annotations
@@ -39,7 +38,7 @@ from ccf_operator.model.digests import digest
 from ccf_operator.model.names import NetworkRef
 
 Confirm = Callable[[], Awaitable[None]]
-"""Called last before something is written or sent: raises what it must, such as Conflict, if that is out of date."""
+"""Called immediately before a write or send. It raises an exception, such as Conflict, if the action is outdated."""
 
 _METADATA_ONLY = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1"
 _LIST_OF_METADATA = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1"
@@ -49,7 +48,7 @@ _COORDINATION = "coordination.k8s.io/v1"
 
 
 class Gateway(ApiRequests):
-    """Thin, typed methods over the API; each raises `KubeError` (see `kube.errors`) and nothing else."""
+    """Thin, typed methods for the Kubernetes API. They raise only `KubeError` (see `kube.errors`)."""
 
     def __init__(
         self,
@@ -59,7 +58,7 @@ class Gateway(ApiRequests):
         identity: str = "ccf-operator",
         answered: Answered = lambda _method, _code: None,
     ) -> None:
-        """`client` is what `connect` returns; `call_timeout` in seconds; `identity` signs events."""
+        """`client` comes from `connect`. `call_timeout` is in seconds. `identity` is the reporter of Events."""
         super().__init__(client, call_timeout, answered)
         self._identity = identity
 
@@ -72,7 +71,7 @@ class Gateway(ApiRequests):
         identity: str = "ccf-operator",
         answered: Answered = lambda _method, _code: None,
     ) -> Self:
-        """A gateway of its own connection, by the rules of `kube.connection.connect`."""
+        """Return a gateway with a new connection. See `kube.connection.connect` for how credentials are chosen."""
         return cls(await connect(kubeconfig), call_timeout=call_timeout, identity=identity, answered=answered)
 
     async def close(self) -> None:
@@ -85,10 +84,10 @@ class Gateway(ApiRequests):
     async def __aexit__(self, *_: object) -> None:
         await self.close()
 
-    # What the API server serves of ours
+    # Discovery of the operator's CRDs
 
     async def served_resources(self) -> frozenset[str]:
-        """Resources and subresources that are served in our group and version: `ccfnetworks`, `ccfnetworks/status`."""
+        """Return the served resources of the operator's API version, such as `ccfnetworks` and `ccfnetworks/status`."""
         try:
             answer = await self._request("GET", f"/apis/{labels.API_VERSION}")
         except (NotFound, NotServed):
@@ -96,7 +95,7 @@ class Gateway(ApiRequests):
         return frozenset(str(one.get("name")) for one in answer.get("resources") or [])
 
     async def served_schemas(self) -> dict[str, Raw]:
-        """Schemas (OpenAPI v3) of the kinds that are served in our group and version, by kind."""
+        """Return the OpenAPI v3 schemas of the operator's served kinds, by kind."""
         answer = await self._request("GET", f"/openapi/v3/apis/{labels.API_VERSION}")
         schemas: dict[str, Raw] = (answer.get("components") or {}).get("schemas") or {}
         group, _, version = labels.API_VERSION.partition("/")
@@ -107,22 +106,22 @@ class Gateway(ApiRequests):
             if (kind.get("group"), kind.get("version")) == (group, version)
         }
 
-    # The network object
+    # CCFNetworks
 
     async def get_network(self, namespace: str, name: str) -> Raw | None:
-        """The CCFNetwork, or None."""
+        """Return the CCFNetwork, or None if it does not exist."""
         return await self._get(labels.API_VERSION, labels.KIND, namespace, name)
 
     async def list_networks(self, namespace: str | None = None) -> list[Raw]:
-        """The CCFNetworks of one namespace, or of all."""
+        """Return the CCFNetworks in one namespace, or in all namespaces."""
         return await self._list(labels.API_VERSION, labels.KIND, namespace)
 
     async def replace_status(
         self, namespace: str, name: str, resource_version: str, status: Mapping[str, Any], uid: str | None = None
     ) -> Raw:
-        """Write the whole status if the object is still at `resource_version`; the object as written.
+        """Replace the status if the object is still at `resource_version`, and return the stored object.
 
-        Raises Conflict if it is not (someone else wrote), NotFound if it is gone.
+        Raises Conflict if another client wrote first, and NotFound if the object no longer exists.
         """
         metadata = {"name": name, "namespace": namespace, "resourceVersion": resource_version}
         if uid is not None:
@@ -132,7 +131,7 @@ class Gateway(ApiRequests):
         return await self._request("PUT", path, body=body, query={"fieldManager": labels.FIELD_MANAGER})
 
     async def add_network_finalizer(self, namespace: str, name: str, uid: str) -> Outcome:
-        """Put our finalizer on the CCFNetwork; an object that is being deleted is left alone (DONE)."""
+        """Add the operator's finalizer to a CCFNetwork. A terminating object is not changed, and the result is DONE."""
         return await self._add_finalizer(
             labels.API_VERSION, labels.KIND, namespace, name, uid, labels.NETWORK_FINALIZER
         )
@@ -163,15 +162,15 @@ class Gateway(ApiRequests):
         return await on_error(DEFAULT_RETRY, is_out_of_date, add)
 
     async def remove_network_finalizer(self, namespace: str, name: str, uid: str) -> Outcome:
-        """Take our finalizer off the CCFNetwork: the last thing done for it."""
+        """Remove the operator's finalizer from a CCFNetwork. This is the last step of its deletion."""
         return await self._remove_finalizer(
             labels.API_VERSION, labels.KIND, namespace, name, uid, labels.NETWORK_FINALIZER
         )
 
-    # Decisions about recoveries
+    # Recovery decisions, Events, backups and schedules
 
     async def list_decisions(self, namespace: str, network: str) -> list[Raw]:
-        """The CCFRecoveryDecisions about a network; none where their definition is not installed."""
+        """Return the CCFRecoveryDecisions for a network, or an empty list if their CRD is not installed."""
         try:
             listed = await self._list(labels.API_VERSION, labels.DECISION_KIND, namespace)
         except (NotFound, NotServed):
@@ -179,11 +178,11 @@ class Gateway(ApiRequests):
         return [raw for raw in listed if (raw.get("spec") or {}).get("network") == network]
 
     async def list_events(self, namespace: str, network: str) -> list[Raw]:
-        """The events (`events.k8s.io/v1`) that bear the label of a network: none of the operator's own."""
+        """Return the Events that have a network's label. The operator's own Events do not have it."""
         return await self._list("events.k8s.io/v1", "Event", namespace, labels.to_selector({labels.NETWORK: network}))
 
     async def list_events_about(self, namespace: str, uid: str) -> list[Raw]:
-        """The events (`events.k8s.io/v1`) about the object with this UID, whoever has written them."""
+        """Return the Events from any reporter about the object with this UID."""
         return await self._list("events.k8s.io/v1", "Event", namespace, fields=f"regarding.uid={uid}")
 
     async def answer_decision(self, namespace: str, name: str, uid: str, status: Mapping[str, Any]) -> Outcome:
@@ -191,7 +190,7 @@ class Gateway(ApiRequests):
         return await self._write_status(labels.DECISION_KIND, namespace, name, uid, status)
 
     async def get_backup(self, namespace: str, name: str) -> Raw | None:
-        """The CCFBackup, or None."""
+        """Return the CCFBackup, or None if it does not exist."""
         return await self._get(labels.API_VERSION, labels.BACKUP_KIND, namespace, name)
 
     async def write_backup_status(self, namespace: str, name: str, uid: str, status: Mapping[str, Any]) -> Outcome:
@@ -199,15 +198,15 @@ class Gateway(ApiRequests):
         return await self._write_status(labels.BACKUP_KIND, namespace, name, uid, status)
 
     async def list_backups(self, namespace: str) -> list[Raw]:
-        """The CCFBackups of a namespace."""
+        """Return the CCFBackups in a namespace."""
         return await self._list(labels.API_VERSION, labels.BACKUP_KIND, namespace)
 
     async def delete_backup(self, namespace: str, name: str, uid: str) -> Outcome:
-        """Delete the CCFBackup with this UID; its copy stays where it is."""
+        """Delete the CCFBackup with this UID. The backup data is not deleted."""
         return await self._delete(labels.API_VERSION, labels.BACKUP_KIND, namespace, name, uid, None)
 
     async def get_backup_schedule(self, namespace: str, name: str) -> Raw | None:
-        """The CCFBackupSchedule, or None."""
+        """Return the CCFBackupSchedule, or None if it does not exist."""
         return await self._get(labels.API_VERSION, labels.SCHEDULE_KIND, namespace, name)
 
     async def write_backup_schedule_status(
@@ -218,7 +217,7 @@ class Gateway(ApiRequests):
 
     async def _write_status(self, kind: str, namespace: str, name: str, uid: str, status: Mapping[str, Any]) -> Outcome:
         patch: list[Raw] = [
-            # A merge patch of the subresource leaves metadata out, and so does not compare the UID.
+            # Use a JSON patch. A merge patch of the subresource ignores metadata, so it would not check the UID.
             {"op": "test", "path": "/metadata/uid", "value": uid},
             {"op": "add", "path": "/status", "value": dict(status)},
         ]
@@ -227,7 +226,7 @@ class Gateway(ApiRequests):
         except NotFound:
             return Outcome.GONE
         except (Conflict, Invalid):
-            outcome = await self._whose(labels.API_VERSION, kind, namespace, name, uid)
+            outcome = await self._check_uid(labels.API_VERSION, kind, namespace, name, uid)
             if outcome is Outcome.DONE:
                 raise
             return outcome
@@ -236,32 +235,33 @@ class Gateway(ApiRequests):
     # Fresh reads
 
     async def list_pods(self, namespace: str, network: str) -> list[Raw]:
-        """All pods that bear the network's label, whoever owns them."""
+        """Return all pods that have the network's labels, regardless of their owner."""
         return await self._list("v1", "Pod", namespace, labels.selector_of(network))
 
     async def list_backup_pods(self, namespace: str, backup_uid: str) -> list[Raw]:
-        """The pods that make or verify the CCFBackup with this UID."""
+        """Return the pods that create or verify the CCFBackup with this UID."""
         selector = {labels.MANAGED_BY: labels.FIELD_MANAGER, labels.BACKUP_UID: backup_uid}
         return await self._list("v1", "Pod", namespace, labels.to_selector(selector))
 
     async def list_claims(self, namespace: str, network: str) -> list[Raw]:
-        """All PersistentVolumeClaims that bear the network's label, those of an earlier network of its name too.
+        """Return all PVCs that have the network's label, including those of an earlier network with the same name.
 
-        Whoever manages them by their labels: a ledger that is overlooked is one that a new service is started beside.
+        The managed-by label is ignored. If a ledger were overlooked, the operator would start a new service alongside
+        it.
         """
         selector = labels.to_selector({labels.NETWORK: network})
         return await self._list("v1", "PersistentVolumeClaim", namespace, selector)
 
     async def list_config_maps(self, namespace: str, network: str) -> list[Raw]:
-        """The metadata of all ConfigMaps that bear the network's label; what they hold is not read."""
+        """Return the metadata, without the data, of all ConfigMaps that have the network's labels."""
         return await self._list("v1", "ConfigMap", namespace, labels.selector_of(network), accept=_LIST_OF_METADATA)
 
     async def get_pod(self, namespace: str, name: str) -> Raw | None:
-        """The pod, or None."""
+        """Return the pod, or None if it does not exist."""
         return await self._get("v1", "Pod", namespace, name)
 
     async def read_log(self, namespace: str, pod: str, container: str, limit: int = 65_536) -> str:
-        """What a container has printed, its first `limit` bytes. Raises Forbidden where logs may not be read."""
+        """Return the first `limit` bytes of a container's log. Raises Forbidden without permission to read logs."""
         _, content = await self._fetch(
             "GET",
             resource_path("v1", "Pod", namespace, pod, "log"),
@@ -271,22 +271,22 @@ class Gateway(ApiRequests):
         return content.decode(errors="replace")
 
     async def get_claim(self, namespace: str, name: str) -> Raw | None:
-        """The PersistentVolumeClaim, or None."""
+        """Return the PVC, or None if it does not exist."""
         return await self._get("v1", "PersistentVolumeClaim", namespace, name)
 
     async def get_volume_snapshot(self, namespace: str, name: str) -> Raw | None:
-        """The VolumeSnapshot, or None; also where their definition is not installed."""
+        """Return the VolumeSnapshot, or None if it does not exist or its CRD is not installed."""
         try:
             return await self._get(*_VOLUME_SNAPSHOT, namespace, name)
         except NotServed:
             return None
 
     async def get_config_map(self, namespace: str, name: str) -> Raw | None:
-        """The ConfigMap, or None."""
+        """Return the ConfigMap, or None if it does not exist."""
         return await self._get("v1", "ConfigMap", namespace, name)
 
     async def version_of_config_map(self, namespace: str, name: str) -> str | None:
-        """UID and resourceVersion of the ConfigMap, as one word, or None; what it holds is not read."""
+        """Return `uid/resourceVersion` of a ConfigMap without reading its data, or None if it does not exist."""
         try:
             found = await self._request("GET", resource_path("v1", "ConfigMap", namespace, name), accept=_METADATA_ONLY)
         except NotFound:
@@ -294,21 +294,21 @@ class Gateway(ApiRequests):
         return f"{found['metadata']['uid']}/{found['metadata']['resourceVersion']}"
 
     async def get_secret(self, namespace: str, name: str) -> Raw | None:
-        """The Secret, or None. Raises Forbidden unless the operator was given the right to read just this one."""
+        """Return the Secret, or None if it does not exist. Raises Forbidden unless RBAC allows this Secret."""
         return await self._get("v1", "Secret", namespace, name)
 
     async def find(self, api_version: str, kind: str, namespace: str | None, name: str) -> Raw | None:
-        """Any object of the kinds the operator makes or watches, or None."""
+        """Return an object of any kind that the operator creates or watches, or None if it does not exist."""
         return await self._get(api_version, kind, namespace, name)
 
     async def get_pv(self, name: str) -> Raw | None:
-        """The PersistentVolume, or None. Raises Forbidden where the operator may not read PersistentVolumes."""
+        """Return the PersistentVolume, or None if it does not exist. Raises Forbidden without permission to read it."""
         return await self._get("v1", "PersistentVolume", None, name)
 
     async def may_list(self, kind: str) -> bool:
-        """Whether the operator may list the objects of a kind of the core group that is in no namespace.
+        """Return whether the operator has permission to list a cluster-scoped kind of the core API group.
 
-        True where the API server does not answer, too: who then lists them is told.
+        The result is also True if the request fails for another reason. The later list request reports that error.
         """
         try:
             await self._request("GET", resource_path("v1", kind, None), query={"limit": "1"}, accept=_LIST_OF_METADATA)
@@ -319,45 +319,45 @@ class Gateway(ApiRequests):
         return True
 
     async def is_namespace_terminating(self, namespace: str) -> bool:
-        """Whether a namespace is being deleted, or gone. Raises Forbidden where the operator may not read it."""
+        """Return whether a namespace is terminating or deleted. Raises Forbidden without permission to read it."""
         found = await self._get("v1", "Namespace", None, namespace)
         return found is None or found["metadata"].get("deletionTimestamp") is not None
 
     async def get_machines(self, names: Iterable[str]) -> dict[str, Raw]:
-        """The named Kubernetes Nodes that exist; a name that is missing in the answer has no Node now.
+        """Return the Kubernetes nodes with these names. Nodes that do not exist are omitted.
 
-        Raises Forbidden where the operator may not read Nodes.
+        Raises Forbidden if the operator does not have permission to read them.
         """
         wanted = sorted(set(names))
         found = await asyncio.gather(*(self._get("v1", "Node", None, name) for name in wanted))
         return {name: machine for name, machine in zip(wanted, found, strict=True) if machine is not None}
 
     async def get_role_binding(self, namespace: str, name: str) -> Raw | None:
-        """The RoleBinding, or None. Raises Forbidden for any but the operator's own."""
+        """Return the RoleBinding, or None if it does not exist. Raises Forbidden for any but the operator's own."""
         return await self._get(_RBAC, "RoleBinding", namespace, name)
 
     async def list_managed_pods(self, namespace: str) -> list[Raw]:
-        """All pods of a namespace that the operator has made, of whichever network."""
+        """Return all pods that the operator created in a namespace, for any network."""
         return await self._list("v1", "Pod", namespace, labels.to_selector({labels.MANAGED_BY: labels.FIELD_MANAGER}))
 
     async def get_lease(self, namespace: str, name: str) -> Raw | None:
-        """The Lease, or None. Raises Forbidden for any but the operator's own."""
+        """Return the Lease, or None if it does not exist. Raises Forbidden for any but the operator's own."""
         return await self._get(_COORDINATION, "Lease", namespace, name)
 
     # Writes
 
     async def replace_lease(self, lease: Raw) -> Raw:
-        """Write a Lease as it is given, if it is still at the version it was read at. Raises Conflict."""
+        """Replace a Lease. Raises Conflict if it has changed since it was read."""
         metadata = lease["metadata"]
         path = resource_path(_COORDINATION, "Lease", metadata["namespace"], metadata["name"])
         return await self._request("PUT", path, body=lease, query={"fieldManager": labels.FIELD_MANAGER})
 
     async def create(self, manifest: Mapping[str, Any]) -> Literal["created", "exists"]:
-        """Create the object unless one of its name exists. Never changes what exists.
+        """Create an object unless one with its name exists. An existing object is never changed.
 
-        Raises NameTaken if what exists is not ours: another controller (or none) where the manifest names one,
-        another `ccf.dev/network-uid` label where the manifest has one. Raises MadeOtherwise if it is ours, and one
-        of its digests says that it is made of something else.
+        Raises NameTaken if the existing object has a different owner than the manifest's controller or, for a manifest
+        without a controller, a different `ccf.dev/network-uid` label. Raises MadeOtherwise if the owner matches but the
+        spec digest or the configuration digest differs.
         """
         api_version, kind, namespace, name = _identity(manifest)
 
@@ -370,7 +370,7 @@ class Gateway(ApiRequests):
                     query={"fieldManager": labels.FIELD_MANAGER},
                 )
             except NotServed as error:
-                why = f"the cluster knows no {kind}: install the definitions of {api_version}, and their controller"
+                why = f"The cluster does not serve {kind}. Install the CRDs for {api_version} and their controller."
                 raise NotServed(why, status=error.status) from error
             except AlreadyExists:
                 existing = await self._get(api_version, kind, namespace, name)
@@ -379,7 +379,9 @@ class Gateway(ApiRequests):
                 if not _same_owner(manifest, existing):
                     raise NameTaken(kind, name) from None
                 if is_made_otherwise(existing, manifest):
-                    raise MadeOtherwise(f"{kind} {name} exists, and is made of something else") from None
+                    raise MadeOtherwise(
+                        f"{kind} {name} already exists with a different spec or configuration."
+                    ) from None
                 return "exists"
             return "created"
 
@@ -390,22 +392,24 @@ class Gateway(ApiRequests):
         manifest: Mapping[str, Any],
         owner: NetworkRef,
         confirm: Confirm | None = None,
-        lives: frozenset[str] = frozenset(),
+        known_uids: frozenset[str] = frozenset(),
         instead_of: Callable[[Raw | None], None] = lambda _existing: None,
     ) -> Raw:
-        """Server-side apply as `ccf-operator`, taking over fields others set; the object as it is then.
+        """Apply a manifest server-side as `ccf-operator`, overriding other field managers. Return the stored object.
 
-        What is still as it was applied is not written again. The object is written at the version
-        that was read before `confirm` was called, which raises what it must if the manifest is not wanted any more:
-        so that no writer, however late, takes back what another has written since. `instead_of` is called with what
-        exists, if anything, and raises what it must if the manifest is not to take its place. One that was made for the
-        network, or for one of its earlier `lives` (UIDs), and has no living controller is taken over. Raises NameTaken
-        if an object of that name belongs to anybody else, Conflict if it has changed meanwhile.
+        An object that already matches is not written. Two callbacks can prevent the write by raising an exception:
+        `instead_of` receives the existing object or None, and `confirm` checks that the manifest is still wanted. The
+        write requires the resourceVersion that was read before `confirm` ran, so a delayed writer cannot undo a newer
+        write.
+
+        An object without a current controller is adopted if it was created for one of `known_uids`, the UIDs of this
+        network and its predecessors. Raises NameTaken if the object belongs to another owner, and Conflict if it has
+        changed since it was read.
         """
         api_version, kind, namespace, name = _identity(manifest)
         existing = await self._get(api_version, kind, namespace, name)
         owned = existing is None or _controller_uid(existing) == owner.uid
-        if existing is not None and not owned and not may_be_taken_over(existing, owner, lives):
+        if existing is not None and not owned and not may_be_taken_over(existing, owner, known_uids):
             raise NameTaken(kind, name)
         instead_of(existing)
         body = with_digest(manifest)
@@ -414,7 +418,7 @@ class Gateway(ApiRequests):
         if confirm is not None:
             await confirm()
         if existing is not None and not owned:
-            existing = await self._own(existing, api_version, kind, owner)
+            existing = await self._set_controller(existing, api_version, kind, owner)
         if existing is not None:
             body["metadata"] = {**body["metadata"], "resourceVersion": existing["metadata"]["resourceVersion"]}
         return await self._request(
@@ -426,11 +430,11 @@ class Gateway(ApiRequests):
         )
 
     async def take_over(
-        self, api_version: str, kind: str, name: str, uid: str, owner: NetworkRef, lives: frozenset[str]
+        self, api_version: str, kind: str, name: str, uid: str, owner: NetworkRef, known_uids: frozenset[str]
     ) -> Outcome:
-        """Make the network the controller of the object with this UID, if it was made for it.
+        """Make the network the controller of the object with this UID, if the object was created for that network.
 
-        Raises NameTaken if it belongs to anybody else, Conflict if it has changed meanwhile.
+        Raises NameTaken if it belongs to another owner, and Conflict if it has changed since it was read.
         """
         existing = await self._get(api_version, kind, owner.namespace, name)
         if existing is None:
@@ -438,12 +442,12 @@ class Gateway(ApiRequests):
         if existing["metadata"]["uid"] != uid:
             return Outcome.REPLACED
         if _controller_uid(existing) != owner.uid:
-            if not may_be_taken_over(existing, owner, lives):
+            if not may_be_taken_over(existing, owner, known_uids):
                 raise NameTaken(kind, name)
-            await self._own(existing, api_version, kind, owner)
+            await self._set_controller(existing, api_version, kind, owner)
         return Outcome.DONE
 
-    async def _own(self, existing: Raw, api_version: str, kind: str, owner: NetworkRef) -> Raw:
+    async def _set_controller(self, existing: Raw, api_version: str, kind: str, owner: NetworkRef) -> Raw:
         metadata = existing["metadata"]
         patch = {
             "metadata": {
@@ -455,9 +459,10 @@ class Gateway(ApiRequests):
         return await self._merge_patch(api_version, kind, owner.namespace, metadata["name"], patch)
 
     async def delete_pod(self, namespace: str, name: str, uid: str, grace_seconds: int | None = None) -> Outcome:
-        """Ask for the end of the pod with this UID; None leaves it its own grace period.
+        """Delete the pod with this UID. If `grace_seconds` is None, the pod's own grace period applies.
 
-        Zero removes the object at once, running or not (unless a finalizer holds it): never a proof of its end.
+        With zero, the object disappears immediately unless it has a finalizer, even if its containers still run. A
+        missing pod therefore does not prove that its process has exited.
         """
         return await self._delete("v1", "Pod", namespace, name, uid, grace_seconds)
 
@@ -466,7 +471,7 @@ class Gateway(ApiRequests):
         return await self._delete("v1", "ConfigMap", namespace, name, uid, None)
 
     async def delete_volume_snapshot(self, namespace: str, name: str, uid: str) -> Outcome:
-        """Delete the VolumeSnapshot with this UID. Raises Forbidden unless the chart was told to allow that."""
+        """Delete the VolumeSnapshot with this UID. Raises Forbidden unless the chart grants that permission."""
         return await self._delete(*_VOLUME_SNAPSHOT, namespace, name, uid, None)
 
     async def delete_budget(self, namespace: str, name: str, uid: str) -> Outcome:
@@ -478,29 +483,29 @@ class Gateway(ApiRequests):
         return await self._delete("networking.k8s.io/v1", "NetworkPolicy", namespace, name, uid, None)
 
     async def add_pod_finalizer(self, namespace: str, name: str, uid: str) -> Outcome:
-        """Put our finalizer on the pod with this UID; one that is being deleted takes none (DONE)."""
+        """Add the operator's finalizer to the pod with this UID. A terminating pod is skipped with the result DONE."""
         return await self._add_finalizer("v1", "Pod", namespace, name, uid, labels.POD_FINALIZER)
 
     async def remove_pod_finalizer(
         self, namespace: str, name: str, uid: str, finalizer: str = labels.POD_FINALIZER
     ) -> Outcome:
-        """Take a finalizer off the pod with this UID, leaving all others."""
+        """Remove one finalizer from the pod with this UID, and keep the others."""
         return await self._remove_finalizer("v1", "Pod", namespace, name, uid, finalizer)
 
     async def remove_rights_finalizer(self, namespace: str, name: str, uid: str) -> Outcome:
-        """Take our finalizer off the RoleBinding with this UID."""
+        """Remove the operator's finalizer from the RoleBinding with this UID."""
         return await self._remove_finalizer(_RBAC, "RoleBinding", namespace, name, uid, labels.RIGHTS_FINALIZER)
 
     async def patch_labels(self, namespace: str, name: str, uid: str, changes: Mapping[str, str | None]) -> Outcome:
-        """Set labels of the pod with this UID; None removes one."""
+        """Set labels on the pod with this UID. A value of None removes the label."""
         return await self._patch_metadata("Pod", namespace, name, uid, {"labels": dict(changes)})
 
     async def annotate_claim(
         self, namespace: str, name: str, uid: str, version: str | None, changes: Mapping[str, str | None]
     ) -> Outcome:
-        """Set annotations of the PersistentVolumeClaim with this UID; None removes one.
+        """Set annotations on the PVC with this UID. A value of None removes the annotation.
 
-        Raises Conflict if it is not at this resourceVersion any more (None: at any).
+        Raises Conflict if `version` is given and the PVC is no longer at that resourceVersion.
         """
         metadata: Raw = {"annotations": dict(changes)}
         if version is not None:
@@ -512,9 +517,9 @@ class Gateway(ApiRequests):
         return await self._patch_metadata("PersistentVolumeClaim", namespace, name, uid, metadata)
 
     async def expand_claim(self, namespace: str, name: str, uid: str, size: str) -> Outcome:
-        """Have the PersistentVolumeClaim with this UID ask for a greater size, a Kubernetes quantity.
+        """Increase the storage request of the PVC with this UID to `size`, a Kubernetes quantity.
 
-        Raises Forbidden where its storage class does not allow expansion, Invalid where it would shrink.
+        Raises Forbidden if its StorageClass does not allow expansion, and Invalid if the PVC would shrink.
         """
         patch = {"metadata": {"uid": uid}, "spec": {"resources": {"requests": {"storage": size}}}}
         return await self._patch_by_uid("PersistentVolumeClaim", namespace, name, uid, patch)
@@ -530,11 +535,11 @@ class Gateway(ApiRequests):
         key: str | None = None,
         at: datetime | None = None,
     ) -> Literal["created", "exists"]:
-        """Publish an event (`events.k8s.io/v1`) about an object of our kinds, given as the API server returned it.
+        """Publish an `events.k8s.io/v1` Event about one of the operator's custom resources.
 
-        With a `key`, the same event (object, reason, note and key) is published once, however often it is asked
-        for while the API server remembers it. `at` is when it happened, if not now. Longer notes than the API takes
-        (1 KiB) are cut.
+        With a `key`, each combination of object, reason, note and key is published only once while the API server
+        retains the Event. `at` is the time of the Event, and defaults to now. The note is truncated to fit the API's
+        limit of 1 KiB.
         """
         metadata = about["metadata"]
         suffix = digest([metadata["uid"], reason, note, key if key is not None else uuid.uuid4().hex])

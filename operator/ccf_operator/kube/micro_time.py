@@ -1,4 +1,4 @@
-"""Kubernetes' MicroTime, which Events and Leases carry: as RFC 3339, UTC, with microseconds."""
+"""Formats the Kubernetes MicroTime type, which Events and Leases use: RFC 3339 in UTC, with microseconds."""
 
 from __future__ import annotations
 
@@ -6,5 +6,5 @@ from datetime import UTC, datetime
 
 
 def micro_time(at: datetime) -> str:
-    """A moment with its time zone, as the API server wants a MicroTime."""
+    """Format a timezone-aware time as a MicroTime."""
     return at.astimezone(UTC).isoformat(timespec="microseconds").replace("+00:00", "Z")

@@ -1,6 +1,7 @@
-"""From the API server's JSON to the views that decisions are made on.
+"""Converts the API server's JSON into the views that decisions use.
 
-Pure. A field that is missing gives an empty view, never an error: what the kubelet has not reported is not known.
+These functions are pure. A missing field gives an empty value and never an error, because anything that the kubelet has
+not reported is unknown.
 """
 
 from __future__ import annotations
@@ -40,23 +41,24 @@ DRAINING_TAINTS = frozenset(
         "karpenter.sh/disruption",  # before Karpenter 1.0
     }
 )
-"""Taints of a machine that is being drained: by kubectl and cluster upgrades, or by an autoscaler."""
+"""Taints that kubectl, a cluster upgrade or an autoscaler puts on a Kubernetes node that is being drained."""
 
 _EPOCH = datetime.fromtimestamp(0, UTC)
 _EXPANSION_FAILED = frozenset({"ControllerResizeError", "NodeResizeError"})
-"""Conditions of a claim that say why its volume does not grow (Kubernetes 1.31 and later)."""
+"""PVC conditions that explain why a volume expansion failed (Kubernetes 1.31 and later)."""
 
 _NOT_YET_AUTHORIZED = (
     "no relationship found between node",
     "failed to sync configmap cache",
     "failed to sync secret cache",
 )
-"""What a kubelet is told that has heard of a pod before the API server's node authorizer has. Seen in Kubernetes 1.34:
-it tries again after 12 s, and succeeds. Of a ConfigMap or a Secret it says only that its watch has not begun."""
+"""Errors that a kubelet reports if it learns about a pod before the API server's node authorizer does. In Kubernetes
+1.34, the kubelet retries after 12 s and succeeds. For a ConfigMap or Secret, it reports only that its cache has not
+synced."""
 
 
 def moment(text: str | None) -> datetime | None:
-    """A Kubernetes time (RFC 3339, UTC), or None where there is none or it does not parse."""
+    """Parse a Kubernetes time (RFC 3339, UTC). Return None if it is missing or invalid."""
     if not text:
         return None
     try:
@@ -67,9 +69,9 @@ def moment(text: str | None) -> datetime | None:
 
 
 def container_view(statuses: list[Mapping[str, Any]] | None, name: str) -> ContainerView:
-    """The current state of one container; empty if the kubelet has not reported it.
+    """Return the current state of one container, or an empty view if the kubelet has not reported it.
 
-    `lastState` is left out: it belongs to an earlier run of a container that has been started again.
+    `lastState` is ignored, because it describes an earlier run of a restarted container.
     """
     status = next((s for s in statuses or [] if s.get("name") == name), None)
     if status is None:
@@ -96,14 +98,14 @@ def _condition(status: Mapping[str, Any], kind: str) -> Mapping[str, Any]:
 
 
 def _address(status: Mapping[str, Any]) -> str | None:
-    """Where a pod is reached: by IPv4 where it has that, for CCF listens on nothing else (CCF facts §13)."""
+    """Return a pod's IP address. IPv4 is preferred, because CCF listens only on IPv4 (CCF facts §13)."""
     every = [one.get("ip") for one in status.get("podIPs") or []] or [status.get("podIP")]
     known = [str(one) for one in every if one]
     return next((one for one in known if ":" not in one), known[0] if known else None)
 
 
 def pod_view(raw: Mapping[str, Any]) -> PodView:
-    """A pod. Of containers that others have put into it nothing is taken for a sign of life or of an end."""
+    """Return the view of a pod. Injected containers never count as evidence that the node is running or has exited."""
     metadata, spec, status = raw["metadata"], raw.get("spec") or {}, raw.get("status") or {}
     scheduled = _condition(status, "PodScheduled")
     unschedulable = None
@@ -162,7 +164,7 @@ def _scanner(status: Mapping[str, Any]) -> ContainerView:
 
 
 def _image_digest(status: Mapping[str, Any]) -> str | None:
-    """Of the image that `ccf` runs; runtimes name it alone, or after the image's name."""
+    """Return the digest of the `ccf` container's image. Runtimes report it with or without the image name."""
     reported = status.get("containerStatuses") or []
     found: Mapping[str, Any] = next((one for one in reported if one.get("name") == CCF), {})
     digest = str(found.get("imageID") or "").rpartition("@")[2]
@@ -170,20 +172,22 @@ def _image_digest(status: Mapping[str, Any]) -> str | None:
 
 
 def _not_ready(status: Mapping[str, Any]) -> NotReady | None:
-    said = _condition(status, "Ready")
-    if said.get("status") != "False":
+    condition = _condition(status, "Ready")
+    if condition.get("status") != "False":
         return None
-    return NotReady(said.get("reason") or "", said.get("message") or "", moment(said.get("lastTransitionTime")))
+    return NotReady(
+        condition.get("reason") or "", condition.get("message") or "", moment(condition.get("lastTransitionTime"))
+    )
 
 
 def _claim(spec: Mapping[str, Any]) -> str | None:
-    """The claim that a pod mounts: one of ours has one."""
+    """Return the name of the PVC that a pod mounts. The operator's pods mount at most one."""
     claims = (one.get("persistentVolumeClaim") or {} for one in spec.get("volumes") or [])
     return next((str(one["claimName"]) for one in claims if one.get("claimName")), None)
 
 
 def _generation(spec: Mapping[str, Any]) -> int | None:
-    """The generation that CCF writes: its directory is what the container mounts of the volume."""
+    """Return the generation that CCF writes to, from the subPath that the container mounts."""
     ours = (one for one in spec.get("containers") or [] if one.get("name") == CCF)
     mounts = (mount for one in ours for mount in one.get("volumeMounts") or [])
     written = (mount.get("subPath") or "" for mount in mounts if mount.get("mountPath") == CURRENT)
@@ -202,7 +206,7 @@ def _others(status: Mapping[str, Any]) -> dict[str, ContainerView]:
 
 
 def identity_view(raw: Mapping[str, Any]) -> IdentityView:
-    """The ConfigMap that clients mount; what does not read in it counts as never written."""
+    """Return the view of the identity ConfigMap that clients mount. An invalid value counts as unset."""
     data = raw.get("data") or {}
     count = str(data.get("recovery_count") or "")
     return IdentityView(
@@ -213,7 +217,7 @@ def identity_view(raw: Mapping[str, Any]) -> IdentityView:
 
 
 def persistent_volume_view(raw: Mapping[str, Any]) -> PersistentVolumeView:
-    """A PersistentVolume."""
+    """Return the view of a PersistentVolume."""
     metadata, spec = raw["metadata"], raw.get("spec") or {}
     reference = spec.get("claimRef") or {}
     named = reference.get("namespace"), reference.get("name")
@@ -231,7 +235,7 @@ def persistent_volume_view(raw: Mapping[str, Any]) -> PersistentVolumeView:
 
 
 def claim_view(raw: Mapping[str, Any], volume: PersistentVolumeView | None = None) -> ClaimView:
-    """A PersistentVolumeClaim; its PersistentVolume, where it could be read, gives the reclaim policy."""
+    """Return the view of a PVC. The reclaim policy comes from `volume`, if its PersistentVolume could be read."""
     metadata, status = raw["metadata"], raw.get("status") or {}
     problems = (one for one in status.get("conditions") or [] if one.get("type") in _EXPANSION_FAILED)
     return ClaimView(
@@ -256,7 +260,7 @@ def _storage(quantities: Mapping[str, Any] | None) -> str:
 
 
 def decision_view(raw: Mapping[str, Any]) -> DecisionView | None:
-    """A CCFRecoveryDecision; None for one whose spec this operator does not understand."""
+    """Return the view of a CCFRecoveryDecision, or None if the operator cannot parse its spec."""
     metadata = raw["metadata"]
     try:
         spec = CCFRecoveryDecisionSpec.model_validate(raw.get("spec") or {})
@@ -275,9 +279,10 @@ def decision_view(raw: Mapping[str, Any]) -> DecisionView | None:
 
 
 def event_view(raw: Mapping[str, Any]) -> EventView | None:
-    """An Event (`events.k8s.io/v1`); None for one that bears no time.
+    """Return the view of an `events.k8s.io/v1` Event, or None if it has no timestamp.
 
-    Kubelets and controllers write the older form, whose times are deprecated fields here; the scheduler writes series.
+    Kubelets and controllers write the older Event format, whose times appear here as deprecated fields. The scheduler
+    writes series.
     """
     created = moment((raw.get("metadata") or {}).get("creationTimestamp"))
     first = moment(raw.get("deprecatedFirstTimestamp")) or moment(raw.get("eventTime")) or created
@@ -295,7 +300,7 @@ def event_view(raw: Mapping[str, Any]) -> EventView | None:
 
 
 def volume_snapshot_view(raw: Mapping[str, Any]) -> VolumeSnapshotView:
-    """A VolumeSnapshot. A driver that does not know its size says 0."""
+    """Return the view of a VolumeSnapshot. A driver that does not know the restore size reports 0."""
     metadata, status = raw["metadata"], raw.get("status") or {}
     size = str(status.get("restoreSize") or 0)
     return VolumeSnapshotView(
@@ -310,7 +315,7 @@ def volume_snapshot_view(raw: Mapping[str, Any]) -> VolumeSnapshotView:
 
 
 def machine_view(raw: Mapping[str, Any]) -> MachineView:
-    """A Kubernetes Node."""
+    """Return the view of a Kubernetes node."""
     metadata, spec, status = raw["metadata"], raw.get("spec") or {}, raw.get("status") or {}
     taints = {taint.get("key") for taint in spec.get("taints") or []}
     return MachineView(

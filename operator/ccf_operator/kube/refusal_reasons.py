@@ -1,7 +1,7 @@
-"""Why the API server has refused something: its sentence, where it says more than its status, as one word.
+"""Maps an API server error to an obstacle reason, by its message or otherwise by its status.
 
-The words that are looked for are those of kube-apiserver's admission, of its quota, Pod Security and validating policy
-plugins, of its authorizer and of etcd (Kubernetes 1.30 to 1.34).
+The patterns match messages from kube-apiserver's admission webhooks, its quota, Pod Security and validating policy
+plugins, its authorizer, and etcd (Kubernetes 1.30 to 1.34).
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ import re
 from ccf_operator.api.obstacle_status import ObstacleReason
 from ccf_operator.kube.errors import Conflict, Forbidden, Invalid, KubeError, NotFound
 
-_BY_WORDS: tuple[tuple[re.Pattern[str], ObstacleReason], ...] = (
+_BY_MESSAGE: tuple[tuple[re.Pattern[str], ObstacleReason], ...] = (
     (re.compile(r"failed calling webhook|failed to call webhook"), ObstacleReason.WEBHOOK_FAILED),
     (re.compile(r"admission webhook .* denied the request"), ObstacleReason.ADMISSION_DENIED),
     (re.compile(r"ValidatingAdmissionPolicy .* denied request"), ObstacleReason.POLICY_DENIED),
@@ -35,8 +35,8 @@ _BY_STATUS = {401: ObstacleReason.UNAUTHORIZED, 413: ObstacleReason.TOO_LARGE, 4
 
 
 def reason_of(error: KubeError) -> ObstacleReason:
-    """The reason of the obstacle that this refusal is, as `domain.presentation.obstacle_advice` has them."""
-    for pattern, reason in _BY_WORDS:
+    """Return the obstacle reason for an error. `domain.presentation.obstacle_advice` has advice for each reason."""
+    for pattern, reason in _BY_MESSAGE:
         if pattern.search(error.message):
             return reason
     if error.status in _BY_STATUS:

@@ -1,10 +1,10 @@
-"""Who may ask the API server, and when: so many requests at once, and few of them for networks that only wait.
+"""Limits concurrent requests to the API server, and gives low-priority work only a small share of them.
 
-A request waits for its turn before its time begins to run: a thousand networks that cannot start make each other wait,
-never one that is being recovered, and never so long that a time-out passes for a failure of the API server.
+A request's timeout starts when it leaves the queue, so waiting is never mistaken for an API server failure. A thousand
+networks that cannot start delay each other, but never a network that is recovering.
 
-When the API server asks to be left alone (Retry-After), the work beside the passes waits for so long. A pass heeds only
-the answers that it gets itself, for it has a turn that others wait for; and the Lease must be renewed.
+After a Retry-After response, background work pauses for that time. A reconcile obeys only the responses to its own
+requests, because other reconciles are waiting for its turn. Lease renewal does not pause either.
 """
 
 from __future__ import annotations
@@ -17,57 +17,58 @@ from contextvars import ContextVar
 from enum import Enum, auto
 
 AT_ONCE = 50
-"""Requests at once; the client would open a hundred connections."""
+"""The maximum number of concurrent requests. Without it, the client would open a hundred connections."""
 UNHURRIED_AT_ONCE = 8
-"""Of these, requests for networks that only wait."""
+"""How many of the concurrent requests may have low or background priority."""
 BUSY_FROM = 8
-"""Requests in a hurry and without an answer, from which on more of them are taken to make each slower."""
+"""The number of pending high-priority requests at which the API server counts as busy."""
 
 
 class Priority(Enum):
-    """How soon the requests of a task get their turns."""
+    """The priority of a task's requests."""
 
     HIGH = auto()
     LOW = auto()
-    """It looks after a network that only waits."""
+    """The task reconciles a network that is only waiting."""
     BACKGROUND = auto()
-    """It is no pass, and can wait."""
+    """The task is not a network's reconcile, and can be delayed."""
 
 
 priority: ContextVar[Priority] = ContextVar("priority", default=Priority.HIGH)
-"""That of the current task, and of what it starts."""
+"""The priority of the current task. Tasks that it starts inherit the value."""
 
 
 class RequestQueue:
-    """The turns at one API server; first come, first served among those in the same hurry."""
+    """Admits requests to one API server. Requests with the same priority are admitted in order of arrival."""
 
     def __init__(self, at_once: int = AT_ONCE, unhurried_at_once: int = UNHURRIED_AT_ONCE) -> None:
         self._all = asyncio.Semaphore(at_once)
-        self._unhurried = asyncio.Semaphore(unhurried_at_once)
-        self._unanswered = 0
+        self._low_priority = asyncio.Semaphore(unhurried_at_once)
+        self._pending_high_priority = 0
         self._held_until = 0.0
 
     @property
     def is_busy(self) -> bool:
-        """Whether the API server has enough to do for networks that are in a hurry."""
-        return self._unanswered >= BUSY_FROM
+        """Whether enough high-priority requests are pending to keep the API server busy."""
+        return self._pending_high_priority >= BUSY_FROM
 
     def hold_back(self, seconds: float) -> None:
-        """Give no turn for so long to work in the background."""
+        """Pause background requests for this many seconds."""
         self._held_until = max(self._held_until, time.monotonic() + seconds)
 
     @asynccontextmanager
     async def turn(self) -> AsyncIterator[None]:
-        """Wait for a turn, for however long, and keep it."""
+        """Wait for a turn, without a timeout, and hold it until the context exits."""
         if priority.get() is Priority.BACKGROUND and (left := self._held_until - time.monotonic()) > 0:
-            await asyncio.sleep(left)  # once: else the refusals of others could put it off for ever
+            # Wait only once. Otherwise responses to other requests could delay this one indefinitely.
+            await asyncio.sleep(left)
         if priority.get() is not Priority.HIGH:
-            async with self._unhurried, self._all:
+            async with self._low_priority, self._all:
                 yield
             return
-        self._unanswered += 1
+        self._pending_high_priority += 1
         try:
             async with self._all:
                 yield
         finally:
-            self._unanswered -= 1
+            self._pending_high_priority -= 1

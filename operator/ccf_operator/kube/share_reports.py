@@ -1,7 +1,8 @@
-"""The Event by which a member's plugin tells that CCF has taken its recovery share: how it is written and read.
+"""Writes and reads the Event with which a member's plugin reports that CCF accepted a recovery share.
 
-CCF tells only whoever submits a share how many there are (CCF facts §6). The annotations carry what programs read; the
-key of the service is one of them, so that no report counts for another recovery of the same network.
+CCF reveals the number of submitted shares only to the member who submits one (CCF facts §6). The Event's annotations
+hold the machine-readable data. They include the service key, so a report never counts for another recovery of the same
+network.
 """
 
 from __future__ import annotations
@@ -21,12 +22,15 @@ SUBMITTED, THRESHOLD = "ccf.dev/shares-submitted", "ccf.dev/shares-threshold"
 
 _ID = re.compile(r"[0-9a-f]{64}")
 MOST = 254
-"""Shares that a service can need (CCF facts §6.4). Whoever may create events can write anything into one."""
+"""The maximum number of shares that a service can require (CCF facts §6.4). Reports are validated against it, because
+anyone who can create Events can write any value."""
 
 
 def event(network: Mapping[str, str], report: ShareReport, member: str) -> dict[str, Any]:
-    """The Event (`events.k8s.io/v1`) to create. `network`: name, namespace and uid of the CCFNetwork; `member`: name of
-    the member, for people."""
+    """Return the `events.k8s.io/v1` Event for a report.
+
+    `network` holds the name, namespace and uid of the CCFNetwork. `member` is the member's display name.
+    """
     return {
         "apiVersion": "events.k8s.io/v1",
         "kind": "Event",
@@ -46,21 +50,21 @@ def event(network: Mapping[str, str], report: ShareReport, member: str) -> dict[
         "reportingInstance": f"member-{report.member[:16]}",
         "action": "SubmitShare",
         "reason": REASON,
-        "note": f"{report.submitted} of {report.threshold} recovery shares are in: member {member} has submitted one",
+        "note": f"Member {member} submitted a recovery share ({report.submitted} of {report.threshold} required).",
         "type": "Normal",
         "regarding": {"apiVersion": labels.API_VERSION, "kind": labels.KIND, **network},
     }
 
 
 def share_report(raw: Mapping[str, Any], network_uid: str) -> ShareReport | None:
-    """The report in an Event; None for an event that is none, or is about another network object than this one."""
+    """Return the report in an Event, or None if the Event is not a valid report about this CCFNetwork."""
     metadata = raw.get("metadata") or {}
-    said, at = metadata.get("annotations") or {}, moment(metadata.get("creationTimestamp"))
+    values, at = metadata.get("annotations") or {}, moment(metadata.get("creationTimestamp"))
     if raw.get("reason") != REASON or (raw.get("regarding") or {}).get("uid") != network_uid or at is None:
         return None
     try:
-        submitted, threshold = int(said[SUBMITTED]), int(said[THRESHOLD])
-        found = ShareReport(str(said[SERVICE]), str(said[MEMBER]), submitted, threshold, at)
+        submitted, threshold = int(values[SUBMITTED]), int(values[THRESHOLD])
+        found = ShareReport(str(values[SERVICE]), str(values[MEMBER]), submitted, threshold, at)
     except (KeyError, ValueError):
         return None
     possible = _ID.fullmatch(found.member) and 0 <= submitted <= MOST and 0 <= threshold <= MOST

@@ -1,8 +1,8 @@
-"""What the watches have shown, kind by kind. It may be behind: enough to find that there is nothing to do, and no more.
+"""Caches the objects that the watches deliver. It can be stale, so it is used only to confirm that no work is due.
 
-A watch that begins anew lists what there is, and says neither what has gone meanwhile nor when its list is over. So
-once an object is listed that was known, all that was shown before is in doubt until it is shown again. Whoever needs an
-object that is still in doubt asks the API server whether it is as it was.
+A restarted watch lists the existing objects, but does not report what was deleted or when the list is complete. When a
+known object is listed again, all cached objects therefore become unconfirmed until the watch delivers them again.
+Reading an unconfirmed object checks its version with the API server.
 """
 
 from __future__ import annotations
@@ -19,10 +19,11 @@ from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.model import labels
 
 BELIEVED_SECONDS = 24 * 3600.0
-"""For how long an object counts that is not shown again: a list that is empty shows nothing, not even itself."""
+"""Seconds after which a cached object must be confirmed again. An empty list has no events, so the cache cannot detect
+it."""
 
 _Key = tuple[str | None, str]
-"""A namespace, of kinds that have one, and a name."""
+"""The namespace, or None for a cluster-scoped kind, and the name."""
 
 
 @dataclass(slots=True)
@@ -31,14 +32,15 @@ class _Entry:
     version: tuple[str, str]
     network: str
     packed: bytes
-    """Compressed JSON: a fraction of the memory, and nothing to collect garbage in."""
+    """Compressed JSON, which needs far less memory and no work from the garbage collector."""
     gaps: int
     shown_at: float
-    """How many gaps there had been when it was last shown or confirmed, and when that was."""
+    """`gaps` and `shown_at` are the number of watch gaps and the time when the object was last delivered or confirmed.
+    """
 
 
 class _Store:
-    """The objects of one kind, by their names and by those of their networks."""
+    """The objects of one kind, indexed by name and by network."""
 
     def __init__(self) -> None:
         self.entries: dict[_Key, _Entry] = {}
@@ -62,30 +64,31 @@ class WatchCache:
     """One store for each kind, shared by all networks."""
 
     def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
-        """`clock` is in seconds."""
+        """`clock` returns the time in seconds."""
         self._clock = clock
         self._stores: defaultdict[str, _Store] = defaultdict(_Store)
         self._gaps = 0
 
     def show(self, event: Mapping[str, Any]) -> None:
-        """Take in an event of a watch, once: its `object`, and its `type`, which is None where it is listed."""
+        """Store a watch event. Call this once for each event. The `type` of a listed object is None."""
         raw = event["object"]
         store, namespace, name = self._stores[raw["kind"]], raw["metadata"].get("namespace"), raw["metadata"]["name"]
         known = store.entries.get((namespace, name))
         if event["type"] == "DELETED":
-            if known is not None and known.version[0] == raw["metadata"]["uid"]:  # its successor may be shown first
+            # The watch may deliver a replacement with the same name before this deletion.
+            if known is not None and known.version[0] == raw["metadata"]["uid"]:
                 store.remove(namespace, name)
             return
         if event["type"] is None and known is not None and known.gaps == self._gaps:
             self._gaps += 1
-        packed = zlib.compress(json.dumps(_essence(raw)).encode(), 1)
+        packed = zlib.compress(json.dumps(_strip_unused_fields(raw)).encode(), 1)
         entry = _Entry(raw["apiVersion"], version_of(raw), network_of(raw), packed, self._gaps, self._clock())
         store.put(namespace, name, entry)
 
     async def get(self, gateway: Gateway, kind: str, namespace: str | None, name: str) -> Raw | None:
-        """An object as it was last shown; None where it was not, or is known not to be so any more.
+        """Return a cached object, or None if it is not cached or is known to be outdated.
 
-        Raises KubeError, for one that is in doubt is asked for.
+        Raises KubeError, because an unconfirmed object is checked with the API server.
         """
         store = self._stores[kind]
         entry = store.entries.get((namespace, name))
@@ -100,63 +103,63 @@ class WatchCache:
         return dict(json.loads(zlib.decompress(entry.packed))) if entry is not None else None
 
     async def of_network(self, gateway: Gateway, kind: str, namespace: str, network: str) -> list[Raw]:
-        """The objects of a network, each as `get` gives it, in the order of their names. Raises KubeError."""
+        """Return a network's objects of one kind as `get` returns them, sorted by name. Raises KubeError."""
         names = sorted(self._stores[kind].names.get((namespace, network), ()))
         return [raw for name in names if (raw := await self.get(gateway, kind, namespace, name)) is not None]
 
 
 @dataclass(frozen=True)
 class CachedReads:
-    """The gateway's reads of a network, answered from the cache; each raises KubeError.
+    """Serves the gateway's reads for a network from the cache. Each method can raise KubeError.
 
-    What is asked for by its name and was not shown is read from the API server: there may be no watch for it.
+    If an object is requested by name and is not cached, it is read from the API server, because it may not be watched.
     """
 
     cache: WatchCache
     gateway: Gateway
 
     async def shown(self, kind: str, namespace: str | None, name: str) -> Raw | None:
-        """An object of any kind that is watched; None where it was not shown."""
+        """Return an object of any watched kind, or None if it is not cached."""
         return await self.cache.get(self.gateway, kind, namespace, name)
 
     async def list_pods(self, namespace: str, network: str) -> list[Raw]:
-        """The pods that bear the network's label."""
+        """Return the pods that have the network's label."""
         return await self.cache.of_network(self.gateway, "Pod", namespace, network)
 
     async def list_claims(self, namespace: str, network: str) -> list[Raw]:
-        """The PersistentVolumeClaims that bear the network's label, and the operator's."""
+        """Return the PVCs that have both the network's label and the operator's label."""
         return await self.cache.of_network(self.gateway, "PersistentVolumeClaim", namespace, network)
 
     async def list_config_maps(self, namespace: str, network: str) -> list[Raw]:
-        """The ConfigMaps that bear the network's label; those of nodes without what they hold."""
+        """Return the ConfigMaps that have the network's label. The ConfigMaps of nodes have no data."""
         return await self.cache.of_network(self.gateway, "ConfigMap", namespace, network)
 
     async def list_decisions(self, namespace: str, network: str) -> list[Raw]:
-        """The CCFRecoveryDecisions about a network."""
+        """Return the CCFRecoveryDecisions for a network."""
         return await self.cache.of_network(self.gateway, labels.DECISION_KIND, namespace, network)
 
     async def get_config_map(self, namespace: str, name: str) -> Raw | None:
-        """The ConfigMap, or None; one of a node without what it holds."""
+        """Return the ConfigMap, or None if it does not exist. A node's cached ConfigMap has no data."""
         return await self.shown("ConfigMap", namespace, name) or await self.gateway.get_config_map(namespace, name)
 
     async def get_pv(self, name: str) -> Raw | None:
-        """The PersistentVolume, or None."""
+        """Return the PersistentVolume, or None if it does not exist."""
         return await self.shown("PersistentVolume", None, name) or await self.gateway.get_pv(name)
 
     async def get_machines(self, names: Iterable[str]) -> dict[str, Raw]:
-        """The named Kubernetes Nodes that exist."""
+        """Return the Kubernetes nodes with these names. Nodes that do not exist are omitted."""
         wanted = set(names)
         shown = {name: raw for name in wanted if (raw := await self.shown("Node", None, name)) is not None}
         return shown | await self.gateway.get_machines(wanted - shown.keys())
 
 
 def version_of(raw: Mapping[str, Any]) -> tuple[str, str]:
-    """What tells an object as it is from itself as it was, and from another of its name."""
+    """Return the UID and resourceVersion, which together identify one version of one object."""
     return raw["metadata"]["uid"], raw["metadata"]["resourceVersion"]
 
 
 def network_of(raw: Mapping[str, Any]) -> str:
-    """The name of the network among whose objects this one is listed; empty where there is none."""
+    """Return the name of the network that an object is indexed under, or an empty string if there is none."""
     if raw["kind"] == labels.KIND:
         return str(raw["metadata"]["name"])
     if raw["kind"] == labels.DECISION_KIND:
@@ -164,8 +167,8 @@ def network_of(raw: Mapping[str, Any]) -> str:
     return str((raw["metadata"].get("labels") or {}).get(labels.NETWORK) or "")
 
 
-def _essence(raw: Mapping[str, Any]) -> Raw:
-    """An object without what is large and never read: which fields whose are, a node's files, a machine's images."""
+def _strip_unused_fields(raw: Mapping[str, Any]) -> Raw:
+    """Drop large fields that are never read: managedFields details, a CCF node's files and a Node's image list."""
     metadata = raw["metadata"]
     writers = [{key: one.get(key) for key in ("manager", "subresource")} for one in metadata.get("managedFields") or ()]
     kept = {**raw, "metadata": {**metadata, "managedFields": writers}}

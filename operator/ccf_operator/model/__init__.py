@@ -1,1 +1,4 @@
-"""What all share and nothing of ours is under: transaction ids, durations, digests, identities, names, labels, logs."""
+"""Basic types and helpers that all other packages share, such as transaction IDs, names, labels and logging.
+
+This package imports no other package of the operator.
+"""

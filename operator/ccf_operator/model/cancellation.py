@@ -1,22 +1,22 @@
-"""Ending tasks for sure."""
+"""Cancels asyncio tasks reliably."""
 
 from __future__ import annotations
 
 import asyncio
 from typing import Any
 
-AGAIN_AFTER = 1.0
-"""Seconds after which a task that still runs is cancelled once more."""
+CANCEL_INTERVAL = 1.0
+"""Seconds after which a task that is still running is cancelled again."""
 
 
 async def cancel_and_wait(*tasks: asyncio.Task[Any] | None) -> None:
-    """Cancel tasks until all have ended; None is one that was never started. What they have raised is not raised here.
+    """Cancel tasks repeatedly until all have finished. None is ignored, and the tasks' exceptions are not raised.
 
-    Once is not enough: a task that awaits `asyncio.gather` gets the error of a child that has just failed in place of
-    its cancellation (seen in Python 3.11). A loop that tries again after errors then goes on for ever.
+    One cancellation is not enough. A task that awaits `asyncio.gather` can receive the error of a child that has just
+    failed instead of the cancellation (seen in Python 3.11). A loop that retries after errors would then never stop.
     """
     running = {task for task in tasks if task is not None}
     while running:
         for task in running:
             task.cancel()
-        _, running = await asyncio.wait(running, timeout=AGAIN_AFTER)
+        _, running = await asyncio.wait(running, timeout=CANCEL_INTERVAL)

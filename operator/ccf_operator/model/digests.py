@@ -1,4 +1,4 @@
-"""Short digests of JSON values, to compare and to name things by."""
+"""Computes short digests of JSON values, for use in comparisons and object names."""
 
 from __future__ import annotations
 
@@ -7,5 +7,5 @@ import json
 
 
 def digest(value: object, length: int = 16) -> str:
-    """The first hex digits of the SHA-256 of a value as JSON; the order of keys makes no difference."""
+    """Return the first `length` hex digits of the SHA-256 of a value's JSON. The order of keys does not matter."""
     return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:length]

@@ -1,4 +1,4 @@
-"""Lengths of time as specs write them."""
+"""Parses the durations that are used in specs."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ DURATION_PATTERN = r"^([0-9]+(h|ms|m|s))+$"
 
 
 class Duration(timedelta):
-    """A length of time such as `30s`, `10m`, `500ms` or `1h30m`; as text it stays what was written."""
+    """A duration such as `30s`, `10m`, `500ms` or `1h30m`. It serializes to the text that it was parsed from."""
 
     _written: str
 
     def __new__(cls, text: str) -> Self:
-        """Raises ValueError if the text is no duration, or too long a one."""
-        # The library also takes signs, fractions, days and months; the API server does not.
+        """Parse a duration. Raises ValueError if the text is invalid or the duration is too long."""
+        # The library also accepts signs, fractions, days and months, but the CRD schema does not.
         if not re.fullmatch(DURATION_PATTERN, text):
             raise ValueError(f"{text!r} is not a duration such as 30s, 10m or 500ms")
         length = durationpy.from_str(text)
@@ -44,5 +44,5 @@ class Duration(timedelta):
 
 
 def milliseconds(length: timedelta) -> int:
-    """The length in whole milliseconds: what CCF's configuration takes as `<n>ms` (its minutes are written `min`)."""
+    """Return a duration in whole milliseconds, for `<n>ms` in CCF's configuration. CCF writes minutes as `min`."""
     return length // timedelta(milliseconds=1)

@@ -1,7 +1,7 @@
-"""Identities of CCF nodes and services: public keys of certificates, compared and shown as SHA-256 hex.
+"""Identifies CCF nodes and services by the SHA-256 of their certificates' public keys.
 
-A node id is the SHA-256 of the node's DER SubjectPublicKeyInfo (CCF facts §3). Certificates are renewed with the
-same key, so keys are compared, never certificates.
+A node ID is the SHA-256 of the node's DER SubjectPublicKeyInfo (CCF facts §3). A renewed certificate keeps its key, so
+the operator always compares keys and never certificates.
 """
 
 from __future__ import annotations
@@ -16,47 +16,50 @@ from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 _UNREADABLE = (ValueError, TypeError, AttributeError, x509.InvalidVersion)
-"""What the library raises for what is no certificate; peers and members can send anything."""
+"""The errors that the library raises for an invalid certificate. Peers and members can send arbitrary data."""
 _LONG_HEX = re.compile(r"\b[0-9a-f]{32,}\b")
 
 
 class BadCertificate(ValueError):
-    """What should be a certificate does not parse as one."""
+    """A certificate cannot be parsed."""
 
 
 def node_id(der: bytes) -> str:
-    """Node id of the owner of a DER certificate: 64 lower-case hex digits. Raises BadCertificate."""
+    """Return the node ID for a DER certificate, as 64 lower-case hex digits. Raises BadCertificate."""
     return _fingerprint(_load_der(der))
 
 
 def key_fingerprint(pem: str) -> str:
-    """SHA-256 hex of the public key of the first certificate in a PEM text. Raises BadCertificate."""
+    """Return the SHA-256, in hex, of the public key of the first PEM certificate. Raises BadCertificate."""
     return _fingerprint(load_certificate(pem))
 
 
 def expires_at(pem: str) -> datetime:
-    """The moment (UTC) after which the first certificate in a PEM text is not valid. Raises BadCertificate."""
+    """Return the expiry time (UTC) of the first PEM certificate. Raises BadCertificate."""
     return load_certificate(pem).not_valid_after_utc
 
 
 def certificate_ends_at(der: bytes) -> datetime:
-    """The moment (UTC) after which a DER certificate is not valid. Raises BadCertificate."""
+    """Return the expiry time (UTC) of a DER certificate. Raises BadCertificate."""
     return _load_der(der).not_valid_after_utc
 
 
 def endorsed_by(der: bytes, service_pem: str) -> bool:
-    """Whether the key of the service's certificate (PEM) signed a node's certificate (DER); validity in time is not
-    looked at. Raises BadCertificate."""
+    """Return whether the key of the service certificate (PEM) signed a node certificate (DER).
+
+    The validity period is not checked. Raises BadCertificate.
+    """
     service, certificate = load_certificate(service_pem), _load_der(der)
     try:
         certificate.verify_directly_issued_by(service)
-    except (InvalidSignature, UnsupportedAlgorithm, ValueError, TypeError):  # also: another issuer, another kind of key
+    # These also cover a different issuer or key type.
+    except (InvalidSignature, UnsupportedAlgorithm, ValueError, TypeError):
         return False
     return True
 
 
 def load_certificate(pem: str) -> x509.Certificate:
-    """The first certificate in a PEM text. Raises BadCertificate."""
+    """Return the first certificate in a PEM text. Raises BadCertificate."""
     try:
         return x509.load_pem_x509_certificate(pem.encode())
     except _UNREADABLE as error:
@@ -71,12 +74,12 @@ def _load_der(der: bytes) -> x509.Certificate:
 
 
 def shorten(text: str) -> str:
-    """The text with node ids, key fingerprints and digests cut to their first eight characters."""
+    """Return the text on one line, with node IDs, key fingerprints and digests shortened to eight characters."""
     return _LONG_HEX.sub(lambda found: f"{found.group()[:8]}…", " ".join(text.split()))
 
 
 def called(identity: str, names: Mapping[str, str]) -> str:
-    """What to call whoever has this id: the name where there is one, else the beginning of the id."""
+    """Return the display name for an ID: its entry in `names`, or otherwise its first eight characters."""
     return names.get(identity, f"{identity[:8]}…")
 
 
@@ -84,5 +87,5 @@ def _fingerprint(certificate: x509.Certificate) -> str:
     try:
         key = certificate.public_key().public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
     except Exception as error:  # the library raises UnsupportedAlgorithm and others for keys it does not know
-        raise BadCertificate(f"public key of an unknown kind: {error}") from error
+        raise BadCertificate(f"unsupported public key type: {error}") from error
     return hashlib.sha256(key).hexdigest()

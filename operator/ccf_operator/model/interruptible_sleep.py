@@ -1,4 +1,4 @@
-"""A pause that ends early when something happens."""
+"""Provides a sleep that an asyncio event can interrupt."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import contextlib
 
 
 async def interruptible_sleep(event: asyncio.Event, seconds: float) -> None:
-    """Sleep for so long, or until the event is set. The event stays as it is."""
+    """Sleep for `seconds`, or until the event is set. The event is not cleared."""
     with contextlib.suppress(TimeoutError):
         async with asyncio.timeout(seconds):
             await event.wait()

@@ -1,4 +1,4 @@
-"""Labels, annotations and finalizers: the only ones the operator sets."""
+"""Defines the labels, annotations and finalizers that the operator uses."""
 
 from __future__ import annotations
 
@@ -34,39 +34,39 @@ ROLE = f"{GROUP}/role"
 GENERATION = f"{GROUP}/generation"
 COMMAND = f"{GROUP}/command"
 BACKFILL = f"{GROUP}/backfill"
-"""Label of a node's pod while its volume may lack the ledger before its snapshot; a status that is rebuilt reads it."""
+"""Label on a node's pod while its volume may lack the ledger before its snapshot. A status rebuild reads it."""
 BACKUP_UID = f"{GROUP}/backup-uid"
-"""Label of a pod that makes or verifies a backup, and of a VolumeSnapshot that is one: which."""
+"""Label with the UID of a CCFBackup, on the pods that create or verify it and on its VolumeSnapshot."""
 BACKUP = f"{GROUP}/backup"
-"""Annotation of such a pod: the name of the CCFBackup, which may be too long for a label."""
+"""Annotation on a backup's pods with the name of the CCFBackup, which can be too long for a label."""
 AWAITED_SEQNO = f"{GROUP}/awaited-seqno"
-"""Label of a pod that makes a backup: it waits for the chunk with this transaction to be closed."""
+"""Label on a pod that creates a backup. The pod waits until the ledger chunk with this seqno is closed."""
 VERIFY_REQUEST = f"{GROUP}/verify-request"
-"""Annotation of a CCFBackup, set by people: each new value has the copy read back once more."""
+"""Annotation that users set on a CCFBackup. Each new value triggers another verification."""
 
 JOIN_TARGET = f"{GROUP}/join-target"
-"""Annotation of a joiner's pod: the node it joins through, which it asks for as long as it runs."""
+"""Annotation on a joiner's pod with the node that it joins through. The target is fixed for the pod's lifetime."""
 
 APPLIED_DIGEST = f"{GROUP}/applied-digest"
-"""Annotation of an object that is applied: digest of its manifest."""
+"""Annotation on an applied object with the digest of its manifest."""
 SPEC_DIGEST = f"{GROUP}/spec-digest"
-"""Annotation of a pod, and of a node's ConfigMap: digest of what it is made of (`domain.spec_digests`)."""
+"""Annotation on a pod or a node's ConfigMap with the digest of its inputs (see `domain.spec_digests`)."""
 
 REVISION = f"{GROUP}/revision"
-"""Annotation of a node's pod: its image, command and revision digest as JSON; a status that is rebuilt reads it. The
-pod's own image would not do: an admission webhook may have rewritten it."""
+"""Annotation on a node's pod with its image, command and revision digest as JSON. A status rebuild reads it instead of
+the pod's image, which an admission webhook may have rewritten."""
 
 CONFIG_DIGEST = f"{GROUP}/config-digest"
-"""Annotation of a node's pod and of its ConfigMap: digest of the files as they were rendered for both."""
+"""Annotation on a node's pod and ConfigMap with the digest of the rendered files."""
 
 NOT_AFTER = f"{GROUP}/not-after"
-"""Annotation of the ConfigMap with the service's identity: when the current certificate runs out (RFC 3339, UTC)."""
+"""Annotation on the identity ConfigMap with the expiry time of the current certificate (RFC 3339, UTC)."""
 
 CREATED_FOR = f"{GROUP}/created-for"
-"""Annotation of a claim: the node it was made for."""
+"""Annotation on a PVC with the node that it was created for."""
 
 VOLUME_ANNOTATION = f"{GROUP}/recovery"
-"""Annotation of a claim: what a recovery from its volume alone needs (`contract.volume_annotation`)."""
+"""Annotation on a PVC with the data needed to recover from that volume alone (see `contract.volume_annotation`)."""
 
 POD_FINALIZER = f"{GROUP}/evidence"
 NETWORK_FINALIZER = f"{GROUP}/network"
@@ -74,7 +74,7 @@ RIGHTS_FINALIZER = f"{GROUP}/rights"
 
 
 class Role(StrEnum):
-    """What a pod is to its network."""
+    """The role of a pod in its network."""
 
     NODE = "node"
     CANDIDATE = "candidate"
@@ -82,21 +82,21 @@ class Role(StrEnum):
     SCANNER = "scanner"
     SENDER = "sender"
     BACKFILL = "backfill"
-    """It receives the ledger before the snapshot that a node has started from."""
+    """Receives the part of the ledger that precedes the snapshot from which a node started."""
     SCRUBBER = "scrubber"
     COMPARER = "comparer"
-    """It compares, beside a candidate, the files of its ledger that were verified before."""
+    """Runs alongside a candidate, and compares the files of its ledger that were verified earlier."""
     PROBE = "probe"
     RESTORER = "restorer"
-    """It puts a backup on a volume that no node has used."""
+    """Restores a backup onto a volume that no node has used."""
     COPIER = "copier"
-    """It copies the ledger on a node's volume to where backups are kept."""
+    """Copies the ledger from a node's volume to the backup destination."""
     VERIFIER = "verifier"
-    """It reads a backup back."""
+    """Verifies a backup."""
 
 
 SCANNERS = frozenset({Role.SCANNER.value, "explorer"})
-"""The present and the earlier role of a pod that reads what a volume shows by itself."""
+"""The role of a pod that inspects a volume's contents, and the name that previous operator releases used for it."""
 
 READERS = SCANNERS | {
     Role.SENDER,
@@ -108,41 +108,41 @@ READERS = SCANNERS | {
     Role.VERIFIER,
     Role.RESTORER,
 }
-"""Roles of pods that are no nodes, and write no ledger."""
+"""The roles of helper pods. They are not CCF nodes and do not append to a ledger."""
 
 
 def network_labels(network: NetworkRef) -> dict[str, str]:
-    """Labels of every object of a network."""
+    """Return the labels that every object of a network has."""
     return {NAME: "ccf", MANAGED_BY: "ccf-operator", NETWORK: network.name}
 
 
 def network_annotations(network: NetworkRef) -> dict[str, str]:
-    """Annotations of every object of a network: whose it is, should its owner reference be lost. Never selected by."""
+    """Return the annotations that identify an object's network if its owner reference is lost."""
     return {NETWORK_UID: network.uid}
 
 
 def claim_labels(network: NetworkRef, volume: str) -> dict[str, str]:
-    """Labels of a volume's claim; the UID tells it from claims of an earlier network of that name."""
+    """Return the labels of a volume's PVC. The UID distinguishes it from PVCs of an earlier network with this name."""
     return {**network_labels(network), NETWORK_UID: network.uid, VOLUME: volume}
 
 
 def node_labels(network: NetworkRef, node: str, volume: str, generation: int, command: str) -> dict[str, str]:
-    """Labels of a node's pod that stay as they are created; its role may change, traffic and trust are set later."""
+    """Return the labels of a node's pod that never change. The role, traffic and trusted labels are set separately."""
     return {**network_labels(network), NODE: node, VOLUME: volume, GENERATION: str(generation), COMMAND: command}
 
 
 def selector_of(network: str) -> str:
-    """Label selector, as text, of a network's objects."""
+    """Return the label selector for a network's objects, as text."""
     return to_selector({MANAGED_BY: "ccf-operator", NETWORK: network})
 
 
 def to_selector(labels: Mapping[str, str]) -> str:
-    """Equality-based label selector as text."""
+    """Return an equality-based label selector as text."""
     return ",".join(f"{key}={value}" for key, value in sorted(labels.items()))
 
 
 def owner_reference(network: NetworkRef) -> dict[str, object]:
-    """The owner reference of everything but volumes."""
+    """Return the owner reference for a network's objects. Volumes do not get one."""
     return {
         "apiVersion": API_VERSION,
         "kind": KIND,

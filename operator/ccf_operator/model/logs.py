@@ -1,4 +1,4 @@
-"""Logs: one event a line, ours and those of the libraries alike."""
+"""Configures structured logging. The operator and its libraries both write one event per line."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ from ccf_operator.model import tracing
 
 
 def configure(level: str, form: Literal["json", "console"], **origin: str) -> None:
-    """Send everything that is logged to standard error, as JSON lines or as text for people.
+    """Send all logs to standard error, as JSON lines or as human-readable text.
 
-    Every line carries `namespace`, `network`, `attempt` and `node` (null where it is about none), where traces are made
-    `trace_id`, and all that is given as its `origin`.
+    Every line has the keys `namespace`, `network`, `attempt` and `node`, which are null if they do not apply. It also
+    has the keys in `origin`, and `trace_id` if tracing is enabled.
     """
 
     def add_origin(_logger: Any, _method: str, event: MutableMapping[str, Any]) -> MutableMapping[str, Any]:
@@ -44,7 +44,8 @@ def configure(level: str, form: Literal["json", "console"], **origin: str) -> No
         else [
             structlog.dev.ConsoleRenderer(
                 colors=sys.stderr.isatty(),
-                exception_formatter=structlog.dev.plain_traceback,  # others show local variables: keys, too
+                # Other formatters print local variables, which can include private keys.
+                exception_formatter=structlog.dev.plain_traceback,
             )
         ]
     )
@@ -58,7 +59,7 @@ def configure(level: str, form: Literal["json", "console"], **origin: str) -> No
     root = logging.getLogger()
     root.handlers[:] = [handler]
     root.setLevel(level.upper())
-    # Every request and every watch event is theirs to tell; what they warn of is heard.
+    # These libraries log every request and watch event, so keep only their warnings and errors.
     for noisy in ("httpx", "httpcore", "asyncio", "aiohttp.access", "kopf.objects", "kopf.activities"):
         logging.getLogger(noisy).setLevel(max(logging.WARNING, root.level))
 
@@ -73,11 +74,11 @@ def _trace(_logger: Any, _method: str, event: MutableMapping[str, Any]) -> Mutab
 
 
 def of_this_trace(log: Any) -> Any:
-    """A logger whose lines name the trace that is being made now, even when that has ended."""
+    """Return a logger that adds the current trace ID to its lines, even after the trace has ended."""
     trace = tracing.trace_id()
     return log if trace is None else log.bind(trace_id=trace)
 
 
 def get(name: str) -> Any:
-    """The logger of a module."""
+    """Return the logger for a module."""
     return structlog.stdlib.get_logger(name)

@@ -1,8 +1,8 @@
-"""Names and addresses of everything that belongs to one network.
+"""Builds the names and addresses of a network's objects.
 
-Every name is a DNS label of at most 63 characters, given a network name of at most 40. Node and volume names hold five
-characters of the network object's UID and a number that only grows: a network that is deleted and made anew under the
-same name never meets a name of its predecessor, and CCF never sees an address twice (CCF facts §0.8).
+Every name is a DNS label of at most 63 characters if the network name has at most 40. Node and volume names contain
+five characters of the CCFNetwork's UID and a counter that only increases. A network that is recreated with the same
+name therefore never reuses a name, and CCF never sees the same address twice (CCF facts §0.8).
 """
 
 from __future__ import annotations
@@ -16,21 +16,21 @@ CLIENT_PORT = 8080
 OPERATOR_PORT = 8443
 """RPC interface `operator`, endorsed by the node."""
 JOIN_PORT = 8444
-"""RPC interface `join`, endorsed by the service: for nodes that join and for whoever fetches snapshots."""
+"""RPC interface `join`, endorsed by the service. Joining nodes and snapshot downloads use it."""
 NODE_PORT = 8081
 """Node-to-node traffic."""
 STAGE_PORT = 8082
-"""Where `stage` tells how far it has come, while it reads."""
+"""The port on which `stage` reports its progress while it reads the ledger."""
 
 HISTORY_PORT = 8083
-"""Where the `stage` of a joiner receives what its volume lacks of the ledger."""
+"""The port on which a joiner's `stage` receives the ledger files that its volume lacks."""
 
 UID_CHARACTERS = 5
 
 
 @dataclass(frozen=True)
 class NetworkRef:
-    """The network object that everything rendered belongs to."""
+    """Identifies the CCFNetwork that rendered objects belong to."""
 
     name: str
     namespace: str
@@ -38,22 +38,22 @@ class NetworkRef:
 
 
 def node_name(network: str, uid: str, counter: int) -> str:
-    """Name of a node, its pod and its ConfigMap: `<net>-<five of the UID>-<n>`."""
+    """Return the name of a node, its pod and its ConfigMap: `<network>-<UID prefix>-<counter>`."""
     return f"{network}-{uid[:UID_CHARACTERS]}-{counter}"
 
 
 def volume_name(network: str, uid: str, counter: int) -> str:
-    """Name of a volume's claim: `<net>-ledger-<five of the UID>-<n>`."""
+    """Return the name of a volume's PVC: `<network>-ledger-<UID prefix>-<counter>`."""
     return f"{network}-ledger-{uid[:UID_CHARACTERS]}-{counter}"
 
 
 def node_counter(name: str, network: str, uid: str) -> int | None:
-    """The number in a node's name; None if the name is not one of this network's node names."""
+    """Return the counter in a node's name, or None if the name does not belong to a node of this network."""
     return _counter(name, f"{network}-{uid[:UID_CHARACTERS]}-")
 
 
 def volume_counter(name: str, network: str, uid: str) -> int | None:
-    """The number in a volume's name; None if the name is not one of this network's volume names."""
+    """Return the counter in a volume's name, or None if the name does not belong to a volume of this network."""
     return _counter(name, f"{network}-ledger-{uid[:UID_CHARACTERS]}-")
 
 
@@ -65,12 +65,12 @@ def _counter(name: str, prefix: str) -> int | None:
 
 
 def volume_scanner(network: str, claim_uid: str) -> str:
-    """The pod that reads what a claim's volume shows by itself."""
+    """Return the name of the pod that inspects the contents of a PVC."""
     return f"{network}-scan-{_short_digest(claim_uid)}"
 
 
 def earlier_volume_scanner(network: str, claim_uid: str) -> str:
-    """The name that earlier operators gave that pod."""
+    """Return the name that previous operator releases used for the pod of `volume_scanner`."""
     return f"{network}-explore-{_short_digest(claim_uid)}"
 
 
@@ -79,27 +79,27 @@ def _short_digest(text: str) -> str:
 
 
 def history_sender(receiver: str) -> str:
-    """The pod that sends another one what its volume lacks of the ledger."""
+    """Return the name of the pod that sends missing ledger files to the pod `receiver`."""
     return f"{receiver}-history"
 
 
 def backfill(node: str, failures: int) -> str:
-    """The pod that receives the ledger before a node's snapshot, after so many others have failed."""
+    """Return the name of the pod that receives the ledger before a node's snapshot. Each retry gets a new name."""
     return f"{node}-backfill-{failures}"
 
 
 def comparer(node: str) -> str:
-    """The pod that compares, beside a candidate, the files of its ledger that were verified before."""
+    """Return the name of the pod that compares a candidate's previously verified ledger files."""
     return f"{node}-compare"
 
 
 def scrubber(node: str) -> str:
-    """The pod that verifies the ledger on a node's volume."""
+    """Return the name of the pod that verifies the ledger on a node's volume."""
     return f"{node}-scrub"
 
 
 def spare_scrubber(volume: str, generation: int) -> str:
-    """The pod that verifies the ledger which ends in this generation, on a volume without a node."""
+    """Return the name of the pod that verifies the ledger up to this generation on a volume without a node."""
     return f"{volume}-gen-{generation}-scrub"
 
 
@@ -109,75 +109,75 @@ def is_spare_scrubber(name: str) -> bool:
 
 
 def image_probe(network: str, digest: str) -> str:
-    """The pod that asks an image for its version; `digest` stands for all that the pod is made of."""
+    """Return the name of the pod that reads an image's CCF version. `digest` covers all inputs of the pod."""
     return f"{network}-version-{digest[:8]}"
 
 
 def host_data_probe(network: str, digest: str) -> str:
-    """The pod that asks an image for the digest of its application; `digest` as of `image_probe`."""
+    """Return the name of the pod that reads the digest of an image's application. `digest` is as in `image_probe`."""
     return f"{network}-digest-{digest[:8]}"
 
 
 def client_service(network: str) -> str:
-    """The Service that clients use."""
+    """Return the name of the Service that clients use."""
     return network
 
 
 def nodes_service(network: str) -> str:
-    """The headless Service under which the nodes find each other."""
+    """Return the name of the headless Service through which the nodes find each other."""
     return f"{network}-nodes"
 
 
 def identity_config_map(network: str) -> str:
-    """The ConfigMap with the service's certificates, for clients to mount."""
+    """Return the name of the ConfigMap with the service certificates, which clients mount."""
     return f"{network}-service-identity"
 
 
 def trusted_budget(network: str) -> str:
-    """The PodDisruptionBudget of the trusted nodes."""
+    """Return the name of the PodDisruptionBudget for the trusted nodes."""
     return f"{network}-trusted"
 
 
 def recovery_budget(network: str) -> str:
-    """The PodDisruptionBudget of candidates and winner."""
+    """Return the name of the PodDisruptionBudget for the recovery candidates and the winner."""
     return f"{network}-recovery"
 
 
 def network_policy(network: str) -> str:
-    """The NetworkPolicy of all pods of the network."""
+    """Return the name of the NetworkPolicy that covers all pods of the network."""
     return f"{network}-access"
 
 
 def host(node: str, network: str, namespace: str, cluster_domain: str) -> str:
-    """The DNS name under which a node is published."""
+    """Return the published DNS name of a node."""
     return f"{node}.{nodes_service(network)}.{namespace}.svc.{cluster_domain}"
 
 
 def address(node: str, network: str, namespace: str, cluster_domain: str, port: int) -> str:
-    """`host:port` under which a port of a node is published."""
+    """Return the published `host:port` address for a port of a node."""
     return f"{host(node, network, namespace, cluster_domain)}:{port}"
 
 
 def authority(host: str, port: int) -> str:
-    """`host:port` of an address or a name, an IPv6 address in brackets."""
+    """Return `host:port` for an IP address or a DNS name. An IPv6 address is put in brackets."""
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
 def copier(backup_uid: str, attempt: int) -> str:
-    """The pod that copies a ledger for a backup; its name says nothing, for that of the backup may be too long."""
+    """Return the name of the pod that copies a ledger for a backup. It omits the backup's name, which can be long."""
     return f"backup-{hashlib.sha256(backup_uid.encode()).hexdigest()[:10]}-{attempt}"
 
 
 def verifier(backup_uid: str, attempt: int) -> str:
-    """The pod that reads a backup back."""
+    """Return the name of the pod that verifies a backup."""
     return f"verify-{copier(backup_uid, attempt)}"
 
 
 def restored_volume(network: str, uid: str) -> str:
-    """The claim of the volume that a backup is put on for a network."""
+    """Return the name of the PVC onto which a network's backup is restored."""
     return f"{network}-{uid[:UID_CHARACTERS]}-restored"
 
 
 def restorer(network: str, uid: str) -> str:
-    """The pod that puts a backup on a volume."""
+    """Return the name of the pod that restores a backup onto a volume."""
     return f"{network}-{uid[:UID_CHARACTERS]}-restore"

@@ -1,4 +1,4 @@
-"""How a CCF node is started."""
+"""Defines the commands with which a CCF node can start."""
 
 from __future__ import annotations
 

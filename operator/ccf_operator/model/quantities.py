@@ -1,4 +1,4 @@
-"""Amounts of storage: Kubernetes quantities such as `10Gi`, and what people read."""
+"""Parses Kubernetes storage quantities such as `10Gi`, and formats sizes for messages."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _QUANTITY = re.compile(r"([0-9]+(?:\.[0-9]+)?)([a-zA-Z]*)")
 
 
 def to_bytes(quantity: str) -> int | None:
-    """How many bytes a quantity is, rounded up; None for what is none, or written with an exponent."""
+    """Return a quantity in bytes, rounded up, or None if it is invalid or uses an exponent."""
     found = _QUANTITY.fullmatch(quantity)
     if found is None or found[2] not in _UNITS:
         return None
@@ -24,7 +24,7 @@ def to_bytes(quantity: str) -> int | None:
 
 
 def readable_size(size: int) -> str:
-    """A number of bytes for people: `1.4 GiB`."""
+    """Format a number of bytes for a message, such as `1.4 GiB`."""
     value, units = float(size), iter(("KiB", "MiB", "GiB", "TiB", "PiB"))
     unit = "B"
     while value >= 1024 and (larger := next(units, None)) is not None:

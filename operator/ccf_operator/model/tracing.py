@@ -1,4 +1,4 @@
-"""Traces: spans by OpenTelemetry, sent to a collector. Off, and OpenTelemetry not even imported, until `configure`."""
+"""Sends OpenTelemetry traces to a collector. Until `configure` runs, tracing is off and nothing of it is imported."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ Attributes = Mapping[str, str | int]
 
 @dataclass(frozen=True)
 class FinishedSpan:
-    """Something that took time and is over, with its parts."""
+    """A span that has already ended, with its child spans."""
 
     name: str
     begun: datetime
@@ -30,8 +30,11 @@ _tracer: Tracer | None = None
 
 
 def configure(endpoint: str) -> TracerProvider:
-    """Send spans to the collector at this address, by OTLP over HTTP. What is left to send is sent when the process
-    ends. OpenTelemetry's own environment variables say the rest: headers, sampling, …"""
+    """Send spans to the collector at `endpoint` with OTLP over HTTP.
+
+    Pending spans are flushed when the process exits. The standard OpenTelemetry environment variables control other
+    options, such as headers and sampling.
+    """
     global _tracer
     from opentelemetry.exporter.otlp.proto.http.trace_exporter import OTLPSpanExporter
     from opentelemetry.sdk.resources import Resource
@@ -46,12 +49,12 @@ def configure(endpoint: str) -> TracerProvider:
 
 
 def span(name: str, attributes: Attributes | None = None) -> AbstractContextManager[object]:
-    """What is done within is a span, part of the one around it."""
+    """Return a context manager that records a span as a child of the current span."""
     return nullcontext() if _tracer is None else _tracer.start_as_current_span(name, attributes=dict(attributes or {}))
 
 
 def record(finished: FinishedSpan) -> str | None:
-    """Send a trace of its own for something that is over; its id, None where no traces are made."""
+    """Send a finished span as a separate trace. Return the trace ID, or None if tracing is off."""
     return None if _tracer is None else _trace_id_of(_record(_tracer, finished, None))
 
 
@@ -69,7 +72,7 @@ def _record(tracer: Tracer, finished: FinishedSpan, parent: Span | None) -> Span
 
 
 def trace_id() -> str | None:
-    """Id of the trace that is being made, in hexadecimal digits."""
+    """Return the current trace ID in hex, or None if there is no current trace."""
     if _tracer is None:
         return None
     from opentelemetry.trace import get_current_span

@@ -16,7 +16,7 @@ class TxID(NamedTuple):
 
     @classmethod
     def parse(cls, text: str) -> TxID:
-        """From `view.seqno`, both decimal. Raises ValueError on anything else."""
+        """Parse `view.seqno`, where both parts are decimal. Raises ValueError for any other text."""
         view, dot, seqno = text.partition(".")
         if not dot or not (view.isascii() and view.isdigit() and seqno.isascii() and seqno.isdigit()):
             raise ValueError(f"not a transaction id (view.seqno): {text!r}")
@@ -24,11 +24,11 @@ class TxID(NamedTuple):
 
 
 def recovered_tx_id(create: TxID) -> TxID:
-    """The last TxID of the ledger a service was recovered from, given the TxID the new service was created at.
+    """Return the last TxID of the ledger that a service was recovered from, given the service's creation TxID.
 
-    A recovery begins two views above and one seqno after the last signature it found (CCF facts §2, §8.3).
-    Raises ValueError if no recovery can have made this TxID.
+    A recovered service starts two views and one seqno after the last signature that it found (CCF facts §2, §8.3).
+    Raises ValueError if `create` cannot be the result of a recovery.
     """
     if create.view <= 2 or create.seqno <= 1:
-        raise ValueError(f"no recovered service is created at {create}")
+        raise ValueError(f"{create} cannot be the creation TxID of a recovered service")
     return TxID(create.view - 2, create.seqno - 1)

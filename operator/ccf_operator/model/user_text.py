@@ -35,6 +35,12 @@ class BadInput(ValueError):
         super().__init__(f"{problem}. {fix}")
         self.problem, self.fix = problem, fix
 
+    @property
+    def sentences(self) -> str:
+        """The message with a capital and a period, for a status. A fix that ends with a command gets no period."""
+        text = str(self)
+        return text[:1].upper() + text[1:] + ("" if ": " in self.fix else ".")
+
 
 def decode_text(content: bytes | str, name: str) -> str:
     """Return the text without a byte order mark and with LF line endings. Raise BadInput, which mentions `name`.

@@ -53,7 +53,7 @@ async def test_the_line_about_a_pass_that_failed_names_its_trace(collector: Coll
     failed: asyncio.Queue[str | None] = asyncio.Queue()
 
     def note(_logger: object, _method: str, line: MutableMapping[str, Any]) -> MutableMapping[str, Any]:
-        if line["event"] == "the pass failed":
+        if line["event"] == "reconcile failed":
             failed.put_nowait(line.get("trace_id"))
         return line
 

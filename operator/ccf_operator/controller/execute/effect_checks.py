@@ -35,10 +35,10 @@ class VolumeWouldBeDeleted(Exception):
 
 
 async def check_config_digest(gateway: Gateway, namespace: str, pod: str, config_map: Mapping[str, Any]) -> None:
-    """Raise MadeOtherwise if the pod was rendered with a different ConfigMap. It would mount any with the same name."""
+    """Raise MadeOtherwise if the pod was rendered with different ConfigMap content. A pod mounts by name only."""
     found = await gateway.get_pod(namespace, pod)
     if found is not None and config_digest(found) not in (None, config_digest(config_map)):
-        raise MadeOtherwise(f"Pod {pod} exists, and is made of something else")
+        raise MadeOtherwise(f"Pod {pod} already exists with a different configuration.")
 
 
 async def check_volume_survives(gateway: Gateway, observation: Observation, pod: str) -> None:
@@ -53,7 +53,10 @@ async def check_volume_survives(gateway: Gateway, observation: Observation, pod:
         return
     found = await gateway.get_pv(name)
     if found is not None and not outlives_its_claim(persistent_volume_view(found)):
-        raise VolumeWouldBeDeleted(f"{pod} holds {volume}, which is being deleted: {name} would go along")
+        raise VolumeWouldBeDeleted(
+            f"Pod {pod} uses PVC {volume}, which is being deleted. Releasing the pod would delete PersistentVolume "
+            f"{name}."
+        )
 
 
 def check_restore_source(network: NetworkRef, existing: Raw | None, wanted: Mapping[str, Any]) -> None:
@@ -62,7 +65,7 @@ def check_restore_source(network: NetworkRef, existing: Raw | None, wanted: Mapp
         pod = names.restorer(network.name, network.uid)
         objects = f"pod/{pod}", f"pvc/{wanted['metadata']['name']}"
         delete = kubectl_command("delete", *objects, "--ignore-not-found", namespace=network.namespace)
-        raise NotRenderable(f"it was made for another spec.restore.source: {delete}")
+        raise NotRenderable(f"The PVC was created for a different spec.restore.source. Delete it with: {delete}")
 
 
 async def check_no_second_service(
@@ -83,11 +86,13 @@ async def check_no_second_service(
             try:
                 status = status_of(raw)
             except Unreadable as error:
-                raise NotRenderable(f"whether {other} goes on from this ledger is not known: {error}") from error
+                raise NotRenderable(
+                    f"The operator cannot check whether CCFNetwork {other} uses the same ledger: {error}"
+                ) from error
             if continues_ledger(uid, status, origin):
                 raise NotRenderable(
-                    f"the service of this ledger still exists, as {other}: two would go on from one ledger. "
-                    "Delete the CCFNetwork that is not to; its claims stay"
+                    f"The service of this ledger still exists as CCFNetwork {other}. Two services must not continue "
+                    "the same ledger. Delete the CCFNetwork that you do not want to keep. Its PVCs are kept."
                 )
 
 
@@ -103,9 +108,9 @@ def status_unchanged(
     async def confirm() -> None:
         current = await gateway.get_network(network.namespace, network.name)
         if current is None or network_ref(current) != network:
-            raise Conflict("the network is gone")
+            raise Conflict("The CCFNetwork no longer exists.")
         if part(status_of(current)) != part(status):
-            raise Conflict("the network has changed meanwhile")
+            raise Conflict("The status of the CCFNetwork changed after the operator planned this action.")
 
     return confirm
 
@@ -120,7 +125,7 @@ def safe_to_sign(gateway: Gateway, network: NetworkRef, status: NetworkStatus, o
     async def confirm() -> None:
         await unchanged()
         if datetime.now(UTC) - observed_at > SIGNED_WITHIN:
-            raise NotSigned("it was decided too long ago")
+            raise NotSigned("The operator did not sign the message, because it was planned too long ago.")
 
     return confirm
 
@@ -133,7 +138,10 @@ def identity_not_newer(observed: IdentityView | None, manifest: Mapping[str, Any
         found = identity_view(existing) if existing is not None else None
         if found is None or found in (observed, wanted) or found.recovery_count < wanted.recovery_count:
             return
-        raise Newer(f"clients are told of service {found.fingerprint}, recovered {found.recovery_count} times, by now")
+        raise Newer(
+            f"The identity ConfigMap has changed and now publishes service {found.fingerprint}, with recovery count "
+            f"{found.recovery_count}."
+        )
 
     return check
 

@@ -78,7 +78,7 @@ class Executor:
     namespaces: Sequence[str] = ()
     """The namespaces that the operator manages. Empty means all namespaces."""
     gaps: WatchGaps = field(default_factory=WatchGaps)
-    """When the watches may have missed something."""
+    """Records when the watches may have missed events."""
     objects: OwnedObjects = field(init=False)
     _published: set[fx.PublishEvent] = field(default_factory=set)
     _refusals: RefusedEffects = field(default_factory=RefusedEffects)
@@ -324,7 +324,7 @@ class Executor:
         joiner, source = status.node(effect.node), status.node(effect.source)
         pod = observation.pods.get(effect.receiver)
         if joiner is None or source is None or pod is None or pod.ip is None:
-            raise NotRenderable(f"{effect.receiver} or {effect.source} is gone")
+            raise NotRenderable(f"Pod {effect.receiver} or node {effect.source} no longer exists.")
         image = joiner.stage_image or self.platform.stage_image
         return helper_pods.history_sender_pod(observation.spec, network, image, joiner, pod.name, pod.ip, source)
 
@@ -371,7 +371,7 @@ class Executor:
     ) -> str:
         known = read_annotation(annotation)
         if known is None or known.service_key is None:
-            raise NotRenderable(f"nothing is known of {volume}")
+            raise NotRenderable(f"The operator does not know which service wrote the ledger on volume {volume}.")
         origin = LedgerOrigin({known.network_uid}, known.service_key, known.first_service_key)
         await checks.check_no_second_service(self.gateway, self.namespaces, observation, origin)
         existing = await self.gateway.get_claim(network.namespace, volume)
@@ -397,7 +397,7 @@ class Executor:
         host, node_id = _address_and_id(observation, status, message.through, NotSigned)
         wanted, certificate = observation.spec.governance.operator_member, status.service.certificate
         if wanted is None or certificate is None:
-            raise NotSigned("no member may sign for the operator")
+            raise NotSigned("The operator cannot sign, because it has no operator member or no service certificate.")
         confirm = checks.safe_to_sign(self.gateway, network, status, observation.now)
         recipient = Recipient(host, node_id, certificate)
         return await self.member.sign(message, network.namespace, wanted.secret_ref.name, recipient, confirm)
@@ -417,7 +417,7 @@ def _address_and_id(
     """Return a node's IP address and the node ID that it must prove. Raises `refused` if either is unknown."""
     record, pod = status.node(node), observation.pods.get(node)
     if record is None or record.node_id is None or pod is None or pod.ip is None:
-        raise refused(f"{node} cannot be reached")
+        raise refused(f"The operator cannot reach node {node}, because its IP address or node ID is unknown.")
     return pod.ip, record.node_id
 
 
@@ -442,5 +442,5 @@ def _is_released(pod: PodView | None, uid: str) -> bool:
 def _record_of(status: NetworkStatus, node: str) -> NodeRecord:
     """Return the record of a node. Raises NotRenderable if there is none."""
     if (record := status.node(node)) is None:
-        raise NotRenderable(f"{node} is gone")
+        raise NotRenderable(f"Node {node} no longer exists.")
     return record

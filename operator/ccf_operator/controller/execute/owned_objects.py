@@ -1,4 +1,7 @@
-"""The Kubernetes objects of one network: created, applied and removed, and never those of somebody else."""
+"""Creates, applies and removes the Kubernetes objects of one network.
+
+It never changes an object that belongs to another owner. It remembers what it applied, to avoid repeated requests.
+"""
 
 from __future__ import annotations
 
@@ -25,60 +28,61 @@ from ccf_operator.render.disruption_budgets import recovery_budget, trusted_budg
 from ccf_operator.render.service_identity import identity_config_map
 from ccf_operator.render.services import services
 
-APPLY_AGAIN_SECONDS = 3600.0
-"""After how long an object that was applied is applied again, unchanged, though no watch has shown another change."""
+REAPPLY_SECONDS = 3600.0
+"""Seconds after which an unchanged object is applied again, even if no watch has reported a change."""
 
 
 @dataclass(frozen=True)
 class _Applied:
-    """What was applied, when, and a digest of the object that came of it; neither of one that was removed."""
+    """The time and manifest of an apply, and a digest of the result. After a removal, the last two are empty."""
 
     at: float
     manifest: Mapping[str, Any]
     found: str | None
 
-    def holds(self, manifest: Mapping[str, Any], gaps: WatchGaps) -> bool:
-        """Whether this manifest need not be applied again."""
-        recent = time.monotonic() - self.at < APPLY_AGAIN_SECONDS
+    def is_current(self, manifest: Mapping[str, Any], gaps: WatchGaps) -> bool:
+        """Return whether the last apply still covers this manifest, so that no new apply is needed."""
+        recent = time.monotonic() - self.at < REAPPLY_SECONDS
         return recent and self.manifest == manifest and not gaps.since(self.at)
 
 
 @dataclass
 class OwnedObjects:
-    """Writes objects, and remembers what was applied, and which names belong to others."""
+    """Writes objects. It remembers what it applied, and which required names belong to other owners."""
 
     gateway: Gateway
     gaps: WatchGaps = field(default_factory=WatchGaps)
     _applied: dict[tuple[str, str], _Applied] = field(default_factory=dict)
-    _shown_meanwhile: dict[tuple[str, str], list[Raw | None]] = field(default_factory=dict)
-    """Of objects that are being applied or removed: as the watch has shown them since; None: deleted."""
+    _watched_during_write: dict[tuple[str, str], list[Raw | None]] = field(default_factory=dict)
+    """The versions that the watch delivered for each object while it was being written. None means deleted."""
     _taken: dict[tuple[str, str], Mapping[str, Any]] = field(default_factory=dict)
 
     @property
     def taken(self) -> frozenset[tuple[str, str]]:
-        """Kind and name of what was to be made and belongs to somebody else."""
+        """The kind and name of each required object whose name belongs to another owner."""
         return frozenset(self._taken)
 
     def has_drifted(self, raw: Raw, *, deleted: bool) -> bool:
-        """Whether an object that a watch has shown is not as it was left here; then it will be applied again.
+        """Return whether a watched object differs from what was applied. If so, it will be applied again.
 
-        True of one that is being applied just now, too: the answer may be older than what the watch shows.
+        The result is also True while the object is being applied, because the response to that request may be older
+        than the watch event.
         """
         key = (str(raw["kind"]), str(raw["metadata"]["name"]))
-        if key in self._shown_meanwhile:
-            self._shown_meanwhile[key].append(None if deleted else raw)
+        if key in self._watched_during_write:
+            self._watched_during_write[key].append(None if deleted else raw)
             return True
         known = self._applied.get(key)
         if known is None:
             return False
-        found = None if deleted else _content(raw, known.manifest or raw)
+        found = None if deleted else _content_digest(raw, known.manifest or raw)
         if found == known.found:
             return False
         del self._applied[key]
         return True
 
     async def is_shown_applied(self, manifest: Mapping[str, Any], cached: CachedReads) -> bool:
-        """Whether the watch has shown an object as applying would leave it; then it counts as applied.
+        """Return whether the watch cache shows the object as already applied, and record it as applied if so.
 
         Raises KubeError.
         """
@@ -86,11 +90,11 @@ class OwnedObjects:
         found = await cached.shown(key[0], manifest["metadata"]["namespace"], key[1])
         if found is None or not is_as_applied(found, with_digest(manifest)):
             return False
-        self._applied[key] = _Applied(time.monotonic(), manifest, _content(found, manifest))
+        self._applied[key] = _Applied(time.monotonic(), manifest, _content_digest(found, manifest))
         return True
 
     async def is_shown_removed(self, manifest: Mapping[str, Any], cached: CachedReads) -> bool:
-        """Whether the watch shows no such object; then it counts as removed. Raises KubeError."""
+        """Return whether the watch cache lacks the object, and record it as removed if so. Raises KubeError."""
         key = (str(manifest["kind"]), str(manifest["metadata"]["name"]))
         if await cached.shown(key[0], manifest["metadata"]["namespace"], key[1]) is not None:
             return False
@@ -98,23 +102,20 @@ class OwnedObjects:
         return True
 
     async def find_all_taken(self, observation: Observation, status: NetworkStatus) -> None:
-        """Where one name is taken see to the others that will be needed, too: people want to be told once."""
+        """Check the network's other required names after one conflict, so that all conflicts are reported together."""
         network = NetworkRef(observation.name, observation.namespace, observation.uid)
-        known_lives = known_network_uids(observation, status)
+        known_uids = known_network_uids(observation, status)
         for manifest in (*services(network), trusted_budget(network, 0), recovery_budget(network), _identity(network)):
             kind, name = str(manifest["kind"]), str(manifest["metadata"]["name"])
             with contextlib.suppress(KubeError):
                 found = await self.gateway.find(manifest["apiVersion"], kind, network.namespace, name)
-                if found is None or may_be_taken_over(found, network, known_lives):
+                if found is None or may_be_taken_over(found, network, known_uids):
                     continue
                 if _belongs_to_another(manifest, found):
                     self._taken[kind, name] = manifest
 
     async def names_taken(self) -> tuple[str, ...]:
-        """Objects, as `Kind name`, that still bear a name we need and still belong to someone else.
-
-        Raises KubeError.
-        """
+        """Return the required names, as `Kind name`, that still belong to another owner. Raises KubeError."""
         for key, manifest in list(self._taken.items()):
             metadata = manifest["metadata"]
             found = await self.gateway.find(
@@ -125,31 +126,31 @@ class OwnedObjects:
         return tuple(f"{kind} {name}" for kind, name in sorted(self._taken))
 
     async def create(self, manifest: Mapping[str, Any]) -> str:
-        """What was done, in a word for the log; empty where the object was there. Raises KubeError."""
+        """Create an object. Return a word for the log, or an empty string if it existed. Raises KubeError."""
         try:
             outcome = await self.gateway.create(manifest)
         except NameTaken as error:
             self._taken[error.kind, error.name] = manifest
             raise
         except KubeError as error:
-            error.about = _title(manifest)
+            error.about = _kind_and_name(manifest)
             raise
         return "created" if outcome == "created" else ""
 
     async def create_all(self, *manifests: Mapping[str, Any]) -> str:
-        """Create each in turn, and say what was done first; empty where all were there. Raises KubeError."""
+        """Create the objects in order. Return a word for the log, which is empty if all existed. Raises KubeError."""
         outcomes = [await self.create(manifest) for manifest in manifests]
         return next((outcome for outcome in outcomes if outcome), "")
 
     async def apply_all(
-        self, manifests: tuple[Mapping[str, Any], ...], network: NetworkRef, known_lives: frozenset[str]
+        self, manifests: tuple[Mapping[str, Any], ...], network: NetworkRef, known_uids: frozenset[str]
     ) -> str:
-        """Apply each, whatever becomes of the others. Raises what the first that failed did."""
+        """Apply every manifest, even if some fail. Then raise the first error, if there was one."""
         outcomes: list[str] = []
         failed: list[KubeError] = []
         for manifest in manifests:
             try:
-                outcomes.append(await self.apply(manifest, network, known_lives))
+                outcomes.append(await self.apply(manifest, network, known_uids))
             except KubeError as error:
                 failed.append(error)
         if failed:
@@ -160,33 +161,34 @@ class OwnedObjects:
         self,
         manifest: Mapping[str, Any],
         network: NetworkRef,
-        known_lives: frozenset[str],
+        known_uids: frozenset[str],
         confirm: Confirm | None = None,
         instead_of: Callable[[Raw | None], None] = lambda _existing: None,
     ) -> str:
-        """Create an object, or make it what it should be; what was done, in a word for the log.
+        """Create or update an object. Return a word for the log, or an empty string if the manifest is unchanged.
 
-        `confirm` and `instead_of`, which gets what is there, raise what speaks against it. Raises KubeError.
+        `confirm` and `instead_of` can prevent the write by raising an exception. `instead_of` receives the existing
+        object. Raises KubeError.
         """
         key = (str(manifest["kind"]), str(manifest["metadata"]["name"]))
         known = self._applied.get(key)
-        if known is not None and known.holds(manifest, self.gaps):
+        if known is not None and known.is_current(manifest, self.gaps):
             return ""
         began = time.monotonic()
         self._applied.pop(key, None)
-        shown = self._shown_meanwhile[key] = []
+        shown = self._watched_during_write[key] = []
         try:
-            found = await self.gateway.apply(manifest, network, confirm, known_lives, instead_of)
+            found = await self.gateway.apply(manifest, network, confirm, known_uids, instead_of)
         except NameTaken as error:
             self._taken[error.kind, error.name] = manifest
             raise
         except KubeError as error:
-            error.about = _title(manifest)
+            error.about = _kind_and_name(manifest)
             raise
         finally:
-            del self._shown_meanwhile[key]
-        content = _content(found, manifest)
-        if not shown or (shown[-1] is not None and _content(shown[-1], manifest) == content):
+            del self._watched_during_write[key]
+        content = _content_digest(found, manifest)
+        if not shown or (shown[-1] is not None and _content_digest(shown[-1], manifest) == content):
             self._applied[key] = _Applied(began, manifest, content)
         return "" if known is not None and known.manifest == manifest else "applied"
 
@@ -194,35 +196,35 @@ class OwnedObjects:
         self,
         manifest: Mapping[str, Any],
         network: NetworkRef,
-        known_lives: frozenset[str],
+        known_uids: frozenset[str],
         delete: Callable[[str, str, str], Awaitable[object]],
         confirm: Confirm | None = None,
     ) -> str:
-        """Delete an object that was once applied. That it is not there is believed for as long as an apply is."""
+        """Delete an object that was applied earlier. Its absence is remembered for as long as an apply would be."""
         key, metadata = (str(manifest["kind"]), str(manifest["metadata"]["name"])), manifest["metadata"]
         known = self._applied.get(key)
-        if known is not None and known.holds({}, self.gaps):
+        if known is not None and known.is_current({}, self.gaps):
             return ""
         began = time.monotonic()
         self._applied.pop(key, None)
-        shown = self._shown_meanwhile[key] = []
+        shown = self._watched_during_write[key] = []
         outcome = ""
         try:
             found = await self.gateway.find(manifest["apiVersion"], key[0], metadata["namespace"], key[1])
-            if found and (owner_uid(found) == network.uid or may_be_taken_over(found, network, known_lives)):
+            if found and (owner_uid(found) == network.uid or may_be_taken_over(found, network, known_uids)):
                 if confirm is not None:
                     await confirm()
                 await delete(metadata["namespace"], metadata["name"], found["metadata"]["uid"])
                 outcome = "removed"
         finally:
-            del self._shown_meanwhile[key]
+            del self._watched_during_write[key]
         if not shown or shown[-1] is None:
             self._applied[key] = _Applied(began, {}, None)
         return outcome
 
 
-def _content(raw: Raw, manifest: Mapping[str, Any]) -> str:
-    """A digest of what an object says that was made from the manifest, without what others may add to it."""
+def _content_digest(raw: Raw, manifest: Mapping[str, Any]) -> str:
+    """Return a digest of an object's content, without labels and annotations that the manifest does not set."""
     metadata, wanted = raw["metadata"], manifest["metadata"]
     ours = [
         {key: (metadata.get(part) or {}).get(key) for key in wanted.get(part) or {}}
@@ -231,12 +233,12 @@ def _content(raw: Raw, manifest: Mapping[str, Any]) -> str:
     return digest([ours, metadata.get("ownerReferences"), raw.get("spec"), raw.get("data")])
 
 
-def _title(manifest: Mapping[str, Any]) -> str:
+def _kind_and_name(manifest: Mapping[str, Any]) -> str:
     return f"{manifest['kind']} {manifest['metadata']['name']}"
 
 
 def _identity(network: NetworkRef) -> dict[str, Any]:
-    """The name of the identity ConfigMap, before there is anything to put into it."""
+    """Return a placeholder manifest that has the name of the identity ConfigMap."""
     return identity_config_map(network, ServiceStatus(certificate="-"))
 
 

@@ -1,7 +1,7 @@
-"""Effects that were refused: what is known of them, and when each is tried again.
+"""Tracks refused effects and decides when to retry each one.
 
-In memory only: another operator finds out for itself. The pauses grow, and end at once when the cause has changed: what
-the effect is made of, the object it is about, or that another effect of its kind is done again.
+The state is kept only in memory, so a restarted operator retries everything. The delay grows after each refusal. It
+ends immediately if the effect's inputs or target object change, or if another effect of the same kind succeeds.
 """
 
 from __future__ import annotations
@@ -20,10 +20,10 @@ from ccf_operator.kube.refusal_reasons import reason_of
 from ccf_operator.model.backoff import Backoff
 
 FIRST, LONGEST, URGENT = 1.0, 30.0, 5.0
-"""Seconds until the next try: after the first, at most, and at most while an attempt to recover is under way."""
+"""Retry delays in seconds: the first, the longest, and the longest during a recovery attempt or the first start."""
 
-FIRST_OF_PASSING = 0.25
-"""Seconds until the third try of what may pass; the second is made at once."""
+FIRST_TRANSIENT_DELAY = 0.25
+"""Seconds before the third attempt after a transient error. The second attempt is immediate."""
 
 
 @dataclass
@@ -36,40 +36,40 @@ class _Refused:
 
 @dataclass
 class RefusedEffects:
-    """What stands refused of one network's effects. `clock` gives seconds that never go back."""
+    """The currently refused effects of one network. `clock` returns monotonic seconds."""
 
     clock: Callable[[], float] = time.monotonic
-    _standing: dict[Hashable, _Refused] = field(default_factory=dict)
+    _refused: dict[Hashable, _Refused] = field(default_factory=dict)
     request_failures: dict[NodeRequest, RequestFailure | None] = field(default_factory=dict)
-    """The outcome of the last request of each kind to a node. It outlives `keep`, because snapshots and signed messages
-    are not asked for in every reconcile."""
+    """The outcome of the last request of each kind to a node. `keep` does not clear it, because snapshots and signed
+    messages are not requested in every reconcile."""
 
     @property
     def standing(self) -> tuple[RefusedEffect, ...]:
-        """All that was refused at its last try and is still asked for."""
-        return tuple(one.refusal for one in self._standing.values())
+        """The effects that are still requested and whose last attempt was refused."""
+        return tuple(one.refusal for one in self._refused.values())
 
     def keep(self, effects: Iterable[Effect]) -> None:
-        """Forget what is not asked for any more."""
+        """Forget the refusals of all effects except these."""
         wanted = {effect.retry_key for effect in effects}
-        self._standing = {key: one for key, one in self._standing.items() if key in wanted}
+        self._refused = {key: one for key, one in self._refused.items() if key in wanted}
 
     def is_due(self, effect: Effect, dependencies: object) -> bool:
-        """Whether an effect is to be tried now; `dependencies` is what it depends on."""
-        known = self._standing.get(effect.retry_key)
+        """Return whether to attempt an effect now. `dependencies` holds its current inputs."""
+        known = self._refused.get(effect.retry_key)
         return known is None or known.dependencies != dependencies or self.clock() >= known.due
 
     def refuse(self, refusal: RefusedEffect, dependencies: object, *, urgent: bool, least_pause: float = 0.0) -> None:
-        """Note that an effect was refused just now; `least_pause` is in seconds."""
+        """Record a refusal and schedule the retry, at least `least_pause` seconds from now."""
         if (key := refusal.effect.retry_key) is None:
             return
-        known = self._standing.get(key)
+        known = self._refused.get(key)
         tries = known.tries + 1 if known is not None and known.dependencies == dependencies else 1
         if known is not None:
             refusal = replace(refusal, since=known.refusal.since)
         longest = URGENT if urgent else LONGEST
-        pause = _pause(tries, longest, passing=refusal.passing)
-        self._standing[key] = _Refused(refusal, dependencies, tries, self.clock() + max(pause, least_pause))
+        pause = _retry_delay(tries, longest, passing=refusal.passing)
+        self._refused[key] = _Refused(refusal, dependencies, tries, self.clock() + max(pause, least_pause))
 
     def record_answer(self, effect: Effect, error: Exception) -> None:
         """Record how a node answered a request that failed. Other errors change nothing."""
@@ -77,28 +77,28 @@ class RefusedEffects:
             self.request_failures[effect.request] = RequestFailure(effect.through, error.answer)
 
     def forget(self, effect: Effect) -> None:
-        """Note that an effect is not refused (any more)."""
-        self._standing.pop(effect.retry_key, None)
+        """Forget the refusal of an effect, if there is one."""
+        self._refused.pop(effect.retry_key, None)
 
     def done(self, effect: Effect) -> None:
-        """Note that an effect has changed something: others of its kind may, too, and are tried at once."""
+        """Record that an effect succeeded, and make refused effects of the same kind due immediately."""
         self.forget(effect)
         if isinstance(effect, NodeRequestEffect):
             self.request_failures[effect.request] = None
-        for other in self._standing.values():
+        for other in self._refused.values():
             if type(other.refusal.effect) is type(effect):
                 other.due = self.clock()
 
     def next_due(self) -> float | None:
-        """Seconds until the next try; None where nothing is refused."""
+        """Return the seconds until the next retry, or None if no effect is refused."""
         now = self.clock()
-        return min((max(0.0, one.due - now) for one in self._standing.values()), default=None)
+        return min((max(0.0, one.due - now) for one in self._refused.values()), default=None)
 
 
-def _pause(tries: int, longest: float, *, passing: bool) -> float:
+def _retry_delay(tries: int, longest: float, *, passing: bool) -> float:
     if not passing:
         return Backoff(FIRST, longest).delay(tries)
-    return Backoff(FIRST_OF_PASSING, longest).delay(tries - 1) if tries > 1 else 0.0
+    return Backoff(FIRST_TRANSIENT_DELAY, longest).delay(tries - 1) if tries > 1 else 0.0
 
 
 def dependencies(effect: Effect, observation: Observation) -> object:
@@ -114,10 +114,10 @@ def dependencies(effect: Effect, observation: Observation) -> object:
 
 
 def refusal(effect: Effect, error: Exception, observation: Observation, *, passing: bool) -> RefusedEffect:
-    """What is to be known of an effect that failed with this error."""
+    """Return the record for an effect that failed with this error."""
     about = error.about if isinstance(error, KubeError) else None
     kind, name = effect.subject or ("CCFNetwork", observation.name)
-    source, reason = _whose(error)
+    source, reason = _source_and_reason(error)
     return RefusedEffect(
         effect,
         source,
@@ -130,7 +130,7 @@ def refusal(effect: Effect, error: Exception, observation: Observation, *, passi
     )
 
 
-def _whose(error: Exception) -> tuple[ObstacleSource, str]:
+def _source_and_reason(error: Exception) -> tuple[ObstacleSource, str]:
     if isinstance(error, KubeError):
         return ObstacleSource.API_SERVER, reason_of(error)
     if isinstance(error, (RemoveRefused, SnapshotRefused)):

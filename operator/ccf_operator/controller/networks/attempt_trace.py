@@ -1,4 +1,7 @@
-"""The trace of a recovery, made of its timeline once it has ended: it is whole whoever was the operator meanwhile."""
+"""Builds the trace of a finished recovery attempt from its timeline.
+
+The timeline is stored in the status, so the trace is complete even if the operator restarted during the attempt.
+"""
 
 from __future__ import annotations
 
@@ -11,13 +14,13 @@ _log = logs.get(__name__)
 
 
 def trace_attempt(namespace: str, network: str, past: AttemptSummary) -> None:
-    """Send the trace of a past attempt, and name it in the log."""
+    """Send the trace of a finished attempt, and log its trace ID."""
     if (trace := tracing.record(attempt_span(namespace, network, past))) is not None:
-        _log.info("the attempt has ended", attempt=past.number, result=past.result.value, trace_id=trace)
+        _log.info("recovery attempt finished", attempt=past.number, result=past.result.value, trace_id=trace)
 
 
 def attempt_span(namespace: str, network: str, past: AttemptSummary) -> FinishedSpan:
-    """A past attempt, with a span for each of its parts."""
+    """Return the span of a finished attempt, with a child span for each step."""
     about: dict[str, str | int] = {
         "k8s.namespace.name": namespace,
         "ccf.network": network,

@@ -1,8 +1,8 @@
-"""Whether the API server keeps a status as it was written.
+"""Detects whether the API server drops fields from a network's status.
 
-One that has begun to drop fields gives them back to nobody, and whoever then writes the object, be it a label, makes
-the loss last. A status that has only lost something is no ground for any decision: what is missing would be taken for
-what never was.
+With an outdated CRD, the API server omits unknown fields from every read. The next write of the object, even of a
+label, makes that loss permanent. The operator must not decide based on such a status, because it would treat lost
+fields as if they had never been set.
 """
 
 from __future__ import annotations
@@ -18,72 +18,77 @@ from ccf_operator.api.served_fields import not_kept
 Status = dict[str, Any]
 
 MEANT_AFTER = 5.0
-"""Seconds after which a status that has lost something, while nothing is known to be amiss with its definition, passes
-for one that somebody has written so: the API server publishes a changed definition a little later than it heeds it."""
-_NAMED = 5
-"""How many fields that are missing are named."""
+"""Seconds after which missing status fields count as an intentional edit, if no problem with the CRD is known. The
+delay is needed because the API server enforces a changed CRD shortly before it publishes the new schema."""
+_MAX_LISTED_FIELDS = 5
+"""How many missing fields a message lists."""
 
 
 class StatusNotPersisted(Exception):
-    """A status did not come back as it was written, or has lost something since it was last seen."""
+    """The API server did not store a status as it was written, or the status has lost fields since the last read."""
 
-    def __init__(self, places: Iterable[str]) -> None:
-        named = sorted(places)
-        more = f" and {len(named) - _NAMED} more" if len(named) > _NAMED else ""
+    def __init__(self, paths: Iterable[str]) -> None:
+        named = sorted(paths)
+        more = f" and {len(named) - _MAX_LISTED_FIELDS} more" if len(named) > _MAX_LISTED_FIELDS else ""
         super().__init__(
-            f"the API server does not keep the status as it is written: {', '.join(named[:_NAMED])}{more}. "
-            "Nothing is done for this network until it does"
+            f"The API server dropped or changed these status fields: {', '.join(named[:_MAX_LISTED_FIELDS])}{more}. "
+            "The operator does not manage this network until the status is stored correctly. "
+            "Check that the installed CRDs match the operator's version."
         )
 
 
 @dataclass
 class StatusPersistence:
-    """The status of one network as it was last known to be whole: as the API server gives it, for what is read into
-    models looks the same whether it is empty or missing. Nothing is remembered from one life to the next."""
+    """Remembers the last intact status of one network, in memory only.
+
+    It keeps the API server's JSON, because the parsed models cannot distinguish an empty field from a missing one.
+    """
 
     clock: Callable[[], float] = time.monotonic
     _known: tuple[str, str] | None = None
-    """The resourceVersion, and the status as JSON: text takes a fraction of the memory."""
+    """The resourceVersion, and the status as JSON text, which needs far partial memory than parsed objects."""
     _lost: Status | None = field(default=None)
-    _less_since: float | None = None
+    _incomplete_since: float | None = None
 
     def read(self, version: str, status: Status) -> None:
-        """A status was read at this resourceVersion. Raises StatusNotPersisted if it may have lost something since."""
+        """Check a status that was read at this resourceVersion. Raises StatusNotPersisted if it may lack fields."""
         if self._known is not None:
             known = json.loads(self._known[1])
-            if known != status and (self._known[0] == version or (lacks_only(status, known) and not self._is_meant())):
+            if known != status and (
+                self._known[0] == version or (lacks_only(status, known) and not self._is_loss_intentional())
+            ):
                 self._lost = known
                 raise StatusNotPersisted(not_kept(known, status, ".status"))
-        self._known, self._less_since = (version, json.dumps(status)), None
+        self._known, self._incomplete_since = (version, json.dumps(status)), None
 
     def written(self, version: str, wrote: Status, kept: Status) -> None:
-        """A status was written, and this came back. Raises StatusNotPersisted if they differ."""
+        """Compare the written status with the one that was stored. Raises StatusNotPersisted if they differ."""
         if kept != wrote:
             self._lost = wrote
             raise StatusNotPersisted(not_kept(wrote, kept, ".status"))
-        self._known, self._lost, self._less_since = (version, json.dumps(wrote)), None, None
+        self._known, self._lost, self._incomplete_since = (version, json.dumps(wrote)), None, None
 
     def withheld(self) -> None:
-        """Nothing may be done for now, since the definition is not whole."""
+        """Keep the last known status for a later restore, because an outdated CRD blocks reconciles."""
         if self._lost is None and self._known is not None:
             self._lost = json.loads(self._known[1])
 
     def to_restore(self, found: Status) -> Status | None:
-        """What to write back now that the definition is whole, if nobody has written anything else since."""
+        """Return the status to write back after the CRD is fixed, or None if it is intact or was changed since."""
         if self._lost is not None and (found == self._lost or not lacks_only(found, self._lost)):
             self._lost = None
         return self._lost
 
-    def _is_meant(self) -> bool:
-        if self._less_since is None:
-            self._less_since = self.clock()
-        return self.clock() - self._less_since >= MEANT_AFTER
+    def _is_loss_intentional(self) -> bool:
+        if self._incomplete_since is None:
+            self._incomplete_since = self.clock()
+        return self.clock() - self._incomplete_since >= MEANT_AFTER
 
 
-def lacks_only(less: Any, whole: Any) -> bool:
-    """Whether a JSON value is another with nothing but fields of objects taken away."""
-    if isinstance(less, dict) and isinstance(whole, dict):
-        return all(name in whole and lacks_only(value, whole[name]) for name, value in less.items())
-    if isinstance(less, list) and isinstance(whole, list):
-        return len(less) == len(whole) and all(map(lacks_only, less, whole))
-    return bool(less == whole)
+def lacks_only(partial: Any, complete: Any) -> bool:
+    """Return whether the first JSON value equals the second, except for missing object fields."""
+    if isinstance(partial, dict) and isinstance(complete, dict):
+        return all(name in complete and lacks_only(value, complete[name]) for name, value in partial.items())
+    if isinstance(partial, list) and isinstance(complete, list):
+        return len(partial) == len(complete) and all(map(lacks_only, partial, complete))
+    return bool(partial == complete)

@@ -83,7 +83,7 @@ class NetworkLoop:
         structlog.contextvars.bind_contextvars(
             namespace=network.namespace, network=network.name, attempt=None, node=None
         )
-        _log.info("watching over the network")
+        _log.info("started managing network")
         while self._current.state is not State.GONE:
             request_queue.priority.set(Priority.LOW if self.low_priority else Priority.HIGH)
             try:
@@ -91,7 +91,7 @@ class NetworkLoop:
             except Exception as error:
                 await self._handle_error(error)
             await self._wait()
-        self._trace_log.info("the network is gone")
+        self._trace_log.info("network was deleted")
         network.metrics.network_gone(network.uid)
         if self.awaited is not None:
             self.awaited.forget(network.uid)
@@ -141,14 +141,14 @@ class NetworkLoop:
         match error:
             case Withheld():
                 self._advance(Outcome.BLOCKED)
-                self._trace_log.warning("nothing is done for this network", why=str(error))
+                self._trace_log.warning("skipping network until its CRD is up to date", why=str(error))
                 await self._warn_once("DefinitionOutdated", str(error))
             case Unreadable():
                 self._advance(Outcome.BLOCKED)
-                self._trace_log.error("nothing is done for this network until it can be read", error=str(error))
+                self._trace_log.error("skipping network until it can be parsed", error=str(error))
             case StatusNotPersisted():
                 self._advance(Outcome.NOT_PERSISTED)
-                self._trace_log.error("the status is not kept", error=str(error))
+                self._trace_log.error("API server did not store the status intact", error=str(error))
                 await self._warn_once("StatusNotKept", str(error))
             case _:
                 self._advance(Outcome.FAILED, retry_after(error))
@@ -169,12 +169,14 @@ class NetworkLoop:
 
     async def _report_failure(self, error: Exception) -> None:
         if isinstance(error, KubeError):
-            self._trace_log.warning("the pass failed", error=str(error), status=error.status)
+            self._trace_log.warning("reconcile failed", error=str(error), status=error.status)
         else:
-            self._trace_log.error("the pass failed", exc_info=error)
+            self._trace_log.error("reconcile failed", exc_info=error)
         if self._current.failures >= FAILURES_BEFORE_EVENT:
             what = str(error) if isinstance(error, KubeError) else f"{type(error).__name__}: {error}"
-            await self._warn_once("ReconcileFailed", f"nothing is done for this network while this lasts: {what}")
+            await self._warn_once(
+                "ReconcileFailed", f"The operator cannot manage this network until this error is resolved: {what}"
+            )
 
     async def _warn_once(self, reason: str, note: str) -> None:
         """Publish at most one warning for each reason until a reconcile succeeds, even if the text changes."""

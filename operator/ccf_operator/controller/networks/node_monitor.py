@@ -1,8 +1,7 @@
-"""Noticing that a network does not rest any more.
+"""Polls the nodes of an idle network to detect when it needs a reconcile.
 
-While nothing is going on, nothing is decided either: the nodes are asked very little, over connections that stay open,
-and whatever is not as the last pass has seen it leads to the next pass. That asks the nodes anew, so nothing that is
-done ever rests on what is found here.
+The monitor sends a few small requests over persistent connections. Any difference from the last reconcile triggers a
+new one. That reconcile queries the nodes again, so no action depends only on what the monitor saw.
 """
 
 from __future__ import annotations
@@ -26,38 +25,38 @@ from ccf_operator.model.cancellation import cancel_and_wait
 from ccf_operator.model.txid import TxID
 
 INTERVAL = (3.0, 4.0)
-"""Seconds between two questions to a node, by chance: a thousand networks do not ask in one instant. With the time that
-an answer may take, one that hangs is noticed as soon as by a pass every 5 s."""
+"""The range of seconds between two polls of a node. The interval is random, to spread the polls of many networks.
+Including the response timeout, a hung node is detected as quickly as with a reconcile every 5 s."""
 CONNECT_SECONDS, ANSWER_SECONDS = 5.0, 1.0
-"""How long a connection and the answers may take; if they take longer, a pass gives the node its full chance. An
-operator that has just started makes a thousand connections, and waits for itself then."""
+"""Timeouts for connecting and for the responses. After a timeout, a reconcile polls the node with the full timeout.
+Connecting gets more time, because an operator that has just started may be opening a thousand connections."""
 MARK_AGE = timedelta(seconds=60)
-"""How old the high-water mark in the status may become while the service commits."""
+"""The maximum age of the high-water mark in the status while the service commits transactions."""
 
 _UNUSABLE = (*CONNECTION_FAILURES, NotTheNode, response_parsing.Unreadable)
 
 
 @dataclass
 class NodeMonitor:
-    """Watches the nodes of one network between two passes that are far apart."""
+    """Monitors the nodes of one network while it is idle."""
 
     notify: Callable[[], None]
-    """Called once something is not as it was."""
+    """Called when a node's state has changed or the node does not respond."""
     port: int = names.OPERATOR_PORT
     interval: tuple[float, float] = INTERVAL
     clock: Clock = now
     notify_routine: Callable[[], None] | None = None
-    """Called in its place where the nodes are as they were, and a pass is due all the same."""
+    """Called instead of `notify` if the nodes are unchanged but a reconcile is due."""
     polled: Callable[[bool], None] = lambda _answered: None
-    """Called each time that a node was asked, with whether it has answered."""
+    """Called after each poll, with whether the node responded."""
     committed: HighWaterMark | None = None
-    """The greatest TxID that a node has said to be committed: the status may lag behind it."""
+    """The highest TxID that a node has reported as committed. The status can lag behind it."""
 
     @asynccontextmanager
     async def watching(self, network: SteadyNetwork, missed: Callable[[], bool]) -> AsyncIterator[None]:
-        """Ask the nodes from time to time, as long as the context lasts or until something has changed.
+        """Poll the nodes periodically until the context exits or something changes.
 
-        `missed` says whether something else may have changed unseen: then it is over, too.
+        Polling also stops when `missed` returns True, which means that a watch may have missed a change.
         """
         polling = asyncio.create_task(self._watch(network, missed), name="steady network")
         polling.add_done_callback(self._ended)
@@ -75,33 +74,35 @@ class NodeMonitor:
             self.notify()
 
     async def _watch(self, network: SteadyNetwork, missed: Callable[[], bool]) -> bool:
-        """Until a pass is due; whether the nodes are as they were."""
-        with ExitStack() as ends:
-            nodes = [_Watched(it, NodeConnection(it.host, self.port, PeerIdentity(it.node_id))) for it in network.nodes]
+        """Poll until a reconcile is due. Return whether the nodes are unchanged."""
+        with ExitStack() as cleanup:
+            nodes = [
+                _MonitoredNode(it, NodeConnection(it.host, self.port, PeerIdentity(it.node_id))) for it in network.nodes
+            ]
             for node in nodes:
-                ends.callback(node.connection.close)
+                cleanup.callback(node.connection.close)
             while not missed() and not self.is_mark_old(network.mark):
                 await asyncio.sleep(self._pause())
-                if not all(await asyncio.gather(*(self._is_as_before(node, network) for node in nodes))):
+                if not all(await asyncio.gather(*(self._is_unchanged(node, network) for node in nodes))):
                     return False
         return True
 
     def _pause(self) -> float:
-        """It ends together with those of some other networks: to wake up costs more than to ask."""
+        """Return a random delay that cleanup together with other networks' delays. A wakeup costs more than a poll."""
         shortest, longest = self.interval
         step, began = (longest - shortest) / 8, time.monotonic()
         due = began + random.uniform(shortest + step, longest)
         return due - (due % step if step else 0) - began
 
     def is_mark_old(self, mark: HighWaterMark) -> bool:
-        """Whether the status is due to be told what has been committed since this mark."""
+        """Return whether the status needs a newer high-water mark than `mark`."""
         committed = self.committed
         if committed is None or committed.service != mark.service or committed.tx_id <= mark.tx_id:
             return False
         return self.clock() - mark.seen_at > MARK_AGE
 
-    async def _is_as_before(self, node: _Watched, network: SteadyNetwork) -> bool:
-        """Whether a node still says what it has said in the last pass; that it has committed more is no change."""
+    async def _is_unchanged(self, node: _MonitoredNode, network: SteadyNetwork) -> bool:
+        """Return whether a node reports the same state as in the last reconcile. New commits are not a change."""
         try:
             if node.tx_id is None:
                 async with asyncio.timeout(CONNECT_SECONDS):
@@ -111,7 +112,7 @@ class NodeMonitor:
                 moved, node.tx_id = tx_id != node.tx_id, tx_id
                 if not moved and len(network.nodes) == 1:
                     self.polled(True)
-                    return True  # it has nobody to disagree with, and its ledger says that nothing has happened
+                    return True  # A single node has no peers to disagree with, and its ledger has not grown.
                 consensus = response_parsing.parse_consensus(await node.ask("/node/consensus"))
         except _UNUSABLE:
             self.polled(False)
@@ -124,16 +125,18 @@ class NodeMonitor:
 
 
 @dataclass
-class _Watched:
-    """A node, and the greatest TxID that it has said to be committed."""
+class _MonitoredNode:
+    """A monitored node, its connection, and the last TxID that it reported as committed."""
 
     steady: SteadyNode
     connection: NodeConnection
     tx_id: TxID | None = None
 
     async def ask(self, path: str) -> object:
-        """The JSON of an answer with status 200. Raises _UNUSABLE, also where the node has closed the connection: CCF
-        does when the view changes (CCF facts §1), and that is news by itself."""
+        """Return the JSON body of a 200 response. Raises one of `_UNUSABLE` otherwise.
+
+        A closed connection is also an error, because CCF closes connections when the view changes (CCF facts §1).
+        """
         if not self.connection.is_open:
             raise ConnectionResetError
         answer = await self.connection.request("GET", path)

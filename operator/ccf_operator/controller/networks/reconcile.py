@@ -127,7 +127,9 @@ class Reconciler:
         failures = await self.executor.execute(plan.effects, raw, observation, plan.status)
         for failure in failures:
             if not failure.passing:
-                await self.warn(raw, "EffectFailed", f"{type(failure.effect).__name__}: {failure.why}")
+                await self.warn(
+                    raw, "EffectFailed", f"The action {type(failure.effect).__name__} failed: {failure.why}"
+                )
 
         # 5. Tell the loop what comes next.
         is_repeated, self._last_plan = (after, plan.effects) == self._last_plan, (after, plan.effects)
@@ -197,7 +199,7 @@ def _log_change(before: dict[str, Any], after: dict[str, Any]) -> None:
         attempt = after.get("attempt") or {}
         structlog.contextvars.bind_contextvars(attempt=attempt.get("number"))
         _log.info(
-            "status",
+            "status changed",
             phase=after.get("phase"),
             reason=after.get("reason"),
             message=after.get("message"),

@@ -53,7 +53,7 @@ class StatusWriter:
                 if current is None or _decision_inputs(current) != _decision_inputs(raw):
                     raise
                 raw = current
-        raise Conflict("somebody else always wrote first")
+        raise Conflict("The operator could not write the status, because another client keeps changing the CCFNetwork.")
 
     async def restore_lost_fields(self, raw: Raw) -> Raw:
         """Write back any fields that the status has lost, and return the object.
@@ -64,7 +64,7 @@ class StatusWriter:
         if lost is None:
             return raw
         written = await self._replace(raw, lost)
-        _log.warning("what the status had lost is written back")
+        _log.warning("restored dropped status fields")
         return written
 
     async def _replace(self, raw: Raw, status: Status) -> Raw:

@@ -1,4 +1,4 @@
-"""What wakes the loop of a network, and how long ago it did."""
+"""The event that wakes a network's loop. It also records why and when it was set."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import time
 
 
 class WakeEvent(asyncio.Event):
-    """An event that knows since when it is set, and whether something has happened (`urgent`), or may (`suspected`)."""
+    """An event that records when it was set, and whether a change is known (`urgent`) or possible (`suspected`)."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -15,12 +15,12 @@ class WakeEvent(asyncio.Event):
         self.urgent = self.suspected = False
 
     def set(self) -> None:
-        """Something has happened. Where it is set already, it stays so since then."""
+        """Report a known change. If the event is already set, it keeps its original time."""
         self.urgent = True
         self.set_routine()
 
     def set_suspected(self) -> None:
-        """A node has not answered as before, which may be over already."""
+        """Report that a node responded differently or not at all. The cause may be temporary."""
         self.suspected = True
         self.set_routine()
 
@@ -31,7 +31,7 @@ class WakeEvent(asyncio.Event):
         super().set()
 
     def take(self) -> float | None:
-        """Clear it; returns for how many seconds it was set, or None where it was not."""
+        """Clear the event. Return the seconds for which it was set, or None if it was not set."""
         if not self.is_set():
             return None
         self.clear()

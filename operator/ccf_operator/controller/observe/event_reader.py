@@ -22,11 +22,11 @@ FIRST, LONGEST = 5.0, 30.0
 """Seconds for which an object must be stuck before the first read, and the longest interval between two reads."""
 
 ListEvents = Callable[[str, str], Awaitable[list[dict[str, Any]]]]
-"""The Events of a namespace about the object with a UID. Raises KubeError."""
+"""Lists the Events in a namespace about the object with a given UID. Raises KubeError."""
 
 
 def stuck(pods: Iterable[PodView], claims: Iterable[ClaimView], owner: str, volumes: Collection[str]) -> frozenset[str]:
-    """UIDs of the network's pods and of the claims of its volumes that do not come further without saying why."""
+    """Return the UIDs of the network's pods and PVCs that are stuck and whose status gives no reason."""
     waiting = {pod.uid for pod in pods if pod.owner_uid == owner and is_stuck(pod)}
     return frozenset(waiting | {claim.uid for claim in claims if claim.name in volumes and is_unbound(claim)})
 

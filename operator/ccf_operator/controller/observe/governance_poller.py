@@ -16,7 +16,7 @@ from ccf_operator.model import names
 
 
 class AskGovernance(Protocol):
-    """How a node is asked (`ccf.governance.reader.ask_governance`)."""
+    """Queries a node's governance state, like `ccf.governance.reader.ask_governance`."""
 
     async def __call__(
         self,
@@ -24,9 +24,9 @@ class AskGovernance(Protocol):
         port: int,
         *,
         expected_node_id: str,
-        timeout: float = ASK_SECONDS,  # noqa: ASYNC109 — what has been obtained when time is up is kept
+        timeout: float = ASK_SECONDS,  # noqa: ASYNC109 — partial results are kept on timeout
     ) -> GovernanceState:
-        """One reading of one node."""
+        """Query one node once."""
         ...
 
 

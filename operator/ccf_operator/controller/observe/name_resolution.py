@@ -16,13 +16,13 @@ from ccf_operator.controller.observe.background_reader import BackgroundReader, 
 from ccf_operator.domain.observation import NamesView, Resolution
 
 RESOLVE_SECONDS = 5.0
-"""How long the resolver may take; glibc asks each server for five seconds."""
+"""The timeout of a lookup. glibc waits five seconds for each DNS server."""
 KNOWN_SECONDS = 30.0
 """How long a result is reused."""
 
 _CONFIGURATION = Path("/etc/resolv.conf")
 _SERVICES = "svc."
-"""How the search domain of the cluster's Services begins."""
+"""The prefix of the search domain for the cluster's Services."""
 
 
 class NameResolver:
@@ -51,7 +51,7 @@ class NameResolver:
 
 
 def search_domain(configuration: str) -> str | None:
-    """The cluster's domain by the `search` line of a pod's resolv.conf; None where there is no such entry."""
+    """Return the cluster domain from the `search` line of a pod's resolv.conf, or None if it has no such entry."""
     for line in configuration.splitlines():
         keyword, *domains = line.split() or [""]
         if keyword == "search":

@@ -29,7 +29,7 @@ timeout, and a late answer triggers the next reconcile immediately."""
 
 
 class Ask(Protocol):
-    """How a node is asked (`ccf.node_client.ask`)."""
+    """Queries a node's state, like `ccf.node_client.ask`."""
 
     async def __call__(
         self,
@@ -37,10 +37,10 @@ class Ask(Protocol):
         port: int,
         *,
         expected_node_id: str | None,
-        timeout: float = ASK_SECONDS,  # noqa: ASYNC109 — what has been obtained when time is up is kept
+        timeout: float = ASK_SECONDS,  # noqa: ASYNC109 — partial results are kept on timeout
         so_far: Callable[[NodeAnswers], None],
     ) -> NodeAnswers:
-        """One poll of one node; `so_far` is told what it has said after each of its answers."""
+        """Poll one node once. `so_far` receives the partial result after each response."""
         ...
 
 
@@ -74,7 +74,8 @@ class NodePoller:
         wanted = set(nodes.values())
         self._forget_all_but(wanted)
         if not self._has_polled:
-            # These nodes answered an earlier operator. A new operator is busy, and would find them unresponsive.
+            # These nodes answered the previous operator process. A new process is busy, so a short wait would make them
+            # appear unresponsive.
             self._responsive, self._has_polled = {node for node in wanted if node.node_id is not None}, True
         self._reader.start(wanted)
         expected = {node for node in wanted if node in self._responsive and not node.ending} - self._slow
@@ -115,7 +116,9 @@ class NodePoller:
         if reading.value is not None and reading.age <= FRESH_SECONDS:
             return replace(reading.value, awaited=awaited)
         failure = self._last_failure.get(node)
-        return NodeAnswers(problem="it has been asked, and has not answered yet", silence=failure, awaited=awaited)
+        return NodeAnswers(
+            problem="the node has not responded to the current poll yet", silence=failure, awaited=awaited
+        )
 
     def _forget_all_but(self, nodes: set[Target]) -> None:
         """Forget the nodes that are no longer polled, and the answers that have become too old."""

@@ -1,4 +1,7 @@
-"""The observation of one network: its objects, fresh or as the watches have shown them, and what its nodes say."""
+"""Builds the observation of one network from its Kubernetes objects and the responses of its nodes.
+
+The objects come from the API server, or from the watch cache when the loop only confirms that a network is idle.
+"""
 
 from __future__ import annotations
 
@@ -71,23 +74,24 @@ from ccf_operator.model import labels, names
 from ccf_operator.model.names import NetworkRef
 
 PERSISTENT_VOLUME_SECONDS = 60.0
-"""How long a PersistentVolume is remembered while nothing is being deleted: nothing but a warning rests on it then."""
+"""Seconds for which a PersistentVolume is cached while nothing is being deleted. Only a warning depends on it then."""
 
 
 LONGEST_GAP = timedelta(seconds=30)
-"""Time between two passes beyond which something may have come and gone unseen; without a cause they are 5 s apart."""
+"""If two reconciles are further apart than this, a temporary change may have been missed. They are normally 5 s apart.
+"""
 
 Clock = Callable[[], datetime]
 
 
 def now() -> datetime:
-    """The time of a pass, where nobody sets another clock; in milliseconds, as it comes back from a status."""
+    """Return the current time, truncated to milliseconds, which is the precision of times in a status."""
     moment = datetime.now(UTC)
     return moment.replace(microsecond=moment.microsecond // 1000 * 1000)
 
 
 class Observer:
-    """Looks at one network; remembers nothing that a decision to destroy rests on."""
+    """Observes one network. It caches nothing that a destructive decision depends on."""
 
     def __init__(
         self,
@@ -102,8 +106,10 @@ class Observer:
         notify: Callable[[], None] = lambda: None,
         reachability: Reachability | None = None,
     ) -> None:
-        """`notify` is called when something has been heard that is worth another pass; `reachability` is shared by the
-        observers of all networks."""
+        """Create the observer. The observers of all networks share one `reachability`.
+
+        `notify` is called when a background read finds something that needs another reconcile.
+        """
         self._gateway = gateway
         self._reads: Gateway | CachedReads = gateway
         self._member = member
@@ -121,11 +127,11 @@ class Observer:
         self._volumes_changed: set[str] = set()
         self._machines_used: frozenset[str] = frozenset()
         self._identity: tuple[tuple[str, str], IdentityView] | None = None
-        """What the ConfigMap for clients said, with the version of it: it is read again when it has changed."""
+        """The version and content of the identity ConfigMap. It is read again only when its version changes."""
         self._watched_since = self._last_observed_at = clock()
 
     def cluster_object_changed(self, kind: str, name: str) -> bool:
-        """A Node or PersistentVolume has changed: whether the network uses it. The next pass reads it anew."""
+        """Return whether the network uses a changed Kubernetes node or PersistentVolume, and mark it for rereading."""
         if kind == "Node":
             return name in self._machines_used
         if name in self._volumes_used:
@@ -134,7 +140,7 @@ class Observer:
 
     @contextmanager
     def reading_from(self, cached: CachedReads) -> Iterator[None]:
-        """Observe from the watch cache meanwhile. Nothing that is read there is part of a later observation."""
+        """Read from the watch cache within this context. No cached data carries over into later observations."""
         self._reads, self._volumes = cached, {}
         try:
             yield
@@ -150,12 +156,13 @@ class Observer:
         committed: HighWaterMark | None = None,
         request_failures: Mapping[NodeRequest, RequestFailure | None] | None = None,
     ) -> Observation:
-        """The observation that belongs to a network object just read; the rest is what the executor knows, and what was
-        heard to be `committed` since the last pass.
+        """Return the observation for a CCFNetwork that was just read.
 
-        Everything else is read after it, so pods are never older than the status. They are read again once the nodes
-        have answered, so that what happened meanwhile is part of this pass, and their machines after them. Raises
-        KubeError, and Unreadable for a spec or status that cannot be understood.
+        `committed` is the latest commit that the node monitor saw. The other arguments come from the executor.
+
+        All other objects are read after the CCFNetwork, so the pods are never older than the status. The pods are read
+        again after the nodes respond, so that this reconcile sees any change in between. Their Kubernetes nodes are
+        read after that. Raises KubeError, and Unreadable if the spec or status cannot be parsed.
         """
         network = network_ref(raw)
         requested, status = spec_of(raw), status_of(raw)
@@ -208,11 +215,11 @@ class Observer:
             refusals=refusals,
             request_failures=request_failures or {},
             operator_member=operator_member,
-            operator=self._how_far_it_reaches(network, pods, answers),
+            operator=self._update_reachability(network, pods, answers),
             names=self._name_resolver.latest(names_to_resolve(status.nodes)),
         )
         (pods, machines, namespace_terminating), governance, share_reports = await asyncio.gather(
-            self._pods_and_around_them(network, partial), self._governance(partial), self._share_reports(partial)
+            self._pods_and_their_environment(network, partial), self._governance(partial), self._share_reports(partial)
         )
         now = self._clock()
         if now - self._last_observed_at > LONGEST_GAP:
@@ -231,22 +238,22 @@ class Observer:
             share_reports=share_reports,
         )
 
-    def _how_far_it_reaches(
+    def _update_reachability(
         self, network: NetworkRef, pods: Mapping[str, PodView], answers: Mapping[str, NodeAnswers]
     ) -> OperatorView:
-        """What is not ready is left out: where it does not listen, or its machine is down, nobody reaches it."""
+        """Count only ready pods. A pod that is not listening, or whose Kubernetes node is down, is never reachable."""
         reached = sum(one.reached or one.impostor for one in answers.values())
         return self.reachability.update(network.uid, pods=sum(pods[name].ready for name in answers), reached=reached)
 
-    async def _pods_and_around_them(
+    async def _pods_and_their_environment(
         self, network: NetworkRef, observation: Observation
     ) -> tuple[dict[str, PodView], dict[str, MachineView] | None, bool]:
-        """The pods, their machines, and whether their namespace is being deleted."""
+        """Return the pods, their Kubernetes nodes, and whether the namespace is terminating."""
         pods = await self._pods(network, observation.status)
-        machines, going = await asyncio.gather(
+        machines, terminating = await asyncio.gather(
             self._machines(pods, observation.status), self._is_namespace_terminating(observation, pods)
         )
-        return pods, machines, going
+        return pods, machines, terminating
 
     async def _governance(self, observation: Observation) -> GovernanceState | None:
         node = governance_target(observation)
@@ -264,7 +271,7 @@ class Observer:
         try:
             events = await self._gateway.list_events(observation.namespace, observation.name)
         except KubeError:
-            return ()  # people are shown less; nothing else rests on it
+            return ()  # The status shows less detail, but no decision depends on it.
         reports = (share_report(event, observation.uid) for event in events)
         return tuple(report for report in reports if report is not None)
 
@@ -280,7 +287,7 @@ class Observer:
         return await _with_unlabelled(listed, known, network, self._gateway.get_claim)
 
     async def _config_maps(self, network: NetworkRef) -> tuple[list[Raw], IdentityView | None]:
-        """Those of the nodes, and what the one says that clients mount."""
+        """Return the nodes' ConfigMaps, and the content of the identity ConfigMap that clients mount."""
         listed = await self._reads.list_config_maps(network.namespace, network.name)
         own = [raw for raw in listed if owner_uid(raw) == network.uid]
         nodes = [raw for raw in own if labels.NODE in (raw["metadata"].get("labels") or {})]
@@ -311,7 +318,8 @@ class Observer:
         attempt = status.attempt
         names_wanted = attempt is not None and attempt.phase is AttemptPhase.AWAITING_MEMBERS
         if deleting or (status.service.opened_at is not None and not names_wanted):
-            return SpecReferences()  # the service has been made of them; what they say now is of no effect
+            # The service was already created from these inputs, so later changes have no effect.
+            return SpecReferences()
         needed = sorted(needed_config_maps(spec))
         found = await asyncio.gather(*(self._reads.get_config_map(network.namespace, name) for name in needed))
         return resolve(
@@ -322,7 +330,10 @@ class Observer:
     async def _persistent_volumes(
         self, claims: list[Raw], status: NetworkStatus
     ) -> dict[str, PersistentVolumeView | None]:
-        """Those that claims are bound to, and those of claims that are gone. Fresh where anything goes or is gone."""
+        """Return the PersistentVolumes of the network's PVCs, including those of deleted PVCs.
+
+        A volume is always read again if it or its PVC is terminating, or if its PVC was deleted or replaced.
+        """
         bound = {name: metadata for raw in claims if (name := _bound(raw)) for metadata in (raw["metadata"],)}
         there = {str(raw["metadata"]["name"]) for raw in claims}
         kept = {v.persistent_volume for v in status.volumes if v.persistent_volume and v.name not in there}
@@ -331,7 +342,7 @@ class Observer:
         wanted = self._volumes_used = frozenset({*bound, *fresh})
         fresh |= self._volumes_changed & wanted
         fresh |= {name for name, (_, known) in self._volumes.items() if name in wanted and known and known.deleting}
-        await asyncio.gather(*(self._learn_volume(name, fresh=name in fresh) for name in sorted(wanted)))
+        await asyncio.gather(*(self._refresh_volume(name, fresh=name in fresh) for name in sorted(wanted)))
         self._volumes = {name: known for name, known in self._volumes.items() if name in wanted}
         return {name: volume for name, (_, volume) in self._volumes.items()}
 
@@ -342,10 +353,10 @@ class Observer:
                 *(self._gateway.get_volume_snapshot(network.namespace, it.name) for it in awaited)
             )
         except KubeError:
-            return {}  # their deadline runs, and the recovery goes on
+            return {}  # Their deadline still applies, and the recovery continues.
         return {raw["metadata"]["name"]: volume_snapshot_view(raw) for raw in found if raw is not None}
 
-    async def _learn_volume(self, name: str, *, fresh: bool) -> None:
+    async def _refresh_volume(self, name: str, *, fresh: bool) -> None:
         known = self._volumes.get(name)
         if known is not None and not fresh and time.monotonic() - known[0] < PERSISTENT_VOLUME_SECONDS:
             return
@@ -358,7 +369,7 @@ class Observer:
         self._volumes[name] = (time.monotonic(), persistent_volume_view(raw) if raw is not None else None)
 
     async def _is_namespace_terminating(self, observation: Observation, pods: Mapping[str, PodView]) -> bool:
-        """Asked only where something goes or is gone: on a healthy network it costs nothing."""
+        """Read the namespace only if an object is terminating or missing, so a healthy network costs no request."""
         if not may_be_going(observation, pods):
             return False
         try:
@@ -389,20 +400,22 @@ class Observer:
                 continue
             if record.pod_uid is not None and record.pod_uid != pod.uid:
                 continue
-            host = pod.ip if pod.ccf.running else _where_it_ran(record, pod)
+            host = pod.ip if pod.ccf.running else _last_known_address(record, pod)
             if host is not None:
                 asked[record.name] = Target(host, record.node_id, pod.deleting)
         if self._reads is not self._gateway and any(not it.ended and it.name not in asked for it in status.nodes):
-            return {}  # a pass on fresh reads follows, and would not wait for a node that this one had left out
+            # A reconcile on fresh reads follows. Polling here would stop it from waiting for the nodes that this one
+            # skipped.
+            return {}
         return await self._node_poller.answers(asked)
 
 
 async def _with_unlabelled(
     listed: list[Raw], known: set[str], network: NetworkRef, get: Callable[[str, str], Awaitable[Raw | None]]
 ) -> list[Raw]:
-    """What was listed by its labels, and those of the names on record that are there without them.
+    """Return the listed objects, plus the objects in `known` that exist but have lost their labels.
 
-    People and webhooks change labels: what does not bear ours any more has not gone for that.
+    Users and webhooks can change labels, so an object that is missing from the list may still exist.
     """
     absent = sorted(known - {str(raw["metadata"]["name"]) for raw in listed})
     found = await asyncio.gather(*(get(network.namespace, name) for name in absent))
@@ -410,7 +423,7 @@ async def _with_unlabelled(
 
 
 def _stuck(observation: Observation, pods: Mapping[str, PodView]) -> frozenset[str]:
-    """Nothing where the network is being deleted, for then nothing is awaited of what it lacks."""
+    """Return the UIDs of stuck pods and PVCs. A network that is being deleted does not wait for any."""
     if observation.deleting:
         return frozenset()
     return stuck(
@@ -422,7 +435,7 @@ def _stuck(observation: Observation, pods: Mapping[str, PodView]) -> frozenset[s
 
 
 def _staging(network: NetworkRef, pods: Mapping[str, PodView]) -> dict[str, str]:
-    """Where each pod of a network is whose `stage` reads, or that reads a volume, by name."""
+    """Return the IP address of each pod with a running `stage` or scanner container, by pod name."""
     return {
         name: pod.ip
         for name, pod in pods.items()
@@ -430,8 +443,8 @@ def _staging(network: NetworkRef, pods: Mapping[str, PodView]) -> dict[str, str]
     }
 
 
-def _where_it_ran(record: NodeRecord, pod: PodView) -> str | None:
-    """Where a node may still be that its kubelet does not report; none that has not proven its id is asked there."""
+def _last_known_address(record: NodeRecord, pod: PodView) -> str | None:
+    """Return the last address of a node that its kubelet does not report, but only if its node ID is known."""
     if record.node_id is None or unreported_state(record, pod) is None:
         return None
     return pod.ip or record.pod_ip
@@ -446,6 +459,6 @@ def _bound(claim: Raw) -> str | None:
 
 
 def _is_replaced(volume: VolumeRecord, claims: list[Raw]) -> bool:
-    """Whether another claim bears the name of one on record."""
+    """Return whether a PVC has the name of a recorded volume but a different UID."""
     found = next((raw for raw in claims if raw["metadata"]["name"] == volume.name), None)
     return found is not None and volume.uid is not None and found["metadata"]["uid"] != volume.uid

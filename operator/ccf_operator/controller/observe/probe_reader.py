@@ -21,7 +21,7 @@ AGAIN = 5.0
 """Seconds before a failed read of a log is retried."""
 
 ReadLog = Callable[[str, str, str], Awaitable[str]]
-"""The log of a container, by namespace, pod and name. Raises KubeError."""
+"""Returns a container's log, given the namespace, pod name and container name. Raises KubeError."""
 
 
 class ProbeReader:

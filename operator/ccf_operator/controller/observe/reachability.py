@@ -1,4 +1,7 @@
-"""How far the operator reaches, over all networks: shared by the observers, for a network alone cannot tell."""
+"""Tracks whether the operator can reach any CCF node.
+
+All observers share this state. One network alone cannot distinguish failed nodes from an isolated operator.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,7 @@ from ccf_operator.domain.observation import OperatorView
 from ccf_operator.model import logs
 
 REMEMBERED = timedelta(seconds=60)
-"""How long what was seen of a network counts that is not looked at any more."""
+"""How long a network's counts are kept after its last reconcile."""
 
 _log = logs.get(__name__)
 
@@ -30,7 +33,7 @@ def _now() -> datetime:
 
 @dataclass
 class Reachability:
-    """Counts pods that run and pods that answered. `operator` says who counts."""
+    """Counts ready pods and responding pods across all networks. `operator` identifies the operator's own pod."""
 
     operator: OperatorView = field(default_factory=OperatorView)
     clock: Callable[[], datetime] = _now
@@ -40,9 +43,9 @@ class Reachability:
     _logged: bool = False
 
     def update(self, network: str, *, pods: int, reached: int) -> OperatorView:
-        """Count how many ready pods of a network (by its UID) were asked in a pass, and how many of all answered.
+        """Record how many ready pods a reconcile polled, and how many pods responded, whether ready or not.
 
-        Returns how it stands over all networks.
+        `network` is the UID of the CCFNetwork. Return the totals for all networks.
         """
         now = self.clock()
         self._counts[network] = _Count(pods, reached, now)
@@ -77,7 +80,7 @@ class Reachability:
     def _log_change(self, view: OperatorView, now: datetime) -> None:
         isolated = is_isolated(view, now)
         if isolated and not self._logged:
-            _log.warning("none of the nodes is reached", pods=view.pods, networks=view.networks, machine=view.machine)
+            _log.warning("cannot reach any CCF node", pods=view.pods, networks=view.networks, machine=view.machine)
         elif self._logged and not isolated:
-            _log.info("nodes are reached again")
+            _log.info("CCF nodes are reachable again")
         self._logged = isolated

@@ -1,4 +1,4 @@
-"""What a spec refers to, resolved: the constitution's files and the members' certificates and keys."""
+"""Resolves and validates what a spec refers to: the constitution files and the members' certificates and keys."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ from ccf_operator.model.user_text import BadInput, decode_text
 from ccf_operator.render.config_map import to_json
 
 SIZE_LIMIT = 900_000
-"""Bytes of the constitution and of the members' files and data together; they go into one ConfigMap, which may hold a
-MiB, beside CCF's configuration."""
+"""The maximum total bytes of the constitution and the members' files and data. They share one ConfigMap with CCF's
+configuration, and a ConfigMap holds at most 1 MiB."""
 
 Data = Mapping[str, str | bytes]
 """The `data` and the `binaryData` of a ConfigMap."""
@@ -37,28 +37,28 @@ def config_map_data(config_map: Mapping[str, Any]) -> Data:
 
 
 def needed_config_maps(spec: CCFNetworkSpec) -> frozenset[str]:
-    """Names of the ConfigMaps the spec refers to."""
+    """Return the names of the ConfigMaps that the spec refers to."""
     sources = [s for m in spec.members for s in (m.certificate, m.encryption_public_key) if s is not None]
     refs = {source.config_map_key_ref.name for source in sources if source.config_map_key_ref is not None}
     return frozenset({spec.constitution.config_map_ref.name, *refs})
 
 
 def resolve(spec: CCFNetworkSpec, config_maps: Mapping[str, Data | None]) -> SpecReferences:
-    """The inputs, given the data of each needed ConfigMap (None: it does not exist)."""
+    """Resolve the spec's references. `config_maps` has the data of each needed ConfigMap, or None if it is missing."""
     problems: list[str] = []
     files = _constitution_files(spec, config_maps, problems)
     constitution = tuple((key, _constitution_text(spec, key, content, problems)) for key, content in files)
     resolved = [_member(member, config_maps, problems) for member in spec.members]
     members = tuple(clean for clean, _ in resolved)
     problems.extend(_shared_certificates(members))
-    with _noting(problems):
-        _refuse_private_key(to_json(spec.service_data), "serviceData")
+    with _collect_problems(problems):
+        _refuse_private_key(to_json(spec.service_data), "the field serviceData")
     sizes = dict(_sizes(constitution, members))
     if (size := sum(sizes.values())) > SIZE_LIMIT:
         largest = max(sizes, key=sizes.__getitem__)
         problems.append(
-            f"the constitution and the members' files and data together are {size} bytes; at most {SIZE_LIMIT} fit "
-            f"into the first node's ConfigMap; the largest is {largest} with {sizes[largest]} bytes"
+            f"The constitution and the members' files and data total {size} bytes, but the first node's ConfigMap "
+            f"holds at most {SIZE_LIMIT}. The largest item is {largest} with {sizes[largest]} bytes."
         )
     as_written = SpecReferences(
         tuple((key, _verbatim(content)) for key, content in files), tuple(written for _, written in resolved)
@@ -67,7 +67,7 @@ def resolve(spec: CCFNetworkSpec, config_maps: Mapping[str, Data | None]) -> Spe
 
 
 def _sizes(constitution: tuple[tuple[str, str], ...], members: tuple[MemberFiles, ...]) -> Iterator[tuple[str, int]]:
-    """How many bytes each file takes in the ConfigMap, by what it is."""
+    """Yield a description of each file and its size in the ConfigMap, in bytes."""
     for key, text in constitution:
         yield f"{key} of the constitution", len(text.encode())
     for member in members:
@@ -83,19 +83,19 @@ def _constitution_files(
     name = spec.constitution.config_map_ref.name
     data = config_maps.get(name)
     if data is None:
-        problems.append(f"ConfigMap {name} (constitution) does not exist")
+        problems.append(f"ConfigMap {name} (constitution) does not exist.")
         return ()
     keys = list(spec.constitution.files) or sorted(key for key in data if key.endswith(".js"))
     if not keys:
-        problems.append(f"ConfigMap {name} (constitution) has no key that ends in .js")
+        problems.append(f"ConfigMap {name} (constitution) has no key that ends in .js.")
     missing = [key for key in keys if key not in data]
-    problems.extend(f"ConfigMap {name} (constitution) has no key {key}" for key in missing)
+    problems.extend(f"ConfigMap {name} (constitution) has no key {key}." for key in missing)
     return tuple((key, data[key]) for key in keys if key in data)
 
 
 def _constitution_text(spec: CCFNetworkSpec, key: str, content: str | bytes, problems: list[str]) -> str:
     name = f"key {key} of ConfigMap {spec.constitution.config_map_ref.name} (constitution)"
-    with _noting(problems):
+    with _collect_problems(problems):
         text = decode_text(content, name)
         if not text.strip():
             raise BadInput(f"{name} is empty", "Add its JavaScript, or remove it from the constitution")
@@ -118,10 +118,10 @@ def _member(
         written = replace(written, encryption_public_key=_verbatim(key.content if key else ""))
         if member.recovery_role is RecoveryRole.NON_PARTICIPANT:
             problems.append(
-                f"member {member.name} has an encryptionPublicKey and the recoveryRole NonParticipant, which CCF "
-                "rejects. Remove one of the two"
+                f"Member {member.name} has an encryptionPublicKey and the recoveryRole NonParticipant, which CCF "
+                "rejects. Remove one of the two."
             )
-    with _noting(problems):
+    with _collect_problems(problems):
         _refuse_private_key(to_json(member.data), f"the data of member {member.name}")
     return clean, written
 
@@ -130,10 +130,10 @@ def _certificate(file: _File | None, problems: list[str]) -> str:
     """Return the certificate even if it is refused, so that the status of an existing network can name its member."""
     pem = ""
     if file is not None:
-        with _noting(problems):
+        with _collect_problems(problems):
             if user_keys.has_private_key(file.content):
                 raise _exposed(file.name)
-        with _noting(problems):
+        with _collect_problems(problems):
             certificates = user_keys.read_certificates(file.content, file.name)
             pem = user_keys.certificate_pem(certificates[0])
             user_keys.check_single_identity(certificates, file.name)
@@ -143,7 +143,7 @@ def _certificate(file: _File | None, problems: list[str]) -> str:
 
 def _encryption_key(file: _File | None, problems: list[str]) -> str:
     if file is not None:
-        with _noting(problems):
+        with _collect_problems(problems):
             if user_keys.has_private_key(file.content):
                 raise _exposed(file.name)
             return user_keys.public_key_pem(user_keys.read_encryption_public_key(file.content, file.name))
@@ -156,8 +156,8 @@ def _shared_certificates(members: tuple[MemberFiles, ...]) -> Iterator[str]:
     for member in members:
         if member.certificate and (owner := owners.setdefault(member.certificate, member.name)) != member.name:
             yield (
-                f"members {owner} and {member.name} have the same certificate, so CCF would add only {owner}. Give "
-                "each member its own certificate"
+                f"Members {owner} and {member.name} have the same certificate, so CCF would add only {owner}. Give "
+                "each member its own certificate."
             )
 
 
@@ -180,10 +180,10 @@ def _file(source: PemSource, what: str, config_maps: Mapping[str, Data | None], 
     name, key = source.config_map_key_ref.name, source.config_map_key_ref.key
     data = config_maps.get(name)
     if data is None:
-        problems.append(f"ConfigMap {name} ({what}) does not exist")
+        problems.append(f"ConfigMap {name} ({what}) does not exist.")
         return None
     if key not in data:
-        problems.append(f"ConfigMap {name} ({what}) has no key {key}")
+        problems.append(f"ConfigMap {name} ({what}) has no key {key}.")
         return None
     return _File(f"key {key} of ConfigMap {name} ({what})", data[key])
 
@@ -193,8 +193,8 @@ def _verbatim(content: str | bytes) -> str:
 
 
 @contextmanager
-def _noting(problems: list[str]) -> Iterator[None]:
+def _collect_problems(problems: list[str]) -> Iterator[None]:
     try:
         yield
     except BadInput as error:
-        problems.append(str(error))
+        problems.append(error.sentences)

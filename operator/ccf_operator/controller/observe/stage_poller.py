@@ -17,7 +17,7 @@ from ccf_operator.domain.observation import ReadProgress
 from ccf_operator.model import names
 
 ASK_SECONDS = 5.0
-"""How long one may take to answer: it may have next to no CPU, and all of that reads."""
+"""The timeout of a poll. The container may have very little CPU, and reading the ledger uses all of it."""
 
 AGAIN_SECONDS = 1.0
 """The shortest interval between two polls of one pod."""
@@ -26,31 +26,31 @@ _LIMIT = 4096
 
 
 class AskStage(Protocol):
-    """How `stage` is asked (`ask`)."""
+    """Queries a `stage` container, like `ask`."""
 
     async def __call__(self, host: str, port: int) -> ReadProgress | None:
-        """What it says of its progress; None if nothing that can be understood."""
+        """Return the reported progress, or None if there is no valid response."""
         ...
 
 
 async def ask(host: str, port: int) -> ReadProgress | None:
-    """Ask the `stage` of the pod with this IP (`ccf_operator.stage.progress`). Never raises."""
+    """Query the progress of `stage` in the pod with this IP address (see `stage.progress`). Never raises."""
     with suppress(OSError, TimeoutError, ValueError, RecursionError):
         async with asyncio.timeout(ASK_SECONDS):
             reader, writer = await asyncio.open_connection(host, port)
             try:
                 writer.write(b"GET / HTTP/1.0\r\n\r\n")
-                said = b""
-                while len(said) < _LIMIT and (piece := await reader.read(_LIMIT)):
-                    said += piece
+                response = b""
+                while len(response) < _LIMIT and (piece := await reader.read(_LIMIT)):
+                    response += piece
             finally:
                 writer.close()
-        return _parse(said)
+        return _parse(response)
     return None
 
 
-def _parse(said: bytes) -> ReadProgress | None:
-    found = json.loads(said.partition(b"\r\n\r\n")[2])
+def _parse(response: bytes) -> ReadProgress | None:
+    found = json.loads(response.partition(b"\r\n\r\n")[2])
     if not isinstance(found, dict):
         return None
     done, total, file = found.get("done"), found.get("total"), found.get("file")

@@ -1,7 +1,7 @@
-"""Which networks one operator looks after, of several among which they are split.
+"""Assigns each network to one of several operator shards.
 
-What decides is a network's namespace and name, not its UID: its backups, their schedules and pods that it has left
-behind know its name alone, and a network that is applied again, or restored, keeps its operator.
+The assignment uses the network's namespace and name, and not its UID. Backups, schedules and orphaned pods refer to a
+network only by name. A network that is recreated or restored also stays in the same shard.
 """
 
 from __future__ import annotations
@@ -10,31 +10,32 @@ import re
 from dataclasses import dataclass
 from hashlib import sha256
 
-_WRITTEN = re.compile(r"(\d{1,4})/(\d{1,4})")
+_SHARD_PATTERN = re.compile(r"(\d{1,4})/(\d{1,4})")
 
 
 @dataclass(frozen=True)
 class Shard:
-    """One share of all networks, `index` of `count`, from 0. Written as `0/2`."""
+    """Shard `index` of `count`, starting at 0. Its text form is `0/2`."""
 
     index: int = 0
     count: int = 1
 
     @classmethod
     def parse(cls, text: str) -> Shard:
-        """The shard that is written so. Raises ValueError."""
-        found = _WRITTEN.fullmatch(text.strip())
+        """Parse `INDEX/COUNT`. Raises ValueError."""
+        found = _SHARD_PATTERN.fullmatch(text.strip())
         if found is None or int(found[1]) >= int(found[2]):
-            raise ValueError("should be INDEX/COUNT, with an index from 0 up to one less than the count")
+            raise ValueError("must be INDEX/COUNT, where INDEX is at least 0 and less than COUNT")
         return cls(int(found[1]), int(found[2]))
 
     def __str__(self) -> str:
         return f"{self.index}/{self.count}"
 
     def has(self, namespace: str, network: str) -> bool:
-        """Whether the network of this name is in it: each is in exactly one of `count`.
+        """Return whether a network belongs to this shard. Each network belongs to exactly one.
 
-        One shard more takes its networks from all others, and moves none between those (rendezvous hashing).
+        With rendezvous hashing, a new shard takes networks from all existing shards, and no network moves between the
+        existing ones.
         """
 
         def weight(index: int) -> bytes:

@@ -1,4 +1,4 @@
-"""What an operator has seen while another holds the Lease: it takes over without listing anything."""
+"""Buffers watch events while another replica holds the Lease, so that a takeover needs no new list requests."""
 
 from __future__ import annotations
 
@@ -11,30 +11,30 @@ from ccf_operator.model import logs
 _log = logs.get(__name__)
 
 Handler = Callable[[Mapping[str, Any]], None]
-"""Given an event of a watch: its `type` and its `object`."""
+"""Receives a watch event, which has a `type` and an `object`."""
 
 
 class Standby:
-    """Keeps the last event of each object that exists, until it takes over; from then on it keeps nothing."""
+    """Keeps the latest event for each existing object until the takeover, and delivers events directly after it."""
 
     def __init__(self) -> None:
         self._kept: dict[str, tuple[Handler, str]] | None = {}
 
     def deliver(self, event: Mapping[str, Any], handler: Handler) -> None:
-        """Have the one handler of an object's kind see an event, now or at the take-over."""
+        """Pass an event to the handler for its kind, either now or at the takeover."""
         uid = event["object"]["metadata"]["uid"]
         if self._kept is None:
             handler(event)
         elif event["type"] == "DELETED":
             self._kept.pop(uid, None)
         else:
-            self._kept[uid] = handler, json.dumps(event)  # text takes a fraction of the memory
+            self._kept[uid] = handler, json.dumps(event)  # JSON text needs far less memory than parsed objects.
 
     def take_over(self) -> None:
-        """Deliver what was kept. An object that its handler fails on keeps no other from being seen."""
+        """Deliver the buffered events. If a handler fails on one event, the others are still delivered."""
         kept, self._kept = self._kept or {}, None
         for uid, (handler, event) in kept.items():
             try:
                 handler(json.loads(event))
             except Exception:
-                _log.exception("an object is not understood", uid=uid)
+                _log.exception("failed to handle buffered watch event", uid=uid)

@@ -1,8 +1,8 @@
-"""What kopf is asked to watch, and what it then does: fill the watch cache, start loops and wake them.
+"""Registers the kopf handlers that fill the watch cache, and that start and wake the reconcile loops.
 
-Only event handlers are registered, so kopf puts nothing on any object: no finalizer, no annotation. The one finalizer
-of a network is put on and taken off by its loop, for kopf takes its own off an object whose deletion it did not see
-begin, and pods would be left that nobody releases.
+Only event handlers are registered, so kopf adds no finalizer or annotation to any object. Each network's loop manages
+the network's finalizer itself. kopf would remove its own finalizer if it missed the start of a deletion, and nothing
+would then release the pods.
 """
 
 from __future__ import annotations
@@ -25,70 +25,72 @@ from ccf_operator.model import labels
 from ccf_operator.model.backoff import Backoff
 
 _SERVICE_ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")
-_OURS = labels.to_selector({labels.MANAGED_BY: labels.FIELD_MANAGER})
+_MANAGED_SELECTOR = labels.to_selector({labels.MANAGED_BY: labels.FIELD_MANAGER})
 _WAKING = (("", "v1", "pods"), ("", "v1", "persistentvolumeclaims"), ("", "v1", "configmaps"))
-"""What wakes its network whatever happens to it."""
+"""Resources for which every event wakes the network's loop."""
 _OWNED = (
     ("", "v1", "configmaps", "ConfigMap"),
     ("", "v1", "services", "Service"),
     ("policy", "v1", "poddisruptionbudgets", "PodDisruptionBudget"),
     ("networking.k8s.io", "v1", "networkpolicies", "NetworkPolicy"),
 )
-"""What is applied for networks, and again once somebody else has changed it."""
+"""Resources that the operator applies for a network, and applies again if another writer changes them."""
 _LABELLED = frozenset({*_WAKING, *(owned[:3] for owned in _OWNED)})
-"""What is watched only where it bears the operator's label."""
+"""Resources that are watched only if they have the operator's label."""
 CLUSTER_KINDS = {"Node": "nodes", "PersistentVolume": "persistentvolumes"}
-"""What networks use that is in no namespace, so that an operator may have no right to it: kind and resource."""
-_GONE = "DELETED"
-_NOT_OURS = f"{labels.GROUP}/kopf"
-"""A finalizer that no object bears: kopf takes the one it is told of off every object that it needs it not on."""
+"""The cluster-scoped resources that networks use, by kind. The operator may lack permission to watch them."""
+_DELETED = "DELETED"
+_UNUSED_FINALIZER = f"{labels.GROUP}/kopf"
+"""A finalizer that no object has. kopf removes its configured finalizer from every object that does not need it."""
 
 
 class Application(Protocol):
-    """What the handlers drive."""
+    """The interface through which the handlers call the operator."""
 
     async def start(self) -> None:
-        """Connect."""
+        """Connect to the API server."""
 
     async def close(self) -> None:
-        """End every loop and disconnect."""
+        """Stop all loops and disconnect."""
 
     def on_network(self, raw: Raw) -> None:
-        """A CCFNetwork exists or has changed."""
+        """Handle a CCFNetwork that was listed, created or changed."""
 
     def network_gone(self, namespace: str, network: str) -> None:
-        """A CCFNetwork is not there any more."""
+        """Handle the deletion of a CCFNetwork."""
 
     def on_pod(self, raw: Raw) -> None:
-        """A pod of some network exists."""
+        """Handle a pod of any network that was listed, created or changed."""
 
     def on_backup(self, raw: Raw) -> None:
-        """A CCFBackup exists, or has changed."""
+        """Handle a CCFBackup that was listed, created or changed."""
 
     def backup_gone(self, raw: Raw) -> None:
-        """A CCFBackup is not there any more."""
+        """Handle the deletion of a CCFBackup."""
 
     def on_schedule(self, raw: Raw) -> None:
-        """A CCFBackupSchedule exists, or has changed."""
+        """Handle a CCFBackupSchedule that was listed, created or changed."""
 
     def on_owned_object(self, raw: Raw, *, deleted: bool) -> None:
-        """An object that a network owns exists, has changed or is gone."""
+        """Handle an event about an object that a network owns."""
 
     def cluster_object_changed(self, kind: str, name: str) -> None:
-        """A machine or a PersistentVolume has changed in a way that matters."""
+        """Handle a relevant change to a Kubernetes node or a PersistentVolume."""
 
     def listed(self) -> None:
-        """A watch has begun with a list: it may have missed something before."""
+        """Record that a watch started with a list, which means that it may have missed earlier events."""
 
     def wake(self, namespace: str, network: str) -> None:
-        """Something of this network has changed."""
+        """Wake a network's loop because one of its objects has changed."""
 
 
 def registry(
     application: Application, standby: Standby, cache: WatchCache, shard: Shard, cluster_kinds: Set[str] = frozenset()
 ) -> kopf.OperatorRegistry:
-    """The handlers of an operator that looks after the networks of one shard; `cluster_kinds` are those of
-    `CLUSTER_KINDS` that it may watch."""
+    """Return the kopf handlers for one shard.
+
+    `cluster_kinds` holds the keys of `CLUSTER_KINDS` that the operator has permission to watch.
+    """
     handlers = kopf.OperatorRegistry()
 
     def in_shard(raw: Any, network: str | None) -> bool:
@@ -104,14 +106,14 @@ def registry(
         return in_shard(body, network_name(body))
 
     def once_leading(handler: Handler) -> Any:
-        """For those that start work. The others only wake it, and there is none while the operator stands by."""
+        """Defer a handler that starts workers until this replica leads. Other handlers only wake workers."""
 
         async def deliver(event: kopf.RawEvent, **_: Any) -> None:
             standby.deliver(event, handler)
 
         return deliver
 
-    kopf.on.startup(registry=handlers, id="start")(_starter(application))
+    kopf.on.startup(registry=handlers, id="start")(_startup_handler(application))
     kopf.on.login(registry=handlers, id="login")(login)
 
     @kopf.on.cleanup(registry=handlers, id="close")
@@ -122,10 +124,12 @@ def registry(
         raw: Any = event["object"]
         if raw["kind"] in CLUSTER_KINDS or in_shard(raw, network_of(raw)):
             cache.show(event)
-            if event["type"] is None and raw["kind"] == labels.KIND:  # when it is listed, not at a take-over
+            # Record the gap at the time of the list, and not at the takeover.
+            if event["type"] is None and raw["kind"] == labels.KIND:
                 application.listed()
 
-    # First, so that whoever is woken by an event finds it there; and while the operator stands by, too.
+    # Register the cache handlers first, so that a woken loop finds the event in the cache. They also run on a standby
+    # replica.
     for group, version, plural in (
         *((labels.GROUP, "v1alpha1", plural) for plural in (labels.PLURAL, labels.DECISION_PLURAL)),
         *(("", "v1", CLUSTER_KINDS[kind]) for kind in cluster_kinds),
@@ -137,7 +141,7 @@ def registry(
     @once_leading
     def network(event: Mapping[str, Any]) -> None:
         raw: Any = event["object"]
-        if event["type"] == _GONE:
+        if event["type"] == _DELETED:
             application.network_gone(raw["metadata"]["namespace"], raw["metadata"]["name"])
         else:
             application.on_network(raw)
@@ -145,14 +149,15 @@ def registry(
     @kopf.on.event(labels.GROUP, "v1alpha1", labels.DECISION_PLURAL, registry=handlers, id="decision")
     async def decision(event: kopf.RawEvent, **_: Any) -> None:
         raw: Any = event["object"]
-        if not (raw.get("status") or {}).get("state"):  # an answer is our own doing and wakes nobody
+        # The operator writes the state itself, so that event needs no reconcile.
+        if not (raw.get("status") or {}).get("state"):
             application.wake(raw["metadata"]["namespace"], (raw.get("spec") or {}).get("network") or "")
 
     @kopf.on.event(labels.GROUP, "v1alpha1", labels.BACKUP_PLURAL, registry=handlers, id="backup", when=backup_in_shard)
     @once_leading
     def backup(event: Mapping[str, Any]) -> None:
         raw: Any = event["object"]
-        if event["type"] == _GONE:
+        if event["type"] == _DELETED:
             application.backup_gone(raw)
         else:
             application.on_backup(raw)
@@ -162,25 +167,27 @@ def registry(
     )
     @once_leading
     def schedule(event: Mapping[str, Any]) -> None:
-        if event["type"] != _GONE:
+        if event["type"] != _DELETED:
             raw: Any = event["object"]
             application.on_schedule(raw)
 
     for group, version, plural in _WAKING:
-        kopf.on.event(group, version, plural, registry=handlers, id=plural)(_waker(application))
+        kopf.on.event(group, version, plural, registry=handlers, id=plural)(_wake_handler(application))
 
     for group, version, plural, kind in _OWNED:
-        kopf.on.event(group, version, plural, registry=handlers, id=f"owned {plural}")(_drift_seer(application, kind))
+        kopf.on.event(group, version, plural, registry=handlers, id=f"owned {plural}")(
+            _drift_handler(application, kind)
+        )
 
     for kind in sorted(cluster_kinds):
         kopf.on.event("", "v1", CLUSTER_KINDS[kind], registry=handlers, id=kind)(
-            _cluster_object_seer(application, kind)
+            _cluster_object_handler(application, kind)
         )
 
     @kopf.on.event("v1", "pods", registry=handlers, id="orphans", when=pod_in_shard)
     @once_leading
     def orphans(event: Mapping[str, Any]) -> None:
-        if event["type"] != _GONE:  # those that are there at the start, too
+        if event["type"] != _DELETED:  # This includes the pods in the initial list.
             raw: Any = event["object"]
             application.on_pod(raw)
 
@@ -188,34 +195,35 @@ def registry(
 
 
 class _NoDiffBase(kopf.AnnotationsDiffBaseStorage):
-    """kopf copies each object of each event to tell what has changed, which no handler here asks."""
+    """Disables kopf's change detection, which copies the object of every event. No handler here uses it."""
 
     def build(self, **_: Any) -> kopf.BodyEssence:
-        """Nothing."""
+        """Return an empty body."""
         return {}
 
 
 def configure(settings: kopf.OperatorSettings) -> None:
-    """Settings of kopf itself."""
+    """Configure kopf."""
     settings.posting.enabled = False
-    settings.scanning.disabled = True  # needs no right to list CustomResourceDefinitions or Namespaces
-    settings.persistence.finalizer = _NOT_OURS
+    settings.scanning.disabled = True  # The operator then needs no permission to list CRDs or namespaces.
+    settings.persistence.finalizer = _UNUSED_FINALIZER
     settings.persistence.diffbase_storage = _NoDiffBase()
-    settings.process.ultimate_exiting_timeout = None  # kopf's end is not that of the process: `lives`
+    settings.process.ultimate_exiting_timeout = None  # The process outlives kopf, because `KopfRunner` restarts it.
     settings.networking.error_backoffs = Backoff(1.0, 10.0)  # endless, so kopf never stops retrying
     settings.networking.connect_timeout = 10.0
-    # kopf holds a page of a list, and each object until its worker has been idle for so long: by default whole lists.
+    # kopf holds one page of a list in memory, and each object until its worker times out. With the defaults, it would
+    # hold entire lists.
     settings.watching.chunk_size = 100
     settings.queueing.idle_timeout = 0.05
     # If a streamed list (`sendInitialEvents`) ends before its bookmark, kopf 1.45.2 resumes the watch from the last
     # resourceVersion that it received. The list is unordered, so kopf misses older objects until they change.
     settings.watching.initial_streaming = False
     for group, version, plural in _LABELLED:
-        settings.watching.label_selectors[group, version, plural] = _OURS
+        settings.watching.label_selectors[group, version, plural] = _MANAGED_SELECTOR
 
 
 def login(settings: kopf.OperatorSettings, **_: Any) -> kopf.ConnectionInfo | None:
-    """Credentials: a kubeconfig, or the pod's service account at the API server's address (no DNS is needed)."""
+    """Return credentials from a kubeconfig or the pod's ServiceAccount. The in-cluster address needs no DNS."""
     if not os.environ.get("KUBECONFIG") and in_cluster():
         host, port = os.environ["KUBERNETES_SERVICE_HOST"], os.environ.get("KUBERNETES_SERVICE_PORT", "443")
         return kopf.ConnectionInfo(
@@ -226,7 +234,7 @@ def login(settings: kopf.OperatorSettings, **_: Any) -> kopf.ConnectionInfo | No
     return kopf.login_with_kubeconfig(settings=settings)
 
 
-def _starter(application: Application) -> Any:
+def _startup_handler(application: Application) -> Any:
     async def start(settings: kopf.OperatorSettings, **_: Any) -> None:
         configure(settings)
         await application.start()
@@ -234,7 +242,7 @@ def _starter(application: Application) -> Any:
     return start
 
 
-def _waker(application: Application) -> Any:
+def _wake_handler(application: Application) -> Any:
     async def wake(event: kopf.RawEvent, **_: Any) -> None:
         metadata: Any = event["object"]["metadata"]
         network = (metadata.get("labels") or {}).get(labels.NETWORK)
@@ -246,25 +254,26 @@ def _waker(application: Application) -> Any:
     return wake
 
 
-def _drift_seer(application: Application, kind: str) -> Any:
+def _drift_handler(application: Application, kind: str) -> Any:
     async def see(event: kopf.RawEvent, **_: Any) -> None:
         raw: Any = event["object"]
         if event["type"] is None:
             application.listed()
-        # Objects of a list do not say what they are.
-        application.on_owned_object({**raw, "kind": kind}, deleted=event["type"] == _GONE)
+        # The items of a list have no `kind` field.
+        application.on_owned_object({**raw, "kind": kind}, deleted=event["type"] == _DELETED)
 
     return see
 
 
-def _cluster_object_seer(application: Application, kind: str) -> Any:
+def _cluster_object_handler(application: Application, kind: str) -> Any:
     async def see(event: kopf.RawEvent, **_: Any) -> None:
         metadata: Any = event["object"]["metadata"]
         if event["type"] is None:
             application.listed()
         is_drained = kind == "Node" and machine_view(event["object"]).cordoned
-        is_edited = kind == "PersistentVolume" and event["type"] == "MODIFIED"  # its reclaim policy, for one
-        if event["type"] == _GONE or metadata.get("deletionTimestamp") or is_drained or is_edited:
+        # For example, its reclaim policy has changed.
+        is_edited = kind == "PersistentVolume" and event["type"] == "MODIFIED"
+        if event["type"] == _DELETED or metadata.get("deletionTimestamp") or is_drained or is_edited:
             application.cluster_object_changed(kind, metadata["name"])
 
     return see

@@ -1,8 +1,9 @@
-"""One life of kopf after another, in the same process.
+"""Runs kopf, and restarts it in the same process when necessary.
 
-kopf finds out once which kinds exist, and ends as soon as one of its watches is refused: a definition that comes late
-is never watched, and one that is taken away, or a right that is, ends it. It is then started anew, with growing pauses,
-and at once when the kinds that are served have changed. Nothing is lost: every life begins as after a crash.
+kopf discovers the API resources only once, so it never watches a CRD that is installed later. It also exits when a
+watch is refused, for example after a CRD or a permission is removed. The runner restarts kopf with backoff after a
+failure, and immediately when the served kinds change. A restart loses nothing, because the operator resumes as it does
+after a crash.
 """
 
 from __future__ import annotations
@@ -21,75 +22,75 @@ from ccf_operator.model.interruptible_sleep import interruptible_sleep
 
 RESTART_BACKOFF = Backoff(1.0, 30.0)
 """Seconds before kopf is restarted after a failure."""
-STANDS_AFTER = 5.0
-"""Seconds after which a life passes for one that goes well."""
+HEALTHY_AFTER = 5.0
+"""Seconds that kopf must run without an error before earlier failures are forgotten."""
 
-Live = Callable[[asyncio.Event], Awaitable[None]]
-"""One life: ends when the event is set, or by a signal; raises what it failed of."""
+RunKopf = Callable[[asyncio.Event], Awaitable[None]]
+"""Runs kopf once, until the event is set or a signal arrives. Raises the error that stopped kopf, if any."""
 
 _log = logs.get(__name__)
 
 
 @dataclass
 class KopfRunner:
-    """Starts a life, and the next when it has failed or other kinds are served; `stop` ends all."""
+    """Restarts kopf after a failure or a change of the served kinds, until `stop` is set."""
 
     definitions: Definitions
     stop: asyncio.Event
     _failure: str | None = None
     _failures: int = 0
-    _begun: bool = False
+    _started: bool = False
 
     @property
     def problems(self) -> tuple[str, ...]:
-        """Why the operator is not ready, if it is not."""
+        """The reasons why the operator is not ready. It is empty if the operator is ready."""
         if self._failure is not None:
             return (*self.definitions.problems, self._failure)
-        return self.definitions.problems if self._begun else (*self.definitions.problems, "it is about to start")
+        return self.definitions.problems if self._started else (*self.definitions.problems, "The operator is starting.")
 
-    async def run(self, live: Live) -> None:
-        """Until told to stop."""
+    async def run(self, run_kopf: RunKopf) -> None:
+        """Run and restart kopf until the operator is stopped."""
         discovery = asyncio.create_task(self.definitions.run(), name="definitions")
         try:
             self.handle_signals()
-            await self._asked()
+            await self._wait_for_discovery()
             while not self.stop.is_set():
-                if not await self._one(live):
+                if not await self._run_once(run_kopf):
                     return
                 self.handle_signals()
         finally:
             await cancel_and_wait(discovery)
 
-    async def _asked(self) -> None:
-        """Until the API server has said which kinds it serves, or it is over."""
+    async def _wait_for_discovery(self) -> None:
+        """Wait until the API server has reported which kinds it serves, or until `stop` is set."""
         while self.definitions.found is None and not self.stop.is_set():
             await interruptible_sleep(self.stop, 0.1)
 
-    async def _one(self, live: Live) -> bool:
-        """One life; whether another is wanted."""
+    async def _run_once(self, run_kopf: RunKopf) -> bool:
+        """Run kopf once. Return whether to restart it."""
         ended, served = asyncio.Event(), self.definitions.served
 
         def changed() -> None:
             if self.definitions.served != served:
-                _log.info("other kinds are served: all is watched anew", served=sorted(self.definitions.served))
+                _log.info("served kinds changed, restarting watches", served=sorted(self.definitions.served))
                 ended.set()
 
         stopping = asyncio.create_task(self._forward_stop(ended), name="stop")
-        standing = asyncio.get_running_loop().call_later(STANDS_AFTER, self._stands)
+        healthy_timer = asyncio.get_running_loop().call_later(HEALTHY_AFTER, self._reset_failures)
         self.definitions.listeners.add(changed)
-        self._begun = True
+        self._started = True
         try:
-            await live(ended)
+            await run_kopf(ended)
         except Exception as error:
-            self._failure = f"it could not go on watching: {type(error).__name__}: {error}"
+            self._failure = f"The operator's watches failed: {type(error).__name__}: {error}"
             self._failures += 1
             pause = RESTART_BACKOFF.delay(self._failures)
-            _log.error("started anew", why=self._failure, pause=pause)
+            _log.error("restarting watches after a failure", why=self._failure, pause=pause)
         else:
             return ended.is_set()
         finally:
             self.definitions.listeners.discard(changed)
-            standing.cancel()
+            healthy_timer.cancel()
             await cancel_and_wait(stopping)
         self.definitions.refresh()
         await interruptible_sleep(self.stop, pause)
@@ -99,13 +100,14 @@ class KopfRunner:
         await self.stop.wait()
         ended.set()
 
-    def _stands(self) -> None:
+    def _reset_failures(self) -> None:
         self._failure, self._failures = None, 0
 
     def handle_signals(self) -> None:
-        """End of SIGTERM and SIGINT, which the first process of a container would not do by itself.
+        """Stop on SIGTERM and SIGINT. The first process of a container has no default action for these signals.
 
-        kopf takes them over as it starts, and then needs five seconds to end: it waits for its own wait for our event.
+        kopf installs its own handlers when it starts. With those, shutdown takes five seconds, because kopf waits for
+        its own task that waits for our stop event.
         """
         if threading.current_thread() is threading.main_thread():
             loop = asyncio.get_running_loop()
@@ -113,4 +115,4 @@ class KopfRunner:
                 loop.add_signal_handler(number, self.stop.set)
 
 
-__all__ = ["KopfRunner", "Live"]
+__all__ = ["KopfRunner", "RunKopf"]

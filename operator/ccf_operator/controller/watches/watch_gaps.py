@@ -1,4 +1,4 @@
-"""When events may have been missed."""
+"""Tracks when the watches may have missed events."""
 
 from __future__ import annotations
 
@@ -9,15 +9,18 @@ from dataclasses import dataclass
 
 @dataclass
 class WatchGaps:
-    """A watch that the API server no longer continues begins anew with a list. That shows what there is, and neither
-    what has gone meanwhile nor what has changed: so every network is then looked at."""
+    """Records the last time that a watch started with a list.
+
+    If the API server cannot resume a watch, the watch restarts with a list. A list shows what exists, but not what was
+    deleted or changed during the gap. Every network is therefore reconciled after a gap.
+    """
 
     _last: float = -math.inf
 
     def listed(self) -> None:
-        """A watch has begun with a list."""
+        """Record that a watch has started with a list."""
         self._last = time.monotonic()
 
     def since(self, moment: float) -> bool:
-        """Whether one has since this moment, in seconds of `time.monotonic`."""
+        """Return whether a watch has started with a list since `moment`, which is a `time.monotonic` value."""
         return self._last >= moment

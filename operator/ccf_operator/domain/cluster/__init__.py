@@ -1,1 +1,1 @@
-"""What the Kubernetes cluster does to the objects of a network: claims, owner references, deletions."""
+"""This package handles changes that the cluster makes to a network's objects: PVCs, owner references and deletions."""

@@ -1,7 +1,7 @@
-"""Claims that went and come again: made anew for the volume they had, and used once that shows whose it is.
+"""This module recreates deleted PVCs for their original PersistentVolumes and verifies them before use.
 
-A claim of the right name proves nothing. It takes the place of the one on record only if it is bound to the very same
-PersistentVolume and a reading of that finds the generations of this network's volume, which are counted on.
+A PVC with the right name proves nothing. It replaces the recorded PVC only if it is bound to the same PersistentVolume
+and a scan finds the expected generations of this network's volume on it.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ def claim_changes(context: ReadOnlyContext) -> Iterator[Effect]:
         if volume.uid is None or volume.name in context.observation.claims or found is None or found.deleting:
             continue
         if not volume.lineage and not volume.possibly_opened:
-            continue  # no ledger is missed
+            continue  # The volume holds no ledger.
         if found.claim not in (None, (context.namespace, volume.name)):
             continue
         yield RecreateClaim(
@@ -67,7 +67,7 @@ def claim_scanners(context: ReadOnlyContext) -> dict[str, ScanVolume | None]:
 
 
 def claims_put_back(status: NetworkStatus, claims: Mapping[str, ClaimView]) -> Iterator[tuple[VolumeRecord, ClaimView]]:
-    """Volumes on record with the claims that bear their names and are not the ones on record."""
+    """Yield each recorded volume whose PVC has the right name but a different UID, together with that PVC."""
     for volume in status.volumes:
         claim = claims.get(volume.name)
         if claim is not None and volume.uid is not None and claim.uid != volume.uid:
@@ -76,41 +76,48 @@ def claims_put_back(status: NetworkStatus, claims: Mapping[str, ClaimView]) -> I
 
 def _why_not_read(context: ReadOnlyContext, volume: VolumeRecord, claim: ClaimView) -> str | None:
     if claim.deleting:
-        return "a claim that was put back is being deleted, too"
+        return f"The recreated PVC {claim.name} is also being deleted."
     known = volume.persistent_volume
     if known is None:
-        return "another claim of its name is there, and it is not known which volume the first had"
+        return f"PVC {claim.name} was recreated, but the operator does not know which PersistentVolume it had before."
     if claim.volume_name not in (None, known):
-        return f"another claim of its name is there, on {claim.volume_name} instead of {known}: it is not used"
+        return (
+            f"PVC {claim.name} was recreated for PersistentVolume {claim.volume_name} instead of {known}, so the "
+            "operator does not use it."
+        )
     if claim.phase != "Bound":
-        return f"its new claim waits for {known}"
+        return f"The recreated PVC {claim.name} is waiting to be bound to PersistentVolume {known}."
     if volume_on_record(context.observation, volume) is None:
-        return f"another claim of its name is there, on a volume of the name {known} that is not the one it was"
+        return f"The recreated PVC {claim.name} is bound to a PersistentVolume named {known} that is not the original."
     if alive := [record.name for record in context.status.nodes_on_volume(volume.name) if record.ended is None]:
-        return f"another claim of its name is there; it is read when {', '.join(alive)} has provably ended"
+        return (
+            f"PVC {claim.name} was recreated. The operator scans it after it has proof that these nodes have "
+            f"terminated: {', '.join(alive)}."
+        )
     return None
 
 
 def why_not_accepted(context: ReadOnlyContext, volume: VolumeRecord, claim: ClaimView) -> str | None:
-    """Why a claim that was put back does not stand for the one on record; None: it does."""
+    """Return why a recreated PVC cannot replace the recorded one, or None if it can."""
     if (why := _why_not_read(context, volume, claim)) is not None:
         return why
     pod = context.observation.pods.get(scanner_name(context.observation, claim.uid))
     ended = pod.scanner.terminated if pod is not None and pod.owner_uid == context.uid else None
     if ended is None:
-        return "the claim that was put back is being read"
+        return f"The operator is scanning the recreated PVC {claim.name}."
     if newer := newer_format(context, claim):
-        return newer
+        return f"The operator cannot use the recreated PVC {claim.name}: {newer}"
     report = parse_report(ended.message)
     shown = report.manifests if report is not None else ManifestSummary()
     ours = {context.uid, *(context.status.adopted.network_uids if context.status.adopted is not None else ())}
     if not shown.networks or not set(shown.networks) <= ours:
-        return "the volume of the claim that was put back shows nothing of this network: it is not used"
+        return f"The recreated PVC {claim.name} does not hold this network's data, so the operator does not use it."
     if shown.volumes != (volume.name,):
-        return f"the volume of the claim that was put back is that of {', '.join(shown.volumes) or 'nobody'}"
+        owner = ", ".join(shown.volumes) or "an unknown volume"
+        return f"The recreated PVC {claim.name} holds data that belongs to {owner}."
     there = set(shown.generations)
     if absent := sorted(set(volume.lineage) - there):
-        return f"the volume of the claim that was put back lacks generation {', '.join(map(str, absent))}"
+        return f"The recreated PVC {claim.name} is missing these generations: {', '.join(map(str, absent))}."
     if beyond := sorted(number for number in there if number >= volume.next_generation):
-        return f"the volume of the claim that was put back has generation {beyond[0]}, which was never planned"
+        return f"The recreated PVC {claim.name} holds generation {beyond[0]}, which the operator never planned."
     return None

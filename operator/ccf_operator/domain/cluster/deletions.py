@@ -1,9 +1,9 @@
-"""What is being taken away underneath a network: claims, volumes, machines, its namespace; and what stops it.
+"""This module detects the deletion of a network's PVCs, PersistentVolumes, Kubernetes nodes or namespace.
 
-Only what a recovery would need counts: the volumes of the committed configuration, of nodes that live, and of the
-candidates of an attempt; and what keeps a pod from being let go, whatever it holds. Kubernetes takes back no deletion
-that was asked for: a claim that is being deleted goes with the last pod that uses it, and only the reclaim policy of
-its volume decides whether its ledger goes along.
+It reports the volumes that a recovery would need (those of the committed configuration, of live nodes and of
+candidates), and any PVC that keeps the operator from releasing a pod. A deletion cannot be canceled in Kubernetes. A
+terminating PVC disappears with the last pod that uses it, and only the reclaim policy of its PersistentVolume decides
+whether the ledger survives.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from ccf_operator.domain.pending_events import Event
 from ccf_operator.model.command_lines import kubectl_command
 
 LOST = "Lost"
-"""Kubernetes' phase of a claim whose PersistentVolume does not exist any more."""
+"""The phase of a PVC whose PersistentVolume no longer exists."""
 
 
 _Kind = Callable[[ReadOnlyContext, list[VolumeRecord]], "Deletion | None"]
@@ -32,8 +32,11 @@ _Kind = Callable[[ReadOnlyContext, list[VolumeRecord]], "Deletion | None"]
 
 @dataclass(frozen=True)
 class Deletion:
-    """What is going or gone: the names of it, and of the volumes that go along; the same in a sentence; and the command
-    that helps (empty: none does)."""
+    """A deletion that affects the network.
+
+    `objects` names the deleted objects and the volumes that would be deleted with them. `message` describes the
+    problem. `remedy` says what to do and may end with a command. It is empty if there is no remedy.
+    """
 
     reason: DeletionReason
     objects: frozenset[str]
@@ -41,49 +44,63 @@ class Deletion:
     remedy: str = ""
 
     def reported(self) -> ReportedDeletion:
-        """The same for the status."""
+        """Return the part of the deletion that the status stores."""
         return ReportedDeletion(reason=self.reason, objects=sorted(self.objects))
 
 
 def find_deletion(context: ReadOnlyContext) -> Deletion | None:
-    """All that is being taken away, by the reason of the gravest; None: nothing is."""
-    return _gravest(context, (*_OF_VOLUMES, _machines_terminating, _claims_made_anew_wait))
+    """Return all deletions combined under the most serious reason, or None if there are none."""
+    return _combined_deletion(context, (*_VOLUME_CHECKS, _machines_terminating, _recreated_claims_unbound))
 
 
-def _gravest(context: ReadOnlyContext, kinds: Iterable[_Kind]) -> Deletion | None:
-    volumes = _that_matter(context.status)
-    if (going := _namespace(context, volumes)) is not None:
-        return going
-    found = [taken for kind in kinds if (taken := kind(context, volumes)) is not None]
+def _combined_deletion(context: ReadOnlyContext, kinds: Iterable[_Kind]) -> Deletion | None:
+    volumes = _needed_volumes(context.status)
+    if (terminating := _namespace(context, volumes)) is not None:
+        return terminating
+    found = [deletion for kind in kinds if (deletion := kind(context, volumes)) is not None]
     if not found:
         return None
-    remedies = dict.fromkeys(taken.remedy for taken in found if taken.remedy)
+    remedies = dict.fromkeys(deletion.remedy for deletion in found if deletion.remedy)
     return Deletion(
         found[0].reason,
-        frozenset().union(*(taken.objects for taken in found)),
-        "; ".join(taken.message for taken in found),
-        " . Then ".join(remedies),
+        frozenset().union(*(deletion.objects for deletion in found)),
+        " ".join(deletion.message for deletion in found),
+        _join_remedies(remedies),
     )
 
 
-def deletion_events(before: ReportedDeletion | None, taken: Deletion | None) -> Iterator[Event]:
-    """What is being taken away, once, and again when it is something else."""
-    if taken is not None and taken.reported() != before:
-        yield Event(EventReason(taken.reason), f"{taken.message}. {taken.remedy}".rstrip(". "), warning=True)
+def _join_remedies(remedies: Iterable[str]) -> str:
+    """Join remedies in order. A space keeps a period from becoming part of the command before it."""
+    text = ""
+    for remedy in remedies:
+        separator = "" if not text else " " if text.endswith(".") else " . "
+        text += separator + remedy
+    return text
+
+
+def deletion_events(before: ReportedDeletion | None, deletion: Deletion | None) -> Iterator[Event]:
+    """Yield an event when a deletion is first seen, and again when its reason or its objects change."""
+    if deletion is not None and deletion.reported() != before:
+        yield Event(EventReason(deletion.reason), f"{deletion.message} {deletion.remedy}".rstrip(), warning=True)
 
 
 def deletion_blocking_recovery(context: ReadOnlyContext, volumes: Iterable[str]) -> Deletion | None:
-    """What keeps a recovery from these volumes from starting any candidate, where that goes or may come again."""
-    taken = _gravest(context, (*_OF_VOLUMES, _claims_made_anew_wait))
-    if taken is None or any(can_be_read(context, volume) for volume in volumes):
+    """Return the deletion that makes all of these volumes unreadable, unless they are missing and have no remedy."""
+    deletion = _combined_deletion(context, (*_VOLUME_CHECKS, _recreated_claims_unbound))
+    if deletion is None or any(can_be_read(context, volume) for volume in volumes):
         return None
-    return taken if taken.remedy or taken.reason is not DeletionReason.VOLUMES_MISSING else None
+    return deletion if deletion.remedy or deletion.reason is not DeletionReason.VOLUMES_MISSING else None
 
 
 def in_the_way(context: ReadOnlyContext) -> list[str]:
-    """Names of the pods that run on claims which cannot be made anew before they have gone; none while others come."""
+    """Return the pods that must be deleted before their PVCs can be recreated.
+
+    The list is empty while a volume without a live node may still become usable.
+    """
     used = {record.volume for record in context.status.live_nodes()}
-    if any(_comes_again(context.observation, volume) for volume in context.status.volumes if volume.name not in used):
+    if any(
+        _may_become_usable(context.observation, volume) for volume in context.status.volumes if volume.name not in used
+    ):
         return []
     return sorted(
         pod.name
@@ -92,8 +109,11 @@ def in_the_way(context: ReadOnlyContext) -> list[str]:
     )
 
 
-def _comes_again(observation: Observation, volume: VolumeRecord) -> bool:
-    """Whether a ledger may soon be used again without anybody's end: its claim goes, or is made, bound or read."""
+def _may_become_usable(observation: Observation, volume: VolumeRecord) -> bool:
+    """Return whether a ledger may soon be usable without stopping a node.
+
+    That is the case while its PVC is being deleted, recreated, bound or scanned.
+    """
     claim = observation.claims.get(volume.name)
     if not volume.lineage or volume_on_record(observation, volume) is None:
         return False
@@ -105,33 +125,34 @@ def _comes_again(observation: Observation, volume: VolumeRecord) -> bool:
 
 
 def can_be_read(context: ReadOnlyContext, volume: str) -> bool:
-    """Whether a new pod could use the claim of a volume: it is the one on record, and stays, and so does its volume."""
+    """Return whether a new pod could mount a volume: its original PVC and its PersistentVolume are still available."""
     return why_not_readable(context, volume) is None
 
 
 def why_not_readable(context: ReadOnlyContext, volume: str) -> str | None:
-    """Why no new pod could use the claim of a volume; None: one could."""
+    """Return why a new pod could not mount a volume, or None if it could."""
     claim = context.claim(volume)
     if context.observation.namespace_terminating:
-        return "its namespace is being deleted"
+        return f"Namespace {context.namespace} is being deleted."
     if claim is None:
-        return "its claim is gone"
+        return f"PVC {volume} no longer exists."
     if claim.deleting:
-        return "its claim is being deleted"
+        return f"PVC {volume} is being deleted."
     if claim.phase == LOST:
-        return f"its PersistentVolume {claim.volume_name or ''} is gone".replace("  ", " ")
+        named = f" {claim.volume_name}" if claim.volume_name else ""
+        return f"The PersistentVolume{named} of PVC {volume} no longer exists."
     return None
 
 
-def _that_matter(status: NetworkStatus) -> list[VolumeRecord]:
-    """Volumes that a recovery needs, or may need; those whose claims were never seen are only being made."""
+def _needed_volumes(status: NetworkStatus) -> list[VolumeRecord]:
+    """Return the volumes that a recovery may need. A volume whose PVC was never seen is still being created."""
     attempt = status.attempt
     members = set(status.configuration.nodes) if status.configuration is not None else set()
     needed = {r.volume for r in status.nodes if r.node_id in members or (r.ended is None and r.stop is None)}
     for candidate in attempt.candidates if attempt is not None else ():
         if candidate.result is not CandidateResult.EXCLUDED:
             needed.add(candidate.volume)
-    if status.outdated is not None:  # what it says of nodes may not be so
+    if status.outdated is not None:  # The node records of an outdated status are unreliable.
         needed |= {volume.name for volume in status.volumes if volume.lineage}
     return [volume for volume in status.volumes if volume.name in needed and volume.uid is not None]
 
@@ -139,62 +160,72 @@ def _that_matter(status: NetworkStatus) -> list[VolumeRecord]:
 def _namespace(context: ReadOnlyContext, volumes: list[VolumeRecord]) -> Deletion | None:
     if not context.observation.namespace_terminating:
         return None
-    dying = _dying(context.observation, [claim for v in volumes if (claim := context.claim(v.name)) is not None])
-    goes = f", and with them the ledgers on {', '.join(dying)}" if dying else "; the ledgers stay on their volumes"
+    at_risk = _volumes_at_risk(
+        context.observation, [claim for v in volumes if (claim := context.claim(v.name)) is not None]
+    )
+    fate = _describe_ledger_fate(at_risk)
     return Deletion(
         DeletionReason.NAMESPACE_TERMINATING,
-        frozenset({context.namespace, *dying}),
-        f"the namespace {context.namespace} is being deleted: nothing is started in it. Its claims go{goes}",
-        _retain(dying, "to keep these ledgers"),
+        frozenset({context.namespace, *at_risk}),
+        f"Namespace {context.namespace} is being deleted together with its PVCs, so no pod can start in it. {fate}",
+        _retain(at_risk, "To keep these ledgers, set the reclaim policy to Retain"),
     )
+
+
+def _describe_ledger_fate(at_risk: list[str]) -> str:
+    if not at_risk:
+        return "The ledgers stay on their PersistentVolumes, which have the reclaim policy Retain."
+    return f"Deleting the PVCs would also delete the ledgers on these PersistentVolumes: {', '.join(at_risk)}."
 
 
 def _claims_terminating(context: ReadOnlyContext, volumes: list[VolumeRecord]) -> Deletion | None:
-    going = {v.name: claim for v in volumes if (claim := context.claim(v.name)) is not None and claim.deleting}
-    going |= {claim.name: claim for claim in pods_holding_claims(context.observation).values()}
-    claims = [going[name] for name in sorted(going)]
+    terminating = {v.name: claim for v in volumes if (claim := context.claim(v.name)) is not None and claim.deleting}
+    terminating |= {claim.name: claim for claim in pods_holding_claims(context.observation).values()}
+    claims = [terminating[name] for name in sorted(terminating)]
     if not claims:
         return None
-    dying = _dying(context.observation, claims)
-    fate = (
-        f"the ledgers on {', '.join(dying)} would go along" if dying else "their volumes stay (reclaim policy Retain)"
-    )
-    held = "; the pods that hold them are not let go before that is stopped" if dying else ""
+    at_risk = _volumes_at_risk(context.observation, claims)
+    held = " The operator keeps the pods that use these PVCs until the ledgers are safe." if at_risk else ""
     return Deletion(
         DeletionReason.CLAIMS_TERMINATING,
-        frozenset({*going, *dying}),
-        f"being deleted: {', '.join(sorted(claim.name for claim in claims))}. "
-        f"A claim goes when the last pod that uses it goes; {fate}{held}",
-        _retain(dying, "to keep these ledgers; the operator then makes the claims anew"),
+        frozenset({*terminating, *at_risk}),
+        f"These PVCs are being deleted: {', '.join(sorted(claim.name for claim in claims))}. "
+        f"Kubernetes removes a PVC when no pod uses it. {_describe_ledger_fate(at_risk)}{held}",
+        _retain(
+            at_risk, "To keep these ledgers and let the operator recreate the PVCs, set the reclaim policy to Retain"
+        ),
     )
 
 
 def _volumes_terminating(context: ReadOnlyContext, volumes: list[VolumeRecord]) -> Deletion | None:
-    going = sorted(name for v in volumes if (name := _bound_to(context, v)) and _is_deleting(context.observation, name))
-    if not going:
+    terminating = sorted(
+        name for v in volumes if (name := _bound_to(context, v)) and _is_deleting(context.observation, name)
+    )
+    if not terminating:
         return None
     return Deletion(
         DeletionReason.VOLUMES_TERMINATING,
-        frozenset(going),
-        f"being deleted: PersistentVolume {', '.join(going)}. Each goes when the claim bound to it goes",
-        f"keep the claims; replace the nodes on {', '.join(v.name for v in volumes if v.persistent_volume in going)}, "
-        "one after the other, as the members replace any node, and only then let the claims go",
+        frozenset(terminating),
+        f"These PersistentVolumes are being deleted: {', '.join(terminating)}. Kubernetes removes each one when its "
+        "PVC is deleted.",
+        "Do not delete the PVCs yet. First have the members replace the nodes on these PVCs, one at a time: "
+        f"{', '.join(v.name for v in volumes if v.persistent_volume in terminating)}.",
     )
 
 
 def _claims_replaced(context: ReadOnlyContext, volumes: list[VolumeRecord]) -> Deletion | None:
-    """Claims of the right name that are not the ones on record, and not yet known to be as good."""
+    """Report PVCs that have the right name but a different UID, and that the operator has not accepted yet."""
     found = [v for v in volumes if (claim := context.observation.claims.get(v.name)) is not None and claim.uid != v.uid]
     if not found:
         return None
-    said = (f"{v.name}: {v.note or 'another claim of its name is there'}" for v in found)
+    messages = (v.note or f"PVC {v.name} was replaced by another PVC with the same name." for v in found)
     remedies = [remedy for v in found if (remedy := _rebind(context.observation, v))]
     objects = frozenset(v.name for v in found)
-    return Deletion(DeletionReason.CLAIMS_REPLACED, objects, "; ".join(said), "; ".join(remedies))
+    return Deletion(DeletionReason.CLAIMS_REPLACED, objects, " ".join(messages), _join_remedies(remedies))
 
 
-def _claims_made_anew_wait(context: ReadOnlyContext, _: list[VolumeRecord]) -> Deletion | None:
-    """Claims that were made anew for volumes of which the status, gone, older or edited, does not know that."""
+def _recreated_claims_unbound(context: ReadOnlyContext, _: list[VolumeRecord]) -> Deletion | None:
+    """Report recreated PVCs that cannot bind and that a lost, outdated or edited status does not track."""
     waiting = []
     for name, claim in sorted(context.observation.claims.items()):
         record = context.status.volume(name)
@@ -205,10 +236,13 @@ def _claims_made_anew_wait(context: ReadOnlyContext, _: list[VolumeRecord]) -> D
             waiting += [(name, found.name)] if named and not found.deleting else []
     if not waiting:
         return None
-    said = (f"{name} waits for {volume}, which is still bound to the claim that is gone" for name, volume in waiting)
+    messages = (
+        f"PVC {name} is waiting for PersistentVolume {volume}, which is still bound to the deleted PVC."
+        for name, volume in waiting
+    )
     objects = frozenset(name for pair in waiting for name in pair)
-    remedies = (_give_again(*pair) for pair in waiting)
-    return Deletion(DeletionReason.CLAIMS_REPLACED, objects, "; ".join(said), "; ".join(remedies))
+    remedies = (_rebind_remedy(*pair) for pair in waiting)
+    return Deletion(DeletionReason.CLAIMS_REPLACED, objects, " ".join(messages), _join_remedies(remedies))
 
 
 def _missing(context: ReadOnlyContext, volumes: list[VolumeRecord]) -> Deletion | None:
@@ -216,30 +250,30 @@ def _missing(context: ReadOnlyContext, volumes: list[VolumeRecord]) -> Deletion 
     lost = [v for v in volumes if (claim := context.claim(v.name)) is not None and claim.phase == LOST]
     if not without and not lost:
         return None
-    said = [f"no claim for {', '.join(v.name for v in without)}"] if without else []
-    said += [f"the volumes of {', '.join(v.name for v in lost)} are gone"] if lost else []
+    messages = [f"These PVCs no longer exist: {', '.join(v.name for v in without)}."] if without else []
+    messages += [f"These PVCs have lost their PersistentVolumes: {', '.join(v.name for v in lost)}."] if lost else []
     remedies = [remedy for v in without if (remedy := _rebind(context.observation, v))]
     if replaced := _replace_nodes(context.status, {v.name for v in lost}):
         remedies.append(replaced)
     objects = frozenset(v.name for v in (*without, *lost))
-    return Deletion(DeletionReason.VOLUMES_MISSING, objects, "; ".join(said), "; ".join(remedies))
+    return Deletion(DeletionReason.VOLUMES_MISSING, objects, " ".join(messages), _join_remedies(remedies))
 
 
 def _replace_nodes(status: NetworkStatus, lost: Set[str]) -> str:
-    """What to do about nodes that run on volumes which are gone, while there are members who can replace them."""
+    """Return the remedy for nodes that run on lost volumes, or "" if there is no quorum to replace them."""
     if status.attempt is not None or status.quorum.verdict is Verdict.LOST:
         return ""
     nodes = [record.name for record in status.live_nodes() if record.volume in lost and record.stop is None]
     if not nodes:
         return ""
     return (
-        f"what {', '.join(nodes)} writes is lost when it ends: one after the other, have the members replace it, as "
-        "any node"
+        "Have the members replace these nodes one at a time, because their data is lost when they exit: "
+        f"{', '.join(nodes)}."
     )
 
 
 def _machines_terminating(context: ReadOnlyContext, _: list[VolumeRecord]) -> Deletion | None:
-    """Nodes whose Node objects are being deleted: whoever holds these ends what runs there, and then the machine."""
+    """Report CCF nodes on terminating Node objects. The finalizer's controller will stop the pods and then the host."""
     on: dict[str, list[str]] = {}
     for record in context.status.live_nodes() if not context.observation.deleting else ():
         pod = context.pod(record)
@@ -248,45 +282,47 @@ def _machines_terminating(context: ReadOnlyContext, _: list[VolumeRecord]) -> De
             on.setdefault(machine.name, []).append(record.name)
     if not on:
         return None
-    said = (f"Node {machine} with {', '.join(on[machine])}" for machine in sorted(on))
+    messages = (f"Kubernetes node {name}, which runs {', '.join(on[name])}, is being deleted." for name in sorted(on))
     return Deletion(
         DeletionReason.MACHINES_TERMINATING,
         frozenset(on).union(*on.values()),
-        f"being deleted: {'; '.join(said)}. A volume that is on the machine itself goes with it",
-        "one after the other, as the members replace any node, replace the nodes there before they go; see what "
-        f"deletes and what still holds the machines: {kubectl_command('get', 'node', *sorted(on), '-o', 'yaml')}",
+        f"{' '.join(messages)} A local volume is lost together with its Kubernetes node.",
+        "Have the members replace the affected CCF nodes one at a time before the Kubernetes nodes are removed. To see "
+        "what is deleting the Kubernetes nodes and which finalizers remain, run: "
+        f"{kubectl_command('get', 'node', *sorted(on), '-o', 'yaml')}",
     )
 
 
-_OF_VOLUMES = (_claims_terminating, _volumes_terminating, _claims_replaced, _missing)
+_VOLUME_CHECKS = (_claims_terminating, _volumes_terminating, _claims_replaced, _missing)
 
 
 def _rebind(observation: Observation, volume: VolumeRecord) -> str:
-    """The command that lets a claim of the same name have its volume again."""
+    """Return the remedy that binds a recreated PVC to its original PersistentVolume, or "" if it does not apply."""
     found = volume_on_record(observation, volume)
     if found is None or found.claim_uid is None or found.deleting:
         return ""
     claim = observation.claims.get(volume.name)
     if claim is not None and (claim.uid == found.claim_uid or claim.volume_name != found.name):
         return ""
-    return _give_again(volume.name, found.name)
+    return _rebind_remedy(volume.name, found.name)
 
 
-def _give_again(claim: str, volume: str) -> str:
+def _rebind_remedy(claim: str, volume: str) -> str:
     patch = '[{"op":"remove","path":"/spec/claimRef/uid"}]'
-    return f"to give {claim} its volume again: {kubectl_command('patch', 'pv', volume, '--type', 'json', '-p', patch)}"
+    command = kubectl_command("patch", "pv", volume, "--type", "json", "-p", patch)
+    return f"To bind PVC {claim} to its PersistentVolume again, run: {command}"
 
 
 def volume_on_record(observation: Observation, volume: VolumeRecord) -> PersistentVolumeView | None:
-    """The PersistentVolume that a volume's claim was bound to, if it is there and the very one."""
+    """Return the PersistentVolume that a volume's PVC was bound to, if it still exists with the same UID."""
     found = observation.persistent_volumes.get(volume.persistent_volume or "")
     if found is None or volume.persistent_volume_uid not in (None, found.uid):
         return None
     return found
 
 
-def _dying(observation: Observation, claims: Iterable[ClaimView]) -> list[str]:
-    """Names of the PersistentVolumes that go with these claims, or may."""
+def _volumes_at_risk(observation: Observation, claims: Iterable[ClaimView]) -> list[str]:
+    """Return the names of the PersistentVolumes that may be deleted together with these PVCs."""
     known = observation.persistent_volumes
     bound = (claim.volume_name for claim in claims if claim.volume_name is not None)
     return sorted(name for name in bound if not outlives_its_claim(known.get(name)))

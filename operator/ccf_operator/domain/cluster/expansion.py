@@ -1,7 +1,7 @@
-"""Claims that are to grow: `spec.storage.size` was raised after they were made.
+"""This module expands existing PVCs after `spec.storage.size` is increased.
 
-Only Kubernetes can say whether a claim may: its admission refuses the change where the storage class does not allow
-expansion, so the operator reads no storage classes. No claim ever shrinks.
+The operator does not read StorageClasses, because the API server rejects the change if the class does not allow
+expansion. The operator never shrinks a PVC.
 """
 
 from __future__ import annotations
@@ -18,17 +18,17 @@ from ccf_operator.model.quantities import to_bytes
 
 @dataclass(frozen=True)
 class Expansion:
-    """A claim whose volume is smaller than the spec says. `refusal`: why it stays so."""
+    """A PVC that is smaller than the spec requires. `refusal` is set if the request to expand it was rejected."""
 
     volume: str
     capacity: str
     refusal: RefusedEffect | None = None
     problem: str | None = None
-    """What the storage driver or a kubelet has against it, in their words."""
+    """The error that the storage driver or a kubelet reported for the expansion."""
 
 
 def expansion_changes(context: ReadOnlyContext) -> Iterator[ExpandClaim]:
-    """Ask for the size of the spec, for each claim that has not been given it."""
+    """Yield an expansion for each PVC that requests less storage than the spec."""
     wanted = to_bytes(context.spec.storage.size)
     for claim in _too_small(context):
         requested = to_bytes(claim.requested)
@@ -37,10 +37,10 @@ def expansion_changes(context: ReadOnlyContext) -> Iterator[ExpandClaim]:
 
 
 def pending_expansions(context: ReadOnlyContext) -> tuple[Expansion, ...]:
-    """The claims that are to grow and have not yet, by name.
+    """Return the PVCs whose expansion has not finished, sorted by name.
 
-    The volume of a node that has ended is left out once its claim asks for enough: its file system grows when the next
-    node mounts it.
+    A PVC without a live node is left out once it requests enough storage, because its file system grows only when the
+    next node mounts it.
     """
     live = {record.volume for record in context.status.live_nodes()}
     wanted = to_bytes(context.spec.storage.size) or 0
@@ -53,7 +53,10 @@ def pending_expansions(context: ReadOnlyContext) -> tuple[Expansion, ...]:
 
 
 def grown_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
-    """Volumes that are as large as the spec asks for now: where a node had no room, another is tried."""
+    """Yield the volumes that have reached the size in the spec.
+
+    A node that ran out of disk space can be retried there.
+    """
     wanted = to_bytes(context.spec.storage.size)
     if wanted is None or not _may_expand(context):
         return
@@ -65,10 +68,10 @@ def grown_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
 
 
 def is_of_another_class(context: ReadOnlyContext, volume: str) -> bool:
-    """Whether the spec names another storage class than a volume has.
+    """Return whether a volume's storage class differs from the one in the spec.
 
-    Not of one that was made, or found, while the spec named that class: where a webhook changes the class,
-    the next would be no better.
+    A volume that was created or adopted while the spec already named this class does not count. If a webhook changes
+    the class, a replacement volume would differ too.
     """
     wanted, claim, known = context.spec.storage.storage_class_name, context.claim(volume), context.status.volume(volume)
     if wanted is None or claim is None or known is None or claim.storage_class in (None, wanted):
@@ -77,7 +80,7 @@ def is_of_another_class(context: ReadOnlyContext, volume: str) -> bool:
 
 
 def _too_small(context: ReadOnlyContext) -> Iterator[ClaimView]:
-    """Bound claims of the network whose volumes are smaller than the spec says."""
+    """Yield the network's bound PVCs whose capacity is smaller than the spec requires."""
     wanted = to_bytes(context.spec.storage.size)
     if wanted is None or not _may_expand(context):
         return
@@ -91,9 +94,10 @@ def _too_small(context: ReadOnlyContext) -> Iterator[ClaimView]:
 
 
 def _is_left_behind(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
-    """Whether a volume is kept for its ledger alone: where it cannot grow, its node was perhaps replaced for just that.
+    """Return whether a volume is kept only for its ledger. Its node may have been replaced because it cannot expand.
 
-    Not in a recovery, which may need room on any volume, nor one on which nodes could not start: it is tried again.
+    This never applies during a recovery, which may need space on any volume. It also does not apply to a volume on
+    which nodes failed to start, because the operator retries that volume.
     """
     if context.status.attempt is not None or any(
         record.volume == volume.name for record in context.status.live_nodes()
@@ -103,5 +107,8 @@ def _is_left_behind(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
 
 
 def _may_expand(context: ReadOnlyContext) -> bool:
-    """Until there is a service, a corrected spec has the first volume made anew."""
+    """Return whether PVCs may be expanded.
+
+    Before the service exists, a spec change recreates the first volume instead.
+    """
     return context.status.service.public_key is not None and not context.observation.namespace_terminating

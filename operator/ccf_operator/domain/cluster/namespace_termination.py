@@ -1,7 +1,7 @@
-"""Whether a namespace may be going: what must have been seen before it is worth a request to ask.
+"""This module decides when it is worth an API request to check whether the namespace is being deleted.
 
-Whoever deletes a namespace has all in it deleted, one kind after the other in no order: nodes may be gone before their
-claims and their network bear any mark of it.
+Kubernetes deletes the contents of a namespace one kind at a time, in no fixed order. The pods can be gone before the
+PVCs and the CCFNetwork have a deletion timestamp.
 """
 
 from __future__ import annotations
@@ -14,7 +14,10 @@ from ccf_operator.domain.observation import Observation, PodView
 
 
 def may_be_going(observation: Observation, pods: Mapping[str, PodView]) -> bool:
-    """Whether anything of a network is being deleted or is gone, or was refused for that; `pods` are the latest."""
+    """Return whether any object of the network is terminating or missing, or the namespace was reported as terminating.
+
+    `pods` is the most recent list of pods.
+    """
     status = observation.status
     return (
         observation.deleting

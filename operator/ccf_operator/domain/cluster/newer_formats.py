@@ -1,4 +1,4 @@
-"""Finds the PVCs whose annotation or volume a later release of the operator wrote.
+"""This module finds the PVCs whose annotation or volume a later release of the operator wrote.
 
 The operator reads annotations itself. It learns the layout of a volume from a pod that refused it: the `stage`
 container of a node, or the scanner of a PVC that is not in the status.
@@ -63,7 +63,7 @@ def _scanned_layout(observation: Observation, claim: ClaimView) -> str | None:
     ended = pod.scanner.terminated if pod is not None and pod.owner_uid == observation.uid else None
     if ended is None or ended.exit_code != ExitCode.NEWER_FORMAT:
         return None
-    return ended.message or "the volume has a newer layout than this release supports"
+    return ended.message or "The volume has a newer layout than this operator release supports."
 
 
 def updated_newer_layout(context: ReadOnlyContext, volume: VolumeRecord) -> int | None:

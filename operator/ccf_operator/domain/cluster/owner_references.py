@@ -1,4 +1,4 @@
-"""Objects of this network that no owner reference leads to it: taken over again, all of them at once."""
+"""This module restores missing owner references on a network's objects, all in the same reconcile."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from ccf_operator.model import labels
 
 
 def missing_owner_references(observation: Observation) -> Iterator[SetOwnerReference]:
-    """Those that are to be set: else nothing would collect these objects with the network."""
+    """Yield the owner references to set, so that Kubernetes garbage collects these objects with the network."""
     for pod in observation.pods.values():
         if pod.owner_uid == observation.uid and not pod.has_controller:
             yield SetOwnerReference(kind="Pod", name=pod.name, uid=pod.uid)
@@ -20,7 +20,7 @@ def missing_owner_references(observation: Observation) -> Iterator[SetOwnerRefer
 
 
 def known_network_uids(observation: Observation, status: NetworkStatus) -> frozenset[str]:
-    """UIDs of the network object and of those that it is known to follow: by what it has adopted, or its claims."""
+    """Return the UIDs of the CCFNetwork and of its predecessors, as recorded by an adoption or on its PVCs."""
     adopted = set(status.adopted.network_uids) if status.adopted is not None else set[str]()
     labelled = {claim.labels.get(labels.NETWORK_UID) for claim in observation.claims.values()}
     written = {

@@ -1,8 +1,8 @@
-"""Which pods are not let go, for what they hold would go with them.
+"""This module decides which pods must be kept because removing them would delete a ledger.
 
-A claim that is being deleted goes when no pod on a machine names it any more, ended or not, and a volume whose reclaim
-policy is not Retain goes with its claim. The operator lets the last pod go only where the ledger stays; but whoever
-deletes the namespace has said that all in it may go.
+A terminating PVC is removed when no scheduled pod refers to it, running or not. Its PersistentVolume is then deleted
+too, unless the reclaim policy is Retain. The operator releases the last pod only if the ledger survives, or if the
+whole namespace is being deleted, which it treats as consent to delete everything in it.
 """
 
 from __future__ import annotations
@@ -12,15 +12,17 @@ from datetime import timedelta
 from ccf_operator.domain.observation import ClaimView, Observation, PersistentVolumeView, PodView, scanner_name
 
 PROPAGATION = timedelta(seconds=5)
-"""How long ago the reclaim policy must have become Retain: the controller that deletes volumes goes by what it has
-heard of them, and may hear later than others."""
+"""How long the reclaim policy must have been Retain.
+
+The controller that deletes volumes works from a cache, which may see the change later than the operator does.
+"""
 
 RETAIN = "Retain"
-"""The reclaim policy of a PersistentVolume that stays when its claim goes."""
+"""The reclaim policy that keeps a PersistentVolume after its PVC is deleted."""
 
 
 def claim_held_by(observation: Observation, pod: PodView) -> ClaimView | None:
-    """The claim whose ledger would be gone if this pod were let go; None: there is none."""
+    """Return the PVC whose ledger would be deleted if this pod were released, or None."""
     if observation.namespace_terminating:
         return None
     claim = _claim_of(observation, pod)
@@ -30,7 +32,7 @@ def claim_held_by(observation: Observation, pod: PodView) -> ClaimView | None:
 
 
 def will_outlive_claim(observation: Observation, claim: ClaimView) -> bool:
-    """Whether the volume of a claim is sure to stay when the claim goes."""
+    """Return whether a PVC's PersistentVolume is certain to survive the deletion of the PVC."""
     if not outlives_its_claim(observation.persistent_volumes.get(claim.volume_name or "")):
         return False
     record = observation.status.volume(claim.name)
@@ -40,18 +42,21 @@ def will_outlive_claim(observation: Observation, claim: ClaimView) -> bool:
 
 
 def hinders_recreation(observation: Observation, pod: PodView) -> bool:
-    """Whether a pod keeps a claim from going whose volume stays: the claim can only be made anew once it has gone."""
+    """Return whether a pod blocks the deletion of a PVC whose volume is retained.
+
+    Only a removed PVC can be recreated.
+    """
     claim = _claim_of(observation, pod)
     return claim is not None and claim.deleting and claim_held_by(observation, pod) is None
 
 
 def outlives_its_claim(volume: PersistentVolumeView | None) -> bool:
-    """Whether a PersistentVolume is known to stay when its claim goes."""
+    """Return whether a PersistentVolume has the reclaim policy Retain and is not being deleted."""
     return volume is not None and volume.reclaim_policy == RETAIN and not volume.deleting
 
 
 def pods_holding_claims(observation: Observation) -> dict[str, ClaimView]:
-    """Pods of this network that are there only for what they hold, by name."""
+    """Return the PVC that each of the network's pods protects from deletion, keyed by pod name."""
     ours = [pod for pod in observation.pods.values() if pod.owner_uid == observation.uid]
     return {pod.name: claim for pod in ours if (claim := claim_held_by(observation, pod)) is not None}
 

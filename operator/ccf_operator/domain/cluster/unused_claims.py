@@ -1,6 +1,6 @@
-"""Claims that nobody uses any more, as those of joiners that never started: they are kept, and shown to people.
+"""This module finds unused PVCs, such as those of joiners that never started. The operator keeps and reports them.
 
-One that holds a ledger is none of them, whoever wrote that: a recovery may need it, and joiners begin on it.
+A PVC that holds any ledger never counts as unused, because a recovery may need it and joiners can start from it.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from ccf_operator.model.command_lines import kubectl_command
 
 
 def find_unused_claims(context: ReadOnlyContext) -> UnusedClaims | None:
-    """Claims without a ledger and without a node, while the network has all the nodes that it wants."""
+    """Return the PVCs that have neither a ledger nor a node, but only while the network has all the nodes it needs."""
     status = context.status
     joined = [record for record in status.live_nodes() if record.stop is None and record.serving]
     if status.phase is not Phase.RUNNING or status.attempt is not None or len(joined) < context.spec.nodes:

@@ -1,5 +1,4 @@
-"""Numbers of nodes, volumes, generations and attempts that were given away: none is given twice, whatever a status has
-lost."""
+"""This module ensures that node, volume, generation and attempt numbers are never reused, even after status loss."""
 
 from __future__ import annotations
 
@@ -12,13 +11,14 @@ from ccf_operator.domain.observation import annotation_on
 from ccf_operator.model import names
 
 GAP = 100
-"""Numbers left out above those seen where what is left may not show all that were given: by a network that has lost its
-status, by a volume that does not read."""
+"""How many numbers to skip when some used numbers may be unknown, as with a lost status or an unreadable volume."""
 
 
 def counters_above_records(context: ReadOnlyContext) -> Counters:
-    """The counters, above what the records themselves show; those below were edited, and what else was given away is
-    not known."""
+    """Return the counters, raised above every number in the status records.
+
+    A counter that is too low was edited. Other numbers may have been used too, so it skips `GAP` numbers.
+    """
     status, counters, observation = context.status, context.status.counters, context.observation
     nodes = (names.node_counter(record.name, observation.name, observation.uid) for record in status.nodes)
     volumes = (names.volume_counter(record.name, observation.name, observation.uid) for record in status.volumes)
@@ -33,7 +33,7 @@ def counters_above_records(context: ReadOnlyContext) -> Counters:
 
 
 def counters_above_all_seen(context: ReadOnlyContext) -> Counters:
-    """The counters, above every number that a name or a claim's annotation shows to have been given away."""
+    """Return the counters, raised above every number that appears in an object name or a PVC annotation."""
     observation, counters = context.observation, context.status.counters
     volumes = [names.volume_counter(name, observation.name, observation.uid) for name in observation.claims]
     nodes = [
@@ -55,13 +55,13 @@ def counters_above_all_seen(context: ReadOnlyContext) -> Counters:
 
 
 def generation_above_records(status: NetworkStatus, volume: VolumeRecord) -> int:
-    """The next generation of a volume, above what the records show to have been written on it."""
+    """Return a volume's next generation, raised above every generation in the status records."""
     written = (record.generation for record in status.nodes_on_volume(volume.name))
     return _above(volume.next_generation, [*written, *volume.lineage, *volume.possibly_opened])
 
 
 def generation_above_all_seen(context: ReadOnlyContext, volume: VolumeRecord) -> int:
-    """The next generation of a volume, above what `stage` has found there and what its claim tells of."""
+    """Return a volume's next generation, raised above those that `stage` found and those in the PVC annotation."""
     annotation = annotation_on(claim) if (claim := context.claim(volume.name)) is not None else None
     generations = [*annotation.lineage, (annotation.next_generation or 0) - 1] if annotation is not None else []
     return _above(volume.next_generation, [*(claimed.generation for claimed in volume.claimed), *generations])

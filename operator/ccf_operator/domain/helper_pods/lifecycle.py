@@ -1,4 +1,4 @@
-"""The lifecycle of all helper pods: create the missing ones, and delete those that are unwanted or need a retry.
+"""This module creates missing helper pods, and deletes those that are unwanted or need a retry.
 
 A retry takes two reconciles. The first deletes the pod. A later one finds the pod missing and creates it again.
 """

@@ -1,6 +1,6 @@
-"""The classifier that decides whether a helper pod is pending, running, has succeeded or has failed, and why.
+"""This module decides whether a helper pod is pending, running, has succeeded or has failed, and why.
 
-It judges only what Kubernetes reports. The feature that owns the pod interprets the pod's report and its progress.
+It uses only what Kubernetes reports. The feature that owns the pod interprets the pod's report and its progress.
 """
 
 from __future__ import annotations
@@ -91,7 +91,7 @@ def classify(
 
 def describe_exit(ended: Terminated, max_length: int) -> str:
     """Return the end of a container's termination message, or its exit code if there is no message."""
-    return ended.message[-max_length:] or f"exit code {ended.exit_code}"
+    return ended.message[-max_length:] or f"The container exited with code {ended.exit_code}."
 
 
 def _time_limit(

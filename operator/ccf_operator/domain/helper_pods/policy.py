@@ -1,4 +1,4 @@
-"""The kinds of helper pod, and the table of everything in which their lifecycles differ."""
+"""This module lists the kinds of helper pod and the differences between their lifecycles."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ class Policy:
 
 POLICIES: Mapping[Kind, Policy] = {
     Kind.SCANNER: Policy(waits_for_scheduler=True, retry_after=FromSpec.START_DEADLINE, holds_pvc=Hold.ALWAYS),
-    # An image that takes long to pull can still answer.
+    # A probe has no start deadline, because it can still succeed after a slow image pull.
     Kind.IMAGE_PROBE: Policy(container="ccf", start_deadline=None, retry_after=timedelta(seconds=10)),
     Kind.RESTORER: Policy(retry_after=timedelta(minutes=1)),
     # The deadlines of the receiving pod cover the sender.

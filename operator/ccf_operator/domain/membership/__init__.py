@@ -1,1 +1,1 @@
-"""Which nodes a service has: the first one, joiners, those to trust and those to remove."""
+"""This package manages the nodes of a service: the first node, joiners, and the nodes to trust or remove."""

@@ -1,4 +1,4 @@
-"""Finds the Pending rows that terminated joiners leave in the service's node table.
+"""This module finds the Pending rows that terminated joiners leave in the service's node table.
 
 CCF can expire these rows, but then it rewrites the row of every waiting joiner at each join retry, which grows the
 ledger without limit. The operator turns expiry off, so the rows are removed by a `remove_node` proposal instead.

@@ -1,7 +1,8 @@
-"""Backfill: a joiner on a new volume starts from a snapshot alone, and the ledger before that follows while it runs.
+"""This module manages backfill: a joiner on a new volume starts from a snapshot and gets the older ledger afterward.
 
-So it counts in the quorum as soon with a long ledger as with a short one. Until its volume is whole nothing can be
-recovered from it, and its node proves no transaction (CCF facts §14.3): it gets no clients.
+The joiner therefore counts toward the quorum equally soon for any ledger size. Until the backfill is complete, the
+volume cannot be used for a recovery and the node cannot prove transactions (CCF facts §14.3), so it receives no client
+traffic.
 """
 
 from __future__ import annotations
@@ -22,24 +23,24 @@ from ccf_operator.domain.observation import Observation, PodView
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.model import names
 
-WHOLE_BESIDE = 2
-"""How many other nodes must have the whole ledger: one may be retired for the joiner, and the other is its source."""
+MIN_COMPLETE_NODES = 2
+"""How many other nodes must have the complete ledger. The joiner may replace one, and the other is then its source."""
 
 
 def may_backfill(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
-    """Whether a joiner that has just been planned may start before its volume has the ledger.
+    """Return whether a newly planned joiner may start before its volume has the ledger.
 
-    Only the first on a volume: a later one takes over what is there. One volume at a time, and not in a recovery: there
-    the winner's may be the only ledger that is left.
+    Only the first node on a volume may, because later nodes reuse the existing files. Only one volume is backfilled at
+    a time. There is no backfill during a recovery, when the winner may have the only remaining ledger.
     """
     if joiner.generation > 0 or context.status.attempt is not None or context.status.service.opened_at is None:
         return False
-    one_is_filled = any(record.backfill is not None for record in context.status.live_nodes())
-    return not one_is_filled and len(_sources(context)) >= WHOLE_BESIDE
+    is_backfill_running = any(record.backfill is not None for record in context.status.live_nodes())
+    return not is_backfill_running and len(_sources(context)) >= MIN_COMPLETE_NODES
 
 
 def updated_backfill(observation: Observation, record: NodeRecord) -> Backfill | None:
-    """A node's backfill with what its pod shows; None once the volume is whole."""
+    """Return a node's backfill state, updated from its backfill pod. Return None once the ledger is complete."""
     known, pod = record.backfill, receiving_pod(observation, record)
     if known is None or pod is None:
         return known
@@ -52,33 +53,35 @@ def updated_backfill(observation: Observation, record: NodeRecord) -> Backfill |
         return Backfill(
             failures=known.failures + 1,
             failed_at=observation.now,
-            message=(report.error if report is not None else None) or "the volume is full",
+            message=(report.error if report is not None else None) or "The volume is full.",
             no_room=True,
             missing_bytes=report.missing_bytes if report is not None else None,
         )
     if ended is not None:
         why = describe_exit(ended, 300)
     elif outcome.cause is Cause.REJECTED:
-        why = "its pod was rejected or evicted"
+        why = "The backfill pod was rejected or evicted."
     elif outcome.missed_deadline:
-        why = "its pod did not start"
+        why = "The backfill pod did not start."
     else:
-        said = observation.read.get(pod.name)
-        read = update_reader_progress(known.read, pod, said, observation.spec.recovery, observation.now)
-        if has_stalled(read, pod, said, observation.spec.recovery, observation.now):
-            return Backfill(failures=known.failures + 1, failed_at=observation.now, message="its pod came no further")
-        if read is not None and read.done:  # a pod checks the room before it receives anything
+        progress = observation.read.get(pod.name)
+        read = update_reader_progress(known.read, pod, progress, observation.spec.recovery, observation.now)
+        if has_stalled(read, pod, progress, observation.spec.recovery, observation.now):
+            why = "The backfill pod stopped making progress."
+            return Backfill(failures=known.failures + 1, failed_at=observation.now, message=why)
+        if read is not None and read.done:  # The pod checks the disk space before it receives any data.
             known = known.model_copy(update={"no_room": None, "missing_bytes": None})
         return known.model_copy(update={"read": read})
     return Backfill(failures=known.failures + 1, failed_at=observation.now, message=why)
 
 
 def backfill_events(record: NodeRecord, now: Backfill | None) -> Iterator[Event]:
-    """What people should know of a node's backfill that has become `now`."""
+    """Yield the events for a change of a node's backfill state to `now`."""
     if record.backfill is not None and now is None:
-        yield Event(EventReason.BACKFILL_COMPLETE, f"{record.volume} holds the whole ledger")
+        yield Event(EventReason.BACKFILL_COMPLETE, f"Volume {record.volume} now holds the complete ledger.")
     elif record.backfill is not None and now is not None and now.failures > record.backfill.failures:
-        yield Event(EventReason.BACKFILL_FAILED, f"{record.volume}: {now.message}; it is tried again", warning=True)
+        message = f"The backfill of volume {record.volume} failed and will be retried: {now.message}"
+        yield Event(EventReason.BACKFILL_FAILED, message, warning=True)
 
 
 def backfill_changes(context: ReadOnlyContext) -> Iterator[Effect]:
@@ -93,7 +96,7 @@ def backfill_changes(context: ReadOnlyContext) -> Iterator[Effect]:
 
 
 def receiving_pod(observation: Observation, record: NodeRecord) -> PodView | None:
-    """The pod of a node's backfill, unless it is being deleted: how such a one ends says nothing."""
+    """Return a node's backfill pod, unless it is being deleted. The exit status of a deleted pod is meaningless."""
     if record.backfill is None:
         return None
     pod = own_pod(observation, Kind.BACKFILL, names.backfill(record.name, record.backfill.failures))
@@ -101,9 +104,9 @@ def receiving_pod(observation: Observation, record: NodeRecord) -> PodView | Non
 
 
 def backfill_source(context: ReadOnlyContext, record: NodeRecord, sender: PodView | None) -> NodeRecord | None:
-    """The node from whose volume that of another is filled: first whom it joins through, after a failure the next.
+    """Return the node to backfill from: first the join target, then the next node after each failure.
 
-    One beside which a `sender` is stays it.
+    If a `sender` pod already exists, the node whose volume it reads remains the source.
     """
     return source_in_turn(context, record, sender, record.backfill.failures if record.backfill is not None else 0)
 
@@ -111,8 +114,11 @@ def backfill_source(context: ReadOnlyContext, record: NodeRecord, sender: PodVie
 def source_in_turn(
     context: ReadOnlyContext, record: NodeRecord, sender: PodView | None, turn: int
 ) -> NodeRecord | None:
-    """Of the nodes that serve with the whole ledger, the one beside which a `sender` is, else whose turn it is to send
-    to a joiner; turn 0 is of the one that it joins through."""
+    """Return the serving node with a complete ledger that should send files to a joiner.
+
+    If a `sender` pod exists, this is the node whose volume it reads. Otherwise `turn` selects among the responding
+    nodes, and turn 0 is the join target.
+    """
     sources = sorted(_sources(context), key=lambda it: (it.name != record.join_target, it.name))
     if sender is not None:
         return next((it for it in sources if it.volume == sender.volume), None)
@@ -121,7 +127,7 @@ def source_in_turn(
 
 
 def _sources(context: ReadOnlyContext) -> list[NodeRecord]:
-    """The nodes of the service that have the whole ledger, as far as is known."""
+    """Return the serving nodes whose ledgers are complete and not known to be damaged."""
     damaged = damaged_volumes(context.status)
     serving = (it for it in context.status.live_nodes() if it.serves_whole_ledger and it.stop is None and it.machine)
     mountable = (it for it in serving if (claim := context.claim(it.volume)) is not None and not claim.deleting)

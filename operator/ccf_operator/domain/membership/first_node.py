@@ -1,4 +1,4 @@
-"""The first node, which makes the service: planned once, and again while none has come of it."""
+"""This module manages the first node, which creates the service. It is replaced only until a service exists."""
 
 from __future__ import annotations
 
@@ -15,16 +15,17 @@ from ccf_operator.domain.nodes.termination import describe_ccf_failure, may_have
 from ccf_operator.domain.spec_digests import first_node_digest, storage_digest
 
 STAGE_BROKE = frozenset({ExitCode.FAILED, ExitCode.NO_ROOM, 137, 143})
-"""Exit codes of `stage` that tell of a disk that failed it, or of an end from outside, and not of what it found."""
+"""The exit codes of `stage` that indicate a disk problem or an external stop, and not a refusal of the volume's data.
+"""
 
 
 def first_node(nodes: list[NodeRecord]) -> NodeRecord | None:
-    """The last node that was started to make the service."""
+    """Return the most recent node that was started to create the service."""
     return next((record for record in reversed(nodes) if record.command is Command.START), None)
 
 
 def identified_service(context: ReadOnlyContext) -> ServiceStatus:
-    """What is known of the service: its identity is taken from its first node, once that leads it."""
+    """Return the service status, with the identity that the first node reports once it is the primary."""
     service, first = context.status.service, first_node(context.status.nodes)
     answers = context.answers(first) if first is not None and first.stop is None else None
     if service.public_key is not None or answers is None or answers.network is None or answers.consensus is None:
@@ -43,7 +44,7 @@ def identified_service(context: ReadOnlyContext) -> ServiceStatus:
 
 
 def may_have_served(first: NodeRecord) -> bool:
-    """Whether a first node has run until something else ended it: one that gives up by itself has made no service."""
+    """Return whether a first node may have run until it was stopped externally. One that failed created no service."""
     if first.ended is None:
         return False
     if first.ended.evidence is EndEvidence.NEVER_STARTED:
@@ -76,13 +77,12 @@ def will_free_volume(context: ReadOnlyContext, first: NodeRecord) -> bool:
 
 def is_corrected(context: ReadOnlyContext, first: NodeRecord) -> bool:
     """Return whether the spec or the inputs have changed since a first node was planned."""
-    made_of_now = first_node_digest(context.spec, context.observation.inputs)
-    return first.started_from not in (None, made_of_now) or has_outdated_spec(context, first)
+    current_digest = first_node_digest(context.spec, context.observation.inputs)
+    return first.started_from not in (None, current_digest) or has_outdated_spec(context, first)
 
 
 def never_starts(context: ReadOnlyContext, first: NodeRecord) -> bool:
-    """Whether a first node never started and never will, or is not waited for any longer: each try longer than the one
-    before."""
+    """Return whether a first node can never start or has missed its deadline. Each retry waits longer than the last."""
     if first.ended is not None:
         wait = NODE_BACKOFF.delay(first.tries + 1)
         return is_tried_again(first) and context.now - first.ended.at >= wait
@@ -92,9 +92,9 @@ def never_starts(context: ReadOnlyContext, first: NodeRecord) -> bool:
 
 
 def is_tried_again(first: NodeRecord) -> bool:
-    """Whether another first node follows one that has ended, by itself: it never started, and `stage` did not refuse.
+    """Return whether a terminated first node is replaced automatically: it never started, and `stage` did not refuse.
 
-    What `stage` refuses is a volume that shows more than the status knows: no service is started beside that.
+    `stage` refuses a volume that holds data unknown to the status. The operator must not create a new service then.
     """
     if first.ended is None or first.ended.evidence is not EndEvidence.NEVER_STARTED:
         return False
@@ -102,7 +102,7 @@ def is_tried_again(first: NodeRecord) -> bool:
 
 
 def _has_lost_its_volume(context: ReadOnlyContext, first: NodeRecord) -> bool:
-    """Whether its claim is not there any more, or is bound to a machine that does not work."""
+    """Return whether the node's PVC is gone or is bound to an unavailable Kubernetes node."""
     volume = context.status.volume(first.volume)
     if volume is None or first.pod_uid is None or is_claim_unbound(context, first.volume):
         return False
@@ -115,13 +115,13 @@ def _has_lost_its_volume(context: ReadOnlyContext, first: NodeRecord) -> bool:
 
 
 def reusable_volume(context: ReadOnlyContext, last: NodeRecord) -> VolumeRecord | None:
-    """The volume of a node that provably never started, if nothing is wrong with it."""
+    """Return the volume of a node that is proven never to have started, if the next first node can use it."""
     volume, claim, ended = context.status.volume(last.volume), context.claim(last.volume), last.ended
     if volume is None or ended is None or ended.evidence is not EndEvidence.NEVER_STARTED:
         return None
-    seldom = (last.tries + 1).bit_count() == 1  # for it may not be the volumes
+    is_power_of_two = (last.tries + 1).bit_count() == 1  # Switch volumes rarely: the cause may be elsewhere.
     may_keep_it_unplaced = ended.never_ran is NeverRan.NEVER_BOUND and not is_claim_unbound(context, volume.name)
-    if (ended.never_ran is NeverRan.STAGE_FAILED or may_keep_it_unplaced) and seldom:
+    if (ended.never_ran is NeverRan.STAGE_FAILED or may_keep_it_unplaced) and is_power_of_two:
         return None
     if volume.storage not in (None, storage_digest(context.spec)):
         return None

@@ -1,4 +1,7 @@
-"""The next joiner, of an open service and of one that is being recovered alike: on which volume, through whom, when."""
+"""This module plans the next joiner: its volume, its join target and its start time.
+
+The same rules apply to an open service and to a service that is being recovered.
+"""
 
 from __future__ import annotations
 
@@ -33,23 +36,24 @@ NODE_BACKOFF = Backoff(timedelta(seconds=5), timedelta(minutes=5))
 """The delay between the failure of a new node and the start of the next one."""
 
 PLACING = timedelta(seconds=15)
-"""How long a joiner on a used volume may take to get its machine before others no longer wait for that."""
+"""How long joiners that need a new volume wait for a joiner on an existing volume to be scheduled."""
 
 PLACELESS = timedelta(seconds=30)
-"""How long the scheduler may find no machine for one on a used volume, where there is another place for it."""
+"""How long a joiner on an existing volume may be unschedulable if it could run somewhere else."""
 
 
 def service_joiners(status: NetworkStatus) -> list[NodeRecord]:
-    """The joiners of the service on record, which no attempt in progress has made."""
+    """Return the recorded joiners of the service, without those that the current recovery attempt created."""
     return [record for record in status.service_nodes() if record.command is Command.JOIN]
 
 
 def free_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
-    """Volumes a joiner can write on, without those that are set aside or known to be too full.
+    """Return the volumes that a joiner can use, best first, without those that are set aside or too full.
 
-    Those on machines without another node come first, and none that was last used on a machine that is being drained.
-    Those that had no room come last, and are tried again in turn, unless the spec gives new ones more by now. One of
-    another storage class will do where a node is missing: that must not wait for a class that may not work.
+    Volumes on Kubernetes nodes without another CCF node come first. Volumes last used on a cordoned Kubernetes node are
+    left out. Volumes that ran out of space come last and are retried in turn, unless the storage spec has changed
+    since. A volume of another storage class is accepted while a node is missing, because the replacement must not wait
+    for a class that may not work.
     """
     failures, wanted = context.status.join_failures, storage_digest(context.spec)
     full = failures.full_volume if failures is not None else None
@@ -73,12 +77,14 @@ def free_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
 
 
 def unused_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
-    """Volumes that every node that ever used them has left by its end, on a machine that works.
+    """Yield the volumes whose nodes have all terminated and whose Kubernetes node is available.
 
-    A node that makes way for the winner's network needs not have ended: a joiner writes a generation of its own,
-    reads none, and starts where and when the volume lets it. The ledger of a dead node that is still part of the
-    configuration is left alone: a recovery may need it. So is a volume last used on a machine that another node holds,
-    where nodes must be apart: it may be bound to that machine.
+    A node that is stopping because a recovery chose a winner does not have to have terminated. A joiner writes its own
+    generation, reads no other, and starts when the volume can be mounted.
+
+    The volume of a dead node that is still in the configuration is skipped, because a recovery may need its ledger. If
+    nodes must run on separate Kubernetes nodes, a volume last used on an occupied one is also skipped, because it may
+    be bound there.
     """
     attempt = context.status.attempt
     unreachable = {
@@ -87,7 +93,7 @@ def unused_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
         if candidate.result in (CandidateResult.UNREACHABLE, CandidateResult.TIMED_OUT, CandidateResult.EXCLUDED)
     }
     needed = set(context.status.configuration.nodes) if context.status.configuration and attempt is None else set()
-    held = {record.volume for record in context.status.live_nodes() if not _makes_way(context, record)}
+    held = {record.volume for record in context.status.live_nodes() if not _is_stopping_for_winner(context, record)}
     apart = context.spec.pods.host_spread is Spread.REQUIRED
     taken = {it.machine for it in context.status.volumes if apart and it.name in held and it.machine is not None}
     for volume in context.status.volumes:
@@ -105,8 +111,8 @@ def unused_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
         yield volume
 
 
-def _makes_way(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Whether it is told to end because a winner was chosen, and is sure to end soon: its machine works."""
+def _is_stopping_for_winner(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether a node is stopping because a winner was chosen, and will exit soon on a working kubelet."""
     attempt = context.status.attempt
     if attempt is None or attempt.winner is None or record.stop is None:
         return False
@@ -114,7 +120,7 @@ def _makes_way(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 
 def is_machine_available(machines: Mapping[str, MachineView] | None, machine: str) -> bool:
-    """Whether a machine can run pods, as far as Kubernetes Nodes can be read."""
+    """Return whether a Kubernetes node can run pods. Assume that it can if Node objects cannot be read."""
     if machines is None:
         return True
     found = machines.get(machine)
@@ -122,14 +128,17 @@ def is_machine_available(machines: Mapping[str, MachineView] | None, machine: st
 
 
 def is_cordoned(machines: Mapping[str, MachineView] | None, machine: str) -> bool:
-    """Whether a machine takes no new pods, for it is being drained, or soon will be."""
+    """Return whether a Kubernetes node accepts no new pods because it is being drained or soon will be."""
     found = (machines or {}).get(machine)
     return found is not None and found.cordoned
 
 
 @dataclass(frozen=True)
 class WantedJoiners:
-    """So many joiners of a spec, of the service with this certificate, through its primary `target`."""
+    """A request for `count` joiners with `spec`.
+
+    They join the service with `certificate` through its primary, `target`.
+    """
 
     count: int
     target: NodeRecord
@@ -148,14 +157,14 @@ class NewJoiner:
 
 
 def next_joiner(context: ReadOnlyContext, wanted: WantedJoiners) -> NewJoiner | None:
-    """One of the joiners, on a used volume if there is one, in an empty generation; None: not now.
+    """Return the next joiner, or None if it must wait, for example after a recent failure.
 
-    None while the last that failed is too recent. A new volume goes wherever there is room, so one is made only when
-    the joiners that must follow a used volume have their machines: it could take the one place that such a joiner can
-    go to.
+    The joiner gets an empty generation, on an existing volume if one is free. A new volume is created only after the
+    joiners on existing volumes are scheduled. Otherwise its pod could take the only Kubernetes node that one of them
+    can use.
     """
     spec, target = wanted.spec, wanted.target
-    # A primary that is being backfilled has nothing to send, and admits nobody who starts before its snapshot.
+    # A primary that is being backfilled has no ledger to send, and refuses joiners that start before its snapshot.
     if not may_plan_joiner(context, spec) or target.backfill is not None:
         return None
     if is_copying_long_ledger(context, target) or lacks_snapshot_for_upgrade(context.status, target, spec):
@@ -164,7 +173,7 @@ def next_joiner(context: ReadOnlyContext, wanted: WantedJoiners) -> NewJoiner | 
     if volume is None:
         if any(_is_being_placed(record, context.now) for record in context.status.live_nodes()):
             return None
-        volume = _blank(context) or (again := _once_more(context)) or new_volume(context)
+        volume = _blank_volume(context) or (again := _volume_to_retry(context)) or new_volume(context)
     port, domain = port_to_join_through(context.status, target), context.observation.cluster_domain
     joiner = new_node(context, volume, Command.JOIN, spec)
     joiner.attempt, joiner.service_certificate, joiner.join_target = wanted.attempt, wanted.certificate, target.name
@@ -176,8 +185,8 @@ def next_joiner(context: ReadOnlyContext, wanted: WantedJoiners) -> NewJoiner | 
     return NewJoiner(joiner, volume, retries_volume=again is not None)
 
 
-def _blank(context: ReadOnlyContext) -> VolumeRecord | None:
-    """A volume that was planned, and on which nothing can have been written, of the storage that is wanted now."""
+def _blank_volume(context: ReadOnlyContext) -> VolumeRecord | None:
+    """Return a planned volume that must still be empty and that matches the current storage spec."""
     held = {record.volume for record in context.status.live_nodes()}
     wanted = storage_digest(context.spec)
     return next(
@@ -191,15 +200,15 @@ def _blank(context: ReadOnlyContext) -> VolumeRecord | None:
     )
 
 
-def _once_more(context: ReadOnlyContext) -> VolumeRecord | None:
-    """The volume to try again of those on which nodes could not start, where there are as many as nodes are wanted.
+def _volume_to_retry(context: ReadOnlyContext) -> VolumeRecord | None:
+    """Return a set-aside volume to retry, once nodes have failed to start on `spec.nodes` volumes.
 
-    It may not be the volumes: else every try would leave another one behind.
+    The volumes may not be the cause. Without this limit, every attempt would leave another PVC behind.
     """
-    given_up = [volume for volume in unused_volumes(context) if volume.set_aside is not None and volume.unstarted > 0]
-    if len(given_up) < context.spec.nodes:
+    set_aside = [volume for volume in unused_volumes(context) if volume.set_aside is not None and volume.unstarted > 0]
+    if len(set_aside) < context.spec.nodes:
         return None
-    return min(given_up, key=lambda volume: (volume.unstarted, volume.next_generation))
+    return min(set_aside, key=lambda volume: (volume.unstarted, volume.next_generation))
 
 
 def _is_being_placed(record: NodeRecord, now: datetime) -> bool:
@@ -208,9 +217,12 @@ def _is_being_placed(record: NodeRecord, now: datetime) -> bool:
 
 
 def may_plan_joiner(context: ReadOnlyContext, spec: CCFNetworkSpec) -> bool:
-    """Whether enough time has passed since the last joiner that failed; none need pass once the spec is corrected."""
+    """Return whether a joiner may be planned now.
+
+    The backoff after a failure does not apply once the spec has changed.
+    """
     failures = context.status.join_failures
-    goes_back = spec is not context.spec  # to an image that the network has run
+    goes_back = spec is not context.spec  # The fallback uses an image that the network has already run.
     if context.observation.namespace_terminating or not (goes_back or may_start_joiner(context)):
         return False
     if failures is None or failures.spec_digest not in (None, pod_spec_digest(spec)):

@@ -1,6 +1,6 @@
-"""What has become of a joiner, and what follows: in an open service and in one that is being recovered alike.
+"""This module classifies joiners and defines the action for each state, both in an open service and in a recovery.
 
-`judge_joiner` finds its state, `CONSEQUENCES` has what is done about each, and `steps/joiners.py` does it.
+`judge_joiner` determines the state, `CONSEQUENCES` maps it to an action, and `steps/joiners.py` carries that out.
 """
 
 from __future__ import annotations
@@ -40,108 +40,122 @@ from ccf_operator.domain.nodes.unreported import unreported_end
 from ccf_operator.domain.quorum.service import ServiceView, is_pending
 
 ORPHANED_AFTER = timedelta(seconds=30)
-"""How long the node it asks must have ended, and the configuration with it been in force: many times what an answer
-that was on its way, and the pass that heard the joiner, can take."""
+"""How long the join target must have been terminated, and the joiner's configuration active, before the joiner counts
+as orphaned.
+
+This is far longer than a response in transit and one reconcile can take.
+"""
 
 
 class JoinerState(Enum):
-    """What has become of a joiner. Of several that are true of it, the first counts."""
+    """The state of a joiner. If several states apply, the first one listed counts."""
 
     STOPPING = auto()
-    """The operator stops it."""
+    """The operator is stopping the joiner."""
     JOINED = auto()
-    """It has caught up with the primary, as a part of the service."""
+    """The joiner is part of the service and has caught up with the primary."""
     ORPHANED = auto()
-    """The members have trusted it, and it never hears of it: the node it asks has ended, and it asks no other.
+    """The members trusted the joiner, but it cannot learn that because its only join target has terminated.
 
-    Members who trust a joiner as they remove the node through which it joins bring that about, or that node's death
-    just then. It holds nothing yet: it would count in every quorum, and take no part for ever (CCF facts §7.1).
+    This happens if members trust a joiner while they remove its join target, or if the target fails at that moment. The
+    joiner holds no data yet. It would count toward every quorum without ever voting (CCF facts §7.1).
     """
     TRUSTED = auto()
-    """The members have trusted it."""
+    """The members have trusted the joiner."""
     ENDED = auto()
-    """It has ended, and was no part of the service."""
+    """The joiner terminated before it became part of the service."""
     TARGET_GONE = auto()
-    """The node it joins through has ended or was removed; it asks no other (CCF facts §7.1)."""
+    """The join target has terminated or was removed. A joiner never contacts another node (CCF facts §7.1)."""
     ROLLED_BACK = auto()
-    """It says that it has joined, and the service knows nothing of it: see `known_to_primary`."""
+    """The joiner reports that it has joined, but the service has no record of it. See `known_to_primary`."""
     VOLUME_GONE = auto()
-    """The claim of its volume is gone, or goes before it has a machine."""
+    """The joiner's PVC is gone, or is being deleted before the pod is scheduled."""
     POD_GONE = auto()
-    """Its pod went before its end was seen."""
+    """The pod disappeared before the operator saw it terminate."""
     POD_OVER = auto()
-    """Its pod was rejected or evicted, it is silent, and its end is not reported."""
+    """The pod was rejected or evicted, the joiner does not respond, and the kubelet has reported no termination."""
     OUTDATED = auto()
-    """It has not started, and the spec would make it otherwise by now."""
+    """The joiner has not started, and it no longer matches the spec."""
     RUNNING = auto()
-    """It runs, or nobody says that it does not."""
+    """The joiner is running, or there is no evidence that it is not."""
     NO_PLACE = auto()
-    """No machine takes it, for the sake of its volume: the one that has it may be full, or gone."""
+    """The pod is unschedulable because of its volume. The Kubernetes node with that volume may be full or gone."""
     UNSCHEDULED_IN_ROLLOUT = auto()
-    """No machine takes it, though its volume is not made yet, and a rollout waits for it: the spec may be at fault."""
+    """The pod is unschedulable although its volume is unbound, and a rollout waits for it. The spec may be wrong."""
     UNSCHEDULED = auto()
-    """The same where no rollout waits. That is no failure, for the next must be there at once when a machine is."""
+    """The pod is unschedulable outside a rollout.
+
+    This is not a failure, so no backoff delays the next pod when a Kubernetes node becomes available.
+    """
     NOT_STARTED = auto()
-    """It has not started, for longer than is waited for."""
+    """The joiner missed its start deadline."""
     POD_DELETED = auto()
-    """It has not started, and somebody deletes its pod."""
+    """The joiner has not started, and its pod is being deleted."""
     STARTING = auto()
-    """It has not started yet."""
+    """The joiner has not started yet."""
 
 
 @dataclass(frozen=True)
 class Consequence:
-    """What is done about a joiner; by default it is left as it is. One that is stopped stays on record until its end is
-    proven, for it may run."""
+    """The action for a joiner state. The default is to do nothing.
+
+    A stopped joiner may still be running, so its record stays until its termination is proven.
+    """
 
     stop: StopReason | None = None
-    """Why it is stopped where the service has a primary; another takes its place."""
+    """The reason to stop the joiner if the service has a primary. Another joiner replaces it."""
     failure: str | None = None
-    """What people are told, if it has failed: the more do, the longer the next waits. Else that comes at once."""
+    """The message if the state is a failure. Each failure lengthens the backoff. Other states cause no delay."""
     sets_volume_aside: bool = False
-    """Whether the next does not start on its volume, which may be at fault."""
+    """Whether the next joiner avoids this volume, because the volume may be the cause."""
     stop_without_primary: StopReason | None = None
-    """Why it is stopped where the service has no primary. Members may have trusted it unseen, so that it counts as one
-    that might vote, and may keep a loss from being proven: that it has not started is then all that matters."""
+    """The reason to stop the joiner if the service has no primary.
+
+    Members may have trusted it without the operator seeing that. It then counts as a possible voter and can keep a
+    quorum loss from being proven. Whether it has started is all that matters in that case.
+    """
 
 
-_LEFT = Consequence()
+_NO_ACTION = Consequence()
 
 CONSEQUENCES: Mapping[JoinerState, Consequence] = {
-    JoinerState.STOPPING: _LEFT,
-    JoinerState.JOINED: _LEFT,
+    JoinerState.STOPPING: _NO_ACTION,
+    JoinerState.JOINED: _NO_ACTION,
     JoinerState.ORPHANED: Consequence(StopReason.TARGET_GONE),
-    JoinerState.TRUSTED: _LEFT,  # it is the members' to remove
-    JoinerState.ENDED: Consequence(StopReason.NOT_JOINED, "it ended ({why})"),
+    JoinerState.TRUSTED: _NO_ACTION,  # Only the members can remove a trusted node.
+    JoinerState.ENDED: Consequence(StopReason.NOT_JOINED, "The node terminated ({why})."),
     JoinerState.TARGET_GONE: Consequence(StopReason.TARGET_GONE, stop_without_primary=StopReason.TARGET_GONE),
-    JoinerState.ROLLED_BACK: Consequence(StopReason.ROLLED_BACK, "what made it a part of the service was rolled back"),
-    JoinerState.VOLUME_GONE: Consequence(StopReason.VOLUME_GONE, "its claim {volume} is {why}"),
-    JoinerState.POD_GONE: Consequence(StopReason.POD_GONE, "its pod is gone, and its end was not seen"),
+    JoinerState.ROLLED_BACK: Consequence(
+        StopReason.ROLLED_BACK, "The transaction that added the node to the service was rolled back."
+    ),
+    JoinerState.VOLUME_GONE: Consequence(StopReason.VOLUME_GONE, "{why}"),
+    JoinerState.POD_GONE: Consequence(StopReason.POD_GONE, "The pod was removed before the operator saw it terminate."),
     JoinerState.POD_OVER: Consequence(StopReason.POD_OVER, "{why}"),
     JoinerState.OUTDATED: Consequence(StopReason.REPLACED, stop_without_primary=StopReason.REPLACED),
-    JoinerState.RUNNING: _LEFT,
+    JoinerState.RUNNING: _NO_ACTION,
     JoinerState.NO_PLACE: Consequence(
-        StopReason.NOT_STARTED, "no machine could take it on {volume}", sets_volume_aside=True
+        StopReason.NOT_STARTED, "No Kubernetes node could run the pod with volume {volume}.", sets_volume_aside=True
     ),
     JoinerState.UNSCHEDULED_IN_ROLLOUT: Consequence(StopReason.NOT_STARTED, "{why}"),
     JoinerState.UNSCHEDULED: Consequence(StopReason.NOT_STARTED),
     JoinerState.NOT_STARTED: Consequence(
         StopReason.NOT_STARTED,
-        "it did not start on {volume} ({why})",
+        "The node did not start on volume {volume}. {why}",
         sets_volume_aside=True,
         stop_without_primary=StopReason.NOT_STARTED,
     ),
     JoinerState.POD_DELETED: Consequence(stop_without_primary=StopReason.NOT_STARTED),
-    JoinerState.STARTING: _LEFT,
+    JoinerState.STARTING: _NO_ACTION,
 }
 
 
 def judge_joiner(
     context: ReadOnlyContext, record: NodeRecord, observed: ServiceView, trusted: Set[str]
 ) -> tuple[JoinerState, str]:
-    """The state of a joiner of the service of `observed`, and what shows it where people are told.
+    """Return the state of a joiner of the `observed` service, and the explanation for messages, which may be empty.
 
-    `trusted` are the CCF node ids of the configurations of that service: none is known for sure without a primary.
+    The explanation is a complete sentence, except for `ENDED`, where it is the list from `describe_termination`.
+    `trusted` holds the CCF node IDs in the service's configurations. Without a primary, they are not known for certain.
     """
     pod = context.pod(record)
     if record.stop is not None:
@@ -160,20 +174,20 @@ def judge_joiner(
     elif _has_target_ended(context.status, record):
         return JoinerState.TARGET_GONE, _TARGET_ENDED
     if has_outdated_spec(context, record):
-        return JoinerState.OUTDATED, "the spec was corrected"
+        return JoinerState.OUTDATED, "The spec has changed."
     if may_have_started(record, pod):
         return JoinerState.RUNNING, ""
-    if _finds_no_place(context, record):
+    if _is_blocked_by_volume(context, record):
         return JoinerState.NO_PLACE, ""
     if has_waited_too_long(record, context.spec.recovery, context.now):
         return _judge_overdue(context.status, record), describe_state(record.state)
     if pod is not None and pod.deleting:
-        return JoinerState.POD_DELETED, "somebody deletes its pod"
+        return JoinerState.POD_DELETED, "The pod is being deleted."
     return JoinerState.STARTING, ""
 
 
 def _judge_overdue(status: NetworkStatus, record: NodeRecord) -> JoinerState:
-    """The state of a joiner that has not started by its deadline."""
+    """Return the state of a joiner that has missed its start deadline."""
     if record.state is not PodState.UNSCHEDULED:
         return JoinerState.NOT_STARTED
     rollout = status.rollout
@@ -183,26 +197,29 @@ def _judge_overdue(status: NetworkStatus, record: NodeRecord) -> JoinerState:
 
 
 def _judge_hopeless(context: ReadOnlyContext, record: NodeRecord) -> tuple[JoinerState, str] | None:
-    """What keeps a joiner from ever joining, whether it has started or not; None if nothing does."""
+    """Return the state and the explanation if a joiner can never join, whether or not it has started.
+
+    Otherwise None.
+    """
     pod, claim, volume = context.pod(record), context.claim(record.volume), context.status.volume(record.volume)
     if context.status.node(record.join_target or "") is None or is_target_gone(context.status, record):
         return JoinerState.TARGET_GONE, _TARGET_ENDED
     if is_rolled_back(record, context.now):
         return JoinerState.ROLLED_BACK, ""
     if record.pod_uid is None:
-        return None  # it is being made, and so may be its claim
+        return None  # The pod is still being created, and the PVC may be too.
     if volume is not None and volume.uid is not None:
         if claim is None:
-            return JoinerState.VOLUME_GONE, "gone"
+            return JoinerState.VOLUME_GONE, f"PVC {record.volume} no longer exists."
         if claim.deleting and record.machine is None:
-            return JoinerState.VOLUME_GONE, "being deleted"
+            return JoinerState.VOLUME_GONE, f"PVC {record.volume} is being deleted."
     if pod is None:
         return JoinerState.POD_GONE, ""
     over = unreported_end(record, context.answers(record), pod)
     return (JoinerState.POD_OVER, over) if over is not None else None
 
 
-_TARGET_ENDED = "the node it joins through has ended or was removed"
+_TARGET_ENDED = "The node that it joins through has terminated or was removed."
 
 
 def _has_target_ended(status: NetworkStatus, record: NodeRecord) -> bool:
@@ -211,14 +228,14 @@ def _has_target_ended(status: NetworkStatus, record: NodeRecord) -> bool:
 
 
 def waits_for_ended_target(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Whether a joiner says in this pass that it still waits, and the only node it asks has ended (CCF facts §7.1)."""
+    """Return whether a joiner reports Pending although its only join target has terminated (CCF facts §7.1)."""
     return is_pending(context, record) and _has_target_ended(context.status, record)
 
 
 def _is_orphaned(context: ReadOnlyContext, record: NodeRecord, observed: ServiceView) -> bool:
-    """Whether a trusted joiner proves in this pass that it still waits, and the node it asks has ended long ago.
+    """Return whether a trusted joiner is still pending `ORPHANED_AFTER` after its join target terminated.
 
-    Its configuration must be the only one in force, for as long; a node that is forgotten has ended.
+    Its configuration must have been the only active one for just as long. A target without a record has terminated.
     """
     known = context.status.configuration
     if known is None or known.service != observed.key or known.pending or len(observed.configs) != 1:
@@ -235,7 +252,7 @@ def _is_orphaned(context: ReadOnlyContext, record: NodeRecord, observed: Service
 
 
 def _is_seen_waiting(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Whether the kubelet of a machine that works says that a node has not started there."""
+    """Return whether the kubelet of an available Kubernetes node reports that the node has not started."""
     pod = context.pod(record)
     return (
         record.state in UNTIL_IT_RUNS
@@ -246,24 +263,24 @@ def _is_seen_waiting(context: ReadOnlyContext, record: NodeRecord) -> bool:
     )
 
 
-def _finds_no_place(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Whether a joiner gets no machine for the sake of its volume.
+def _is_blocked_by_volume(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether a joiner has been unschedulable for too long because of its volume.
 
-    Where there is another place for it, it is not waited for long: it has no machine, so it never ran, and once its pod
-    is deleted it never will. A volume that is not made yet is made wherever a machine is found, so it is never the
-    cause.
+    The wait is short if the joiner could run elsewhere. That is safe because an unscheduled pod has never run, and
+    never will once it is deleted. An unbound volume is never the cause, because it is provisioned wherever the pod is
+    scheduled.
     """
     if record.state is not PodState.UNSCHEDULED or is_claim_unbound(context, record.volume):
         return False
     pod = context.pod(record)
     waited = context.now - (max(record.planned_at, pod.created_at) if pod is not None else record.planned_at)
-    if pod is not None and pod.unschedulable is not None and _is_elsewhere_room(context, record):
+    if pod is not None and pod.unschedulable is not None and _can_run_elsewhere(context, record):
         return waited > PLACELESS
     return waited > context.spec.recovery.start_deadline
 
 
-def _is_elsewhere_room(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Whether another used volume is free, or a machine on which a new one could be made."""
+def _can_run_elsewhere(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether another existing volume is free, or a Kubernetes node is free for a new volume."""
     if next(free_volumes(context), None) is not None:
         return True
     others = [other for other in context.status.live_nodes() if other is not record and other.stop is None]
@@ -276,18 +293,18 @@ def _is_elsewhere_room(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 
 def count_failure(failures: JoinFailures | None, record: NodeRecord, why: str, now: datetime) -> JoinFailures:
-    """The failures in a row of joiners that were made alike, with this one."""
+    """Return the record of consecutive join failures with the same pod spec, including this failure."""
     at = record.ended.at if record.ended is not None else now
-    alike = failures is not None and failures.spec_digest in (None, record.spec_digest)
-    said = describe_ccf_failure(record.ended) if record.ended is not None else None
+    same_spec = failures is not None and failures.spec_digest in (None, record.spec_digest)
+    ccf_failure = describe_ccf_failure(record.ended) if record.ended is not None else None
     return JoinFailures(
-        count=failures.count + 1 if failures is not None and alike else 1,
+        count=failures.count + 1 if failures is not None and same_spec else 1,
         last_at=at,
-        message=f"{record.name}: {why}",
+        message=f"Node {record.name} failed to join. {why}",
         node=record.name,
-        said=said,
-        refused=refused_attestation(said or ""),
-        attested=failures.attested if failures is not None and alike else None,
+        said=ccf_failure,
+        refused=refused_attestation(ccf_failure or ""),
+        attested=failures.attested if failures is not None and same_spec else None,
         out_of_memory=record.ended is not None and record.ended.out_of_memory,
         full_volume=record.volume if record.ended is not None and found_no_room(record.ended) else None,
         missing_bytes=missing_bytes(record.ended) if record.ended is not None else None,

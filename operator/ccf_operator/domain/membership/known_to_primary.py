@@ -1,12 +1,13 @@
-"""What the primary of a service knows of its nodes: who follows it, who has caught up, and of which joiners nothing.
+"""This module compares nodes with the primary's view: which follow it, which have caught up, and which it does not
+know.
 
-Of the last there are two kinds, by what they say of themselves. One that is `Pending` has not asked to join: it asks
-the one node it joins through, by name, for ever, and says in its log alone where that name does not resolve or leads
-nowhere (CCF facts §7.1). People are told.
+An unknown joiner that reports `Pending` has not reached its join target. It retries that one host name indefinitely,
+and only its log shows DNS or connection errors (CCF facts §7.1), so the operator reports it.
 
-One that says it has joined is rolled back: a primary that is being cut off can trust a joiner and send it the service's
-keys, and if another is elected without that, the joiner is in no configuration and has no row. It does not ask again
-(CCF's `node_state.h` asks only while `Pending`), so it would stay so for ever.
+An unknown joiner that reports that it has joined was rolled back. A primary that is being partitioned can trust a
+joiner and send it the service's keys. If a new primary is elected without that transaction, the joiner is in no
+configuration and has no row in the node table. It would stay that way permanently, because CCF's `node_state.h` sends
+join requests only while `Pending`.
 """
 
 from __future__ import annotations
@@ -24,48 +25,53 @@ from ccf_operator.domain.observation import Observation, PodView, Resolution
 from ccf_operator.domain.quorum.service import ServiceView
 
 ROLLED_BACK_AFTER = timedelta(seconds=30)
-"""How long a joiner must have been seen so, pass after pass: many times what an election and the answers of one pass
-take, so that what was asked of its nodes one after the other cannot look like it."""
+"""How long a joiner must continuously appear rolled back.
+
+This is far longer than an election and one reconcile, so responses that were collected at different moments cannot
+cause a false result.
+"""
 
 STARTS_WITHIN = timedelta(seconds=10)
-"""How long a joiner may take to ask: until then nothing is noted."""
+"""How long a joiner may take to send its join request before the operator records the delay."""
 REPORTED_AFTER = timedelta(seconds=20)
-"""How long after that people are told."""
+"""How long after recording the delay the operator reports it."""
 
 
 def following_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[NodeRecord]:
-    """The nodes that are trusted, and say that they follow the primary, with no answer still on its way."""
-    heard = (it for it in context.status.live_nodes() if not _is_still_heard(context.observation.answers.get(it.name)))
-    return [record for record in heard if _takes_part(observed, record)]
+    """Return the trusted nodes that report that they follow the primary, without those whose responses are pending."""
+    settled = (
+        it for it in context.status.live_nodes() if not _is_response_pending(context.observation.answers.get(it.name))
+    )
+    return [record for record in settled if _takes_part(observed, record)]
 
 
 def may_serve(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> bool:
-    """Whether a node may serve clients: part of an agreed quorum, application open.
+    """Return whether a node may serve clients: it is part of an agreed quorum and its application is open.
 
-    A node that is silent while no quorum is seen stays as it was until the loss is proven: the doubt may be the
-    operator's own, and its clients' the harm. So does one that has not had its time to answer, as after each start of
-    the operator.
+    While no quorum is visible, an unresponsive node keeps its previous state until the loss is proven. The fault may be
+    in the operator's own connection, and removing the node would then harm clients. A node that has not had time to
+    respond, as after an operator restart, also keeps its state.
     """
     if observed.leader is None:
         verdict = context.status.quorum.verdict
         stops = verdict is Verdict.LOST or (verdict is Verdict.SUSPECTED and record.name in observed.answers)
         return record.serving and not stops
-    if _is_still_heard(context.observation.answers.get(record.name)):
+    if _is_response_pending(context.observation.answers.get(record.name)):
         return record.serving
     return _takes_part(observed, record) and _is_application_open(
         observed.answers[record.name], record, context.pod(record)
     )
 
 
-def _is_still_heard(answers: NodeAnswers | None) -> bool:
-    """Whether the answers by which a node serves may be on its way."""
+def _is_response_pending(answers: NodeAnswers | None) -> bool:
+    """Return whether the responses that decide if a node may serve can still arrive."""
     if answers is None or not answers.awaited:
         return False
     return answers.consensus is None or answers.network is None or answers.ready_app is None
 
 
 def _takes_part(observed: ServiceView, record: NodeRecord) -> bool:
-    """Whether a node is trusted, and says that it follows the primary."""
+    """Return whether a node is trusted and reports that it follows the primary."""
     answers, leader = observed.answers.get(record.name), observed.leader
     if answers is None or answers.consensus is None or leader is None or not observed.configs:
         return False
@@ -80,7 +86,10 @@ def _is_application_open(answers: NodeAnswers, record: NodeRecord, pod: PodView 
 
 
 def has_caught_up(record: NodeRecord, leader: NodeAnswers) -> bool:
-    """Whether a node has all that its primary has committed (CCF facts §8.8: its state does not tell)."""
+    """Return whether a node has all that the primary has committed.
+
+    Its own state does not show this (CCF facts §8.8).
+    """
     if record.node_id is None or leader.consensus is None or leader.commit is None:
         return False
     if record.node_id == leader.node_id:
@@ -90,10 +99,10 @@ def has_caught_up(record: NodeRecord, leader: NodeAnswers) -> bool:
 
 
 def has_joined_in_vain(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> bool:
-    """Whether it says that it has joined, and a primary that cannot be rolled back any more does not know it.
+    """Return whether a node reports that it has joined although an established primary does not know it.
 
-    A primary that has committed in its own view has a majority behind it that never votes for a ledger of an earlier
-    view: no configuration that it does not know can be committed any more.
+    A primary that has committed in its own view has a majority that never votes for a ledger of an earlier view. A
+    configuration that this primary does not know can therefore never be committed.
     """
     leader = observed.leader
     if leader is None or leader.consensus is None or leader.commit is None:
@@ -108,59 +117,64 @@ def has_joined_in_vain(context: ReadOnlyContext, observed: ServiceView, record: 
 
 def unregistered_since(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> datetime | None:
     """Return since when a pending joiner has had time to register with the primary but has not done so."""
-    has_not_asked = (
+    is_missing_row = (
         record.stop is None
         and observed.leader is not None
         and context.startup_state(record) == StartupState.PENDING
         and _has_no_row(observed.leader, record)
     )
-    if not has_not_asked:
+    if not is_missing_row:
         return None
     has_had_time = record.started_at is not None and context.now - record.started_at >= STARTS_WITHIN
     return record.unregistered_since or (context.now if has_had_time else None)
 
 
 def _has_no_row(leader: NodeAnswers, record: NodeRecord) -> bool:
-    """Whether the primary has told its rows, its own among them, and none is of this node."""
+    """Return whether the primary has returned a node list that includes itself but not this node."""
     rows = {row.node_id for row in leader.nodes}
     return leader.node_id in rows and record.node_id not in rows
 
 
 def is_rolled_back(record: NodeRecord, now: datetime) -> bool:
-    """Whether it has been seen so for so long that it can be stopped; its volume stays as it is."""
+    """Return whether a joiner has appeared rolled back for long enough to stop it. Its volume is left unchanged."""
     return record.rolled_back_since is not None and now - record.rolled_back_since > ROLLED_BACK_AFTER
 
 
 def is_unregistered(record: NodeRecord, now: datetime) -> bool:
-    """Whether it has asked for nothing for so long that people are told."""
+    """Return whether a joiner's request has been missing for long enough to report."""
     return record.unregistered_since is not None and now - record.unregistered_since >= REPORTED_AFTER
 
 
 def unregistered_joiners(records: Iterable[NodeRecord], now: datetime) -> list[NodeRecord]:
-    """Those of the joiners of which people are told."""
+    """Return the live joiners whose join requests have been missing for long enough to report."""
     return [record for record in records if record.ended is None and is_unregistered(record, now)]
 
 
 def describe_unregistered(observation: Observation, record: NodeRecord) -> str:
-    """`runs, and has not asked to join at bank-0.…:8080: that name does not resolve`."""
-    said = {
-        Resolution.UNKNOWN: "that name does not resolve",
-        Resolution.NO_ANSWER: "nobody says whether that name resolves: DNS does not answer",
-        Resolution.NO_IPV4: "that name has no IPv4 address, and CCF connects over IPv4 only",
-    }.get(observation.names.of.get(join_host(record), Resolution.ADDRESS), "it may not reach that address")
-    return f"runs, and {record.join_target} has heard nothing of it: it is to ask at {record.join_address}; {said}"
+    """Describe a running joiner whose join request has not arrived, and the likely cause."""
+    cause = {
+        Resolution.UNKNOWN: "That host name does not resolve.",
+        Resolution.NO_ANSWER: "DNS does not answer queries for that host name.",
+        Resolution.NO_IPV4: "That host name has no IPv4 address, and CCF connects over IPv4 only.",
+    }.get(
+        observation.names.of.get(join_host(record), Resolution.ADDRESS), "The node may be unable to reach that address."
+    )
+    return (
+        f"Node {record.name} is running, but node {record.join_target} has not received its join request at "
+        f"{record.join_address}. {cause}"
+    )
 
 
 def names_to_resolve(records: Iterable[NodeRecord]) -> frozenset[str]:
-    """Names at which joiners are to ask that have asked for nothing."""
+    """Return the host names of the join targets that have not received a joiner's request."""
     return frozenset(join_host(r) for r in records if r.unregistered_since is not None and r.join_address is not None)
 
 
 def join_host(record: NodeRecord) -> str:
-    """The name at which a joiner asks."""
+    """Return the host name to which a joiner sends its join request."""
     return (record.join_address or "").rpartition(":")[0]
 
 
 def join_port(record: NodeRecord) -> str:
-    """The port at which a joiner asks."""
+    """Return the port to which a joiner sends its join request."""
     return (record.join_address or "").rpartition(":")[2]

@@ -1,8 +1,8 @@
-"""How nodes are spared the ledger before a snapshot: what is planned for them, and who sends joiners what they lack.
+"""This module plans how nodes start from a snapshot, and which node sends a joiner the ledger files that it lacks.
 
-Joiners are only where the ledger is long, where the primary has started from a snapshot itself, for such a one refuses
-whoever starts before that (CCF facts §14.3), or where they upgrade the network to the next major version of CCF
-(`ccf/versions/upgrades.py`).
+A joiner starts from a snapshot in only three cases: the ledger is long, the primary itself started from a snapshot and
+so refuses joiners that start earlier (CCF facts §14.3), or the joiner upgrades the network to the next major CCF
+version (`ccf/versions/upgrades.py`).
 """
 
 from __future__ import annotations
@@ -33,24 +33,25 @@ from ccf_operator.model import names
 from ccf_operator.model.txid import TxID, recovered_tx_id
 
 UNHEARD = timedelta(minutes=1)
-"""How long a joiner that is not heard yet passes for one that will copy the ledger."""
+"""How long the operator assumes that a joiner that has not responded yet will copy the whole ledger."""
 
 LARGE_LEDGER = 64 << 20
-"""Bytes from which a ledger is long, however few its transactions: of a smaller one the primary can hold a copy for
-each of two joiners within the default request of memory."""
+"""The size, in bytes, from which a ledger counts as long regardless of its transaction count.
+
+Below it, the primary can buffer one copy for each of two joiners within the default memory request.
+"""
 
 
 def least_snapshot(status: NetworkStatus, spec: CCFNetworkSpec) -> int | None:
-    """The least seqno of a snapshot that is worth starting from; None: no second pod can mount a volume, and so nobody
-    can be sent one.
+    """Return the lowest snapshot seqno that is worth starting from, or None if no sender pod can mount the volumes.
 
-    Of a ledger of few large entries it must spare half: joiners that have a snapshot start side by side, and two that
-    copy nearly all cost the primary more memory than one after the other without.
+    For a ledger with few large entries, the snapshot must cover half of the transactions. Joiners with a snapshot start
+    concurrently, and two that copy nearly everything use more of the primary's memory than two that copy in sequence.
     """
     mark = status.high_water_mark
     if spec.storage.access_mode is AccessMode.READ_WRITE_ONCE_POD:
         return None
-    # In a recovery the nodes are gone by which the size is known.
+    # During a recovery, no live node shows the size, so use the measurements of all volumes too.
     measured = (it.ledger_bytes or 0 for it in map(last_measurement, status.volumes) if it is not None)
     if mark is None or max([known_ledger_bytes(status), *measured]) < LARGE_LEDGER:
         return spec.snapshots.tx_count
@@ -60,12 +61,12 @@ def least_snapshot(status: NetworkStatus, spec: CCFNetworkSpec) -> int | None:
 def least_snapshot_of_candidates(
     status: NetworkStatus, spec: CCFNetworkSpec, checks: Iterable[LedgerCheck | None]
 ) -> int | None:
-    """The least seqno of a snapshot that candidates may start from; None: they read the ledger from its first entry.
+    """Return the lowest snapshot seqno that candidates may start from, or None if they must replay the whole ledger.
 
-    Once a node that has started from a snapshot leads, it refuses whoever starts before that. So each joiner must be
-    sent what it lacks by a pod beside the node that leads then, whichever that is: `checks` are what such pods have
-    found last on the volumes that hold the ledger. The snapshots that are on these count for nothing: the primary may
-    have made a newer one since, and a new volume has none.
+    A primary that started from a snapshot refuses joiners that start earlier. Each joiner then depends on a sender pod
+    that can read the volume of whichever node is the primary. `checks` shows whether helper pods could last read the
+    volumes that hold the ledger. Snapshots already on those volumes do not help: the primary may have taken a newer
+    one, and a new volume has none.
     """
     could_not_read = any(check is not None and check.problem is not None and not check.without_node for check in checks)
     return None if could_not_read else least_snapshot(status, spec)
@@ -74,13 +75,12 @@ def least_snapshot_of_candidates(
 def history_for_joiner(
     context: ReadOnlyContext, volume: VolumeRecord, target: NodeRecord, spec: CCFNetworkSpec
 ) -> LedgerHistory | None:
-    """What is planned for a joiner of a spec on a volume that joins through the primary `target`; None: it copies the
-    ledger."""
-    said, least = context.answers(target), least_snapshot(context.status, context.spec)
-    if said is None or said.state is None:
+    """Return the history plan for a joiner of the primary `target`, or None if it copies the whole ledger."""
+    answers, least = context.answers(target), least_snapshot(context.status, context.spec)
+    if answers is None or answers.state is None:
         return None
-    required = max(said.state.startup_seqno, least_snapshot_of_joiners(spec, context.status))
-    if required == 0 and (least is None or said.state.last_signed_seqno < least):
+    required = max(answers.state.startup_seqno, least_snapshot_of_joiners(spec, context.status))
+    if required == 0 and (least is None or answers.state.last_signed_seqno < least):
         return None
     attempt = context.status.attempt
     recovered = attempt.winner if attempt is not None else None
@@ -88,8 +88,8 @@ def history_for_joiner(
     own, is_damaged = service is not None and volume.service == service, is_known_damaged(volume)
     return LedgerHistory(
         least_snapshot=required or least,
-        # The primary should have one by now.
-        recent_snapshot=max(0, said.state.last_signed_seqno - 2 * context.spec.snapshots.tx_count),
+        # The primary should already have a snapshot that is at least this recent.
+        recent_snapshot=max(0, answers.state.last_signed_seqno - 2 * context.spec.snapshots.tx_count),
         required=required > 0,
         lineage=[] if is_damaged else list(volume.lineage),
         service=service if own and not is_damaged and not _awaits_comparison(context.status.attempt, volume) else None,
@@ -99,13 +99,13 @@ def history_for_joiner(
 
 
 def _awaits_comparison(attempt: Attempt | None, volume: VolumeRecord) -> bool:
-    """Whether the choice was made before the candidate on a volume had compared its files, as a person may."""
+    """Return whether the winner was chosen before this volume's candidate compared its files, as an approval allows."""
     candidates = attempt.candidates if attempt is not None else ()
     return any(one.volume == volume.name and one.awaits_comparison for one in candidates)
 
 
 def _recovered_from(service: ServiceStatus) -> TxID | None:
-    """The last TxID that a service has of the one before it; None: it is the first, or that is not known."""
+    """Return the last TxID that a service recovered from its predecessor, or None if there is none or it is unknown."""
     try:
         return recovered_tx_id(service.create_tx_id) if service.create_tx_id is not None else None
     except ValueError:
@@ -113,18 +113,19 @@ def _recovered_from(service: ServiceStatus) -> TxID | None:
 
 
 def is_known_damaged(volume: VolumeRecord) -> bool:
-    """Whether a scrubber or a copier has found damage in a generation of the ledger that a volume holds.
+    """Return whether a scrubber or a copier found damage in a generation of the ledger on this volume.
 
-    A joiner may not see that itself: it goes by samples, and by a note that neither of them need have mended.
+    A joiner may miss the damage itself. It relies on samples and on a verification checkpoint, which neither of those
+    pods has necessarily corrected.
     """
     return volume.check is not None and volume.check.damage is not None and volume.check.generation in volume.lineage
 
 
 def file_sources(status: NetworkStatus, joiner: NodeRecord) -> list[NodeRecord]:
-    """The nodes that a joiner may fetch files from, first whom it joins through.
+    """Return the nodes that a joiner may fetch files from, starting with its join target.
 
-    Those that are told to stop are among them: a candidate that has lost may be the only one with a snapshot. A joiner
-    that is backfilled has no ledger to prove a file by, and asks only at interfaces that the service has endorsed.
+    Stopping nodes are included, because a losing candidate may have the only snapshot. A backfilled joiner has no
+    ledger to verify a file against, so it uses only interfaces that the service has endorsed.
     """
     running = (it for it in status.nodes if it.ended is None and it.pod_ip is not None)
     admitted = (it for it in running if it.command is not Command.JOIN or it.joined_at is not None)
@@ -134,9 +135,11 @@ def file_sources(status: NetworkStatus, joiner: NodeRecord) -> list[NodeRecord]:
 
 
 def may_fetch_snapshot(status: NetworkStatus, joiner: NodeRecord) -> bool:
-    """Whether a joiner may do without a sender, who knows exactly whether the ledger fits.
+    """Return whether a joiner may fetch a snapshot without a sender pod, which would check exactly that the ledger
+    fits.
 
-    One that is backfilled may where the size that it is told covers a scrubbing of nine tenths of the transactions.
+    A backfilled joiner may do so only if its estimate of the ledger size is at least that of a scrub that covered 90%
+    of the transactions.
     """
     if joiner.backfill is None:
         return True
@@ -147,9 +150,9 @@ def may_fetch_snapshot(status: NetworkStatus, joiner: NodeRecord) -> bool:
 
 
 def is_copying_long_ledger(context: ReadOnlyContext, target: NodeRecord) -> bool:
-    """Whether a joiner copies a long ledger from its first entry: until it has, another one waits.
+    """Return whether a joiner is copying a long ledger from the beginning. Other joiners wait until it has finished.
 
-    The primary holds in memory what slow joiners have not taken yet (CCF facts §14.5).
+    The primary buffers in memory all entries that slow joiners have not received yet (CCF facts §14.5).
     """
     if not _is_ledger_long(context, context.answers(target)):
         return False
@@ -157,10 +160,11 @@ def is_copying_long_ledger(context: ReadOnlyContext, target: NodeRecord) -> bool
 
 
 def copying_joiners(context: ReadOnlyContext, leader: NodeAnswers, trusted: Set[str]) -> frozenset[str]:
-    """CCF ids of the joiners that copy a long ledger from its first entry, or will once they are `trusted`.
+    """Return the CCF node IDs of the joiners that copy a long ledger from the beginning, or will once they are trusted.
 
-    Their `stage` tells, so that one which waits counts also in a pass in which it is silent. One that is trusted and
-    silent, to the operator or to the primary, holds up nobody.
+    This comes from the `stage` report, so a pending joiner counts even if it does not respond in this reconcile. A
+    trusted joiner that does not respond to the operator or to the primary is left out, so that it blocks no other
+    joiner.
     """
     if not _is_ledger_long(context, leader):
         return frozenset()
@@ -189,7 +193,10 @@ def _is_ledger_long(context: ReadOnlyContext, leader: NodeAnswers | None) -> boo
 
 
 def _copies(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
-    """One that waits for the members to trust it copies nothing yet; nor does, for long, one that is not heard."""
+    """Return whether a joiner is copying the whole ledger.
+
+    A pending one is not, and an unresponsive one counts briefly.
+    """
     if joiner.stop is not None or joiner.joined_at is not None or is_pending(context, joiner):
         return False
     answers = context.answers(joiner)
@@ -200,7 +207,7 @@ def _copies(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
 
 
 def _is_snapshot_known(status: NetworkStatus, planned: LedgerHistory) -> bool:
-    """Whether some volume is known to have a snapshot that a joiner can start from."""
+    """Return whether any volume is known to have a snapshot that a joiner can start from."""
     least, attempt = planned.least_snapshot or 0, status.attempt
     scrubbed = (volume.check.newest_snapshot for volume in status.volumes if volume.check is not None)
     started_from = (candidate.snapshot for candidate in (attempt.candidates if attempt is not None else ()))
@@ -219,8 +226,11 @@ def sender_changes(context: ReadOnlyContext) -> Iterator[Effect]:
 
 
 def _outlives_its_node(context: ReadOnlyContext, sender: PodView) -> bool:
-    """Whether it backfills from the volume of a node that leaves, and nobody else needs that: the files stay what
-    they were, and another pod would take seconds to start. One on a machine that is lost is not ready."""
+    """Return whether a backfill sender can keep reading a volume that no other pod needs after its node has left.
+
+    The files do not change, and a replacement sender would take seconds to start. A sender on a lost Kubernetes node is
+    not Ready, so it is not kept.
+    """
     staying = [record for record in context.status.live_nodes() if record.stop is None]
     receivers = (receiving_pod(context.observation, record) for record in staying)
     is_awaited = any(pod is not None and names.history_sender(pod.name) == sender.name for pod in receivers)
@@ -231,11 +241,11 @@ def _outlives_its_node(context: ReadOnlyContext, sender: PodView) -> bool:
 
 
 def history_source(context: ReadOnlyContext, joiner: NodeRecord, sender: PodView | None) -> NodeRecord | None:
-    """The node from whose volume a joiner's `stage` is sent what it lacks: the one that it joins through.
+    """Return the node that sends missing files to a joiner's `stage` container. This is normally the join target.
 
-    In an open service the nodes take turns once a joiner has got no snapshot. They do so by the joiner's generation: by
-    the count of failures, joiners that fail side by side could meet the same node every time. None: the
-    `sender` that there is is beside a node that serves no more.
+    In an open service, the source rotates after a joiner has failed to get a snapshot. The joiner's generation selects
+    the source, because with the failure count, joiners that fail concurrently could get the same node every time.
+    Return None if the existing `sender` reads the volume of a node that no longer serves.
     """
     target, failures = context.status.node(joiner.join_target or ""), context.status.join_failures
     if context.status.attempt is not None:
@@ -248,9 +258,10 @@ def history_source(context: ReadOnlyContext, joiner: NodeRecord, sender: PodView
 
 
 def _transfers(context: ReadOnlyContext) -> Iterator[SendHistory]:
-    """One to each pod that says that it lacks something.
+    """Yield a transfer for each pod that reports missing files.
 
-    One that has not been heard yet, by an operator that has just been started, may be receiving it.
+    A pod that has not been polled yet, as after an operator restart, also gets one because it may already be receiving
+    files.
     """
     for joiner in context.status.live_nodes():
         if joiner.history is None or joiner.stop is not None:

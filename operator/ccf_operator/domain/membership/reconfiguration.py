@@ -1,7 +1,7 @@
-"""Which nodes may join and leave an open service in one step, so that its quorum stays safe all the way.
+"""This module decides which nodes can join or leave an open service in one step without risking the quorum.
 
-A change needs a majority of the nodes before it and a majority of those after it (CCF facts §0.9, §7.1); whoever is
-trusted counts at once, whether it lives or not.
+A change needs a majority of both the old and the new configuration (CCF facts §0.9, §7.1). A trusted node counts toward
+the quorum immediately, whether or not it is alive.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from ccf_operator.domain.quorum.quorum_loss import majority
 
 @dataclass(frozen=True)
 class NodeChange:
-    """CCF node ids to remove and to trust, in one proposal."""
+    """The CCF node IDs to remove and to trust in one proposal."""
 
     remove: tuple[str, ...] = ()
     trust: tuple[str, ...] = ()
@@ -22,12 +22,12 @@ class NodeChange:
 
 @dataclass(frozen=True)
 class Membership:
-    """Who is part of a service (CCF node ids), and how it is with them.
+    """The nodes of a service and their states, as sets of CCF node IDs.
 
-    `trusted` is the one configuration in force, `ended` those who have provably ended, `following` those who are seen
-    to follow `primary`, itself included. Of these, `behind` lack some of what is committed. The volumes of
-    those `incomplete` lack some of the ledger. Those `disrupted` are about to be ended by Kubernetes. Those
-    `copying` copy a long ledger from its first entry, or will once they are trusted.
+    `trusted` is the only active configuration. `ended` nodes are proven terminated. `following` nodes report that they
+    follow `primary`, which is included. `behind` nodes lack some committed transactions. `incomplete` nodes lack part
+    of the ledger on their volumes. `disrupted` nodes are about to be terminated by Kubernetes. `copying` nodes copy a
+    long ledger from the beginning, or will once they are trusted.
     """
 
     trusted: Set[str]
@@ -42,10 +42,10 @@ class Membership:
 
 @dataclass(frozen=True)
 class Replacement:
-    """What is to be known to replace nodes that are well (CCF node ids).
+    """The input for replacing running nodes, as CCF node IDs.
 
-    `old` are those to be replaced, the first before the others; `caught_up` those trusted that have once had all that
-    was committed; `joins_through` has whom each joiner asks.
+    `old` lists the nodes to replace, in order. `caught_up` holds the trusted nodes that have had all committed
+    transactions at least once. `joins_through` maps each joiner to its join target.
     """
 
     old: tuple[str, ...] = ()
@@ -54,13 +54,15 @@ class Replacement:
 
 
 def next_replacement(now: Membership, joiners: Sequence[str], of: Replacement, wanted: int) -> NodeChange:
-    """The next step to replace one old node of a service of `wanted` nodes; empty where there is none that is safe.
+    """Return the next step to replace one old node in a service of `wanted` nodes. It is empty if no step is safe.
 
-    Nothing is changed but where all trusted nodes follow the primary and have caught up, and where those who stay and
-    have not fallen behind since are a quorum without the new node. It comes as an old one goes, in one proposal, so
-    that the quorum is no greater for a node that has nothing yet. It comes first, and an old one goes once it has
-    caught up, where those who stay would be no quorum by themselves, and where the old node is whom it joins through: a
-    joiner asks no other. For that reason none comes first beside a primary that is about to end.
+    All trusted nodes must follow the primary and must have caught up once. The remaining up-to-date nodes must form a
+    quorum without the new node. Normally one proposal trusts the new node and removes an old one, so that an empty node
+    does not increase the quorum size.
+
+    In two cases, the new node is trusted first and the old node is removed after the new one has caught up: if the
+    remaining nodes would not form a quorum, or if the old node is the join target. A joiner never contacts another
+    node, so it is not trusted first while the primary is about to be terminated.
     """
     old = [node for node in of.old if node in now.trusted]
     settled = now.trusted <= now.following - now.ended and now.trusted <= of.caught_up
@@ -78,44 +80,46 @@ def next_replacement(now: Membership, joiners: Sequence[str], of: Replacement, w
 
 
 def _can_do_without(now: Membership, leaving: str, size: int) -> bool:
-    """Whether those who stay and have all that is committed are a quorum of so many nodes, one with a whole ledger."""
+    """Return whether the remaining up-to-date nodes are a majority of `size`, and one of them has a complete ledger."""
     staying = (now.following & now.trusted) - now.behind - now.disrupted - {leaving}
     return len(staying) >= majority(size) and bool(staying - now.incomplete)
 
 
 def next_change(now: Membership, joiners: Sequence[str], spare: Sequence[str], wanted: int) -> NodeChange:
-    """The next step towards `wanted` living nodes; empty where there is none that is safe.
+    """Return the next step toward `wanted` live nodes. It is empty if no step is safe.
 
-    `joiners` wait to be trusted and are alive; `spare` are nodes that could go, the first before the others. Whoever
-    has ended goes first, and at once; others come with that or after it, and leave one at a time.
+    `joiners` are alive and wait to be trusted. `spare` lists the removable nodes in order of preference. Terminated
+    nodes are removed first, all together. Joiners are trusted in the same step or later, and live nodes are removed one
+    at a time.
     """
     gone = now.trusted & now.ended
     staying = now.trusted - gone
     joiners = joiners_in_turn(joiners, now.trusted, now.copying)
-    trust = tuple(joiners[: _may_come(now, len(staying), min(len(joiners), wanted - len(staying)), wanted)])
+    trust = tuple(joiners[: _safe_number_to_trust(now, len(staying), min(len(joiners), wanted - len(staying)), wanted)])
     if gone or trust:
         return NodeChange(tuple(sorted(gone)), trust)
     if len(staying) > wanted:
-        return NodeChange(remove=_may_go(now, spare))
+        return NodeChange(remove=_safe_removal(now, spare))
     return NodeChange()
 
 
 def joiners_in_turn(joiners: Sequence[str], trusted: Set[str], copying: Set[str]) -> list[str]:
-    """The joiners without those that must wait until another has copied the ledger; `copying` as of `Membership`.
+    """Return the joiners that need not wait for another to copy the ledger. See `Membership` for `copying`.
 
-    The primary holds in memory what each of these has not taken yet (CCF facts §14.5). Beside a node that is alone two
-    copy at once: with one, the quorum would depend on a node that has nothing yet.
+    The primary buffers in memory all entries that each copying joiner has not received yet (CCF facts §14.5). In a
+    single-node service, two joiners copy concurrently. With only one, the quorum would depend on a node that has no
+    data yet.
     """
     places = 2 if len(trusted) == 1 else 0 if trusted & copying else 1
     later = [node for node in joiners if node in copying][places:]
     return [node for node in joiners if node not in later]
 
 
-def _may_come(now: Membership, staying: int, most: int, wanted: int) -> int:
-    """How many may be trusted together: as many as leave those who are there already a quorum by themselves.
+def _safe_number_to_trust(now: Membership, staying: int, most: int, wanted: int) -> int:
+    """Return how many joiners can be trusted together while the existing nodes still form a quorum without them.
 
-    A node that is alone has no such choice. Where three or more are wanted two come together, so that one of them may
-    fail on the way.
+    A single-node service cannot meet that condition. If it grows to three or more nodes, two joiners are trusted
+    together so that one of them may fail.
     """
     if len(now.trusted) == 1:
         fewest = min(wanted - 1, 2)
@@ -124,8 +128,8 @@ def _may_come(now: Membership, staying: int, most: int, wanted: int) -> int:
     return next((count for count in range(most, 0, -1) if majority(staying + count) <= sure), 0)
 
 
-def _may_go(now: Membership, spare: Sequence[str]) -> tuple[str, ...]:
-    """One node without which those who remain, and have all that is committed, are a quorum; never the primary."""
+def _safe_removal(now: Membership, spare: Sequence[str]) -> tuple[str, ...]:
+    """Return one node whose removal leaves a quorum of up-to-date nodes, if there is one. It is never the primary."""
     for node in spare:
         if node in now.trusted and node != now.primary and _can_do_without(now, node, len(now.trusted) - 1):
             return (node,)

@@ -1,8 +1,8 @@
-"""How many nodes a service should have, and whom members should trust or remove.
+"""This module decides how many joiners a service needs, and which nodes the members should trust or remove.
 
-Trust is the members' to give: the operator starts joiners, says what must be decided
-(`domain.governance.proposals` proposes it where the operator has a member), and stops a node only when CCF lists it as
-removable (CCF facts §7).
+Only members can trust a node. The operator starts joiners and reports the required changes, and
+`domain.governance.proposals` proposes them if an operator member is configured. The operator stops a node of the
+service only when CCF lists it as removable (CCF facts §7).
 """
 
 from __future__ import annotations
@@ -30,10 +30,10 @@ from ccf_operator.domain.quorum.service import ServiceView, terminated_nodes
 
 @dataclass(frozen=True)
 class MembershipChanges:
-    """What is to be decided about nodes: whom to trust, and whom to remove (CCF node ids), the first before the others.
+    """The nodes that the members should trust and remove, in order of priority. Strings are CCF node IDs.
 
-    `ended` have provably ended; of those that are `spare`, so many could go as are `too_many`. `replacement` has the
-    nodes that are to be replaced though they are well, and `replaced` those of them that go now.
+    `ended` nodes are proven terminated. The first `too_many` of the `spare` nodes can be removed. `replacement` holds
+    the running nodes that must be replaced, and `replaced` those among them that are removed now.
     """
 
     trust: tuple[NodeRecord, ...] = ()
@@ -41,7 +41,7 @@ class MembershipChanges:
     spare: tuple[str, ...] = ()
     too_many: int = 0
     waiting: tuple[NodeRecord, ...] = ()
-    """All joiners that wait to be trusted, those too whose time has not come."""
+    """All joiners that wait to be trusted, including those whose turn has not come."""
     replacement: Replacement = field(default_factory=Replacement)
     replaced: tuple[str, ...] = ()
     abandoned: tuple[str, ...] = ()
@@ -49,13 +49,15 @@ class MembershipChanges:
 
     @property
     def remove(self) -> tuple[str, ...]:
-        """All that should be removed."""
+        """The IDs of all nodes that should be removed."""
         return (*self.ended, *self.spare[: self.too_many], *self.replaced)
 
 
 def staying_joiners(status: NetworkStatus, leader: NodeAnswers) -> list[NodeRecord]:
-    """The service's joiners but for those on their way out: these join no more, and count in a quorum until they are
-    removable (CCF facts §7.2)."""
+    """Return the service's joiners, without the retired ones.
+
+    A retired node does not join again, but it counts toward the quorum until it is removable (CCF facts §7.2).
+    """
     retired = {row.node_id for row in leader.nodes if row.status == NodeStatus.RETIRED}
     return [record for record in service_joiners(status) if record.node_id not in retired]
 
@@ -65,7 +67,8 @@ def scale(
 ) -> WantedJoiners | list[NodeRecord]:
     """Return the joiners to add, or the records of the joiners to stop.
 
-    `joiners`: those that are coming. `target`: the primary. `surge`: how many more there are while nodes are replaced.
+    `joiners` are the joiners in progress, `target` is the primary, and `surge` is the number of extra nodes allowed
+    during a rollout.
     """
     trusted, certificate = observed.trusted, context.status.service.certificate
     assert certificate is not None
@@ -84,14 +87,17 @@ def scale(
 
 
 def coming_joiners(joiners: Iterable[NodeRecord], trusted: Set[str]) -> list[NodeRecord]:
-    """Those of the joiners that are neither part of the service yet nor given up."""
+    """Return the joiners in progress: those that are not yet part of the service and have not been stopped."""
     return [
         r for r in joiners if r.ended is None and r.stop is None and r.joined_at is None and r.node_id not in trusted
     ]
 
 
 def _is_untried(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
-    """Whether nothing is known yet of a joiner of an image that nobody has seen run: no ended node's place is its."""
+    """Return whether a joiner tests an unproven revision and has not responded yet.
+
+    It cannot stand in for a dead node.
+    """
     fallback = context.status.active_fallback
     if fallback is None or joiner.node_id is not None:
         return False
@@ -101,13 +107,14 @@ def _is_untried(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
 
 
 def _spare_joiners(joiners: list[NodeRecord], untried: list[NodeRecord], unknown: int, wanted: int) -> list[NodeRecord]:
-    """Return the joiners beyond the number wanted: those `untried` first, then the newest.
+    """Return the joiners beyond the number wanted: the `untried` ones first, then the newest.
 
-    A joiner that has not said its node id yet may be one of the trusted nodes that nobody on record is (`unknown`): a
-    new service trusts a joiner before the operator has heard of it. Such a one is neither counted twice nor stopped.
+    A new service can trust a joiner before the operator has reached it. A joiner that has not reported its node ID may
+    therefore be one of the `unknown` trusted nodes, which match no record. Such a joiner is neither counted twice nor
+    stopped.
     """
-    nameless = sum(record.node_id is None for record in joiners)
-    spare = len(joiners) - nameless + max(nameless, unknown) - wanted
+    without_id = sum(record.node_id is None for record in joiners)
+    spare = len(joiners) - without_id + max(without_id, unknown) - wanted
     stoppable = [record for record in joiners if record.node_id is not None or not unknown]
     stoppable.sort(key=lambda r: (r in untried, r.planned_at), reverse=True)
     return stoppable[: max(0, spare)]
@@ -116,20 +123,20 @@ def _spare_joiners(joiners: list[NodeRecord], untried: list[NodeRecord], unknown
 def membership_changes(
     context: ReadOnlyContext, observed: ServiceView, leader: NodeAnswers, joiners: list[NodeRecord]
 ) -> MembershipChanges:
-    """What is the members' to decide; `joiners` are those that are coming."""
+    """Return the changes that the members should vote on. `joiners` are the joiners in progress."""
     trusted = observed.trusted
     status = {row.node_id: row.status for row in leader.nodes}
     waiting = tuple(
         r for r in joiners if r.stop is None and r.node_id is not None and status.get(r.node_id) == NodeStatus.PENDING
     )
     able = (r for r in waiting if trust_objection(context.status, r) is None)
-    heard_first = [r.node_id or "" for r in sorted(able, key=lambda r: context.answers(r) is None)]
-    in_turn = joiners_in_turn(heard_first, trusted, copying_joiners(context, leader, trusted))
+    responsive_first = [r.node_id or "" for r in sorted(able, key=lambda r: context.answers(r) is None)]
+    in_turn = joiners_in_turn(responsive_first, trusted, copying_joiners(context, leader, trusted))
     trust = tuple(r for r in waiting if r.node_id in in_turn)
     dead = [
         node for node in sorted(trusted) if (r := context.status.by_node_id(node)) is not None and r.ended is not None
     ]
-    # Nodes that lack some of the ledger need another beside them.
+    # Keep at least one node with a complete ledger in addition to the incomplete ones.
     staying = max(context.spec.nodes, len(_incomplete(context.status, trusted)) + 1)
     too_many = max(0, len(trusted) - len(dead) - staying)
     spare = tuple(_spare(context, observed, trusted))
@@ -138,17 +145,17 @@ def membership_changes(
 
 
 def _spare(context: ReadOnlyContext, observed: ServiceView, trusted: frozenset[str]) -> list[str]:
-    """Nodes not known to have ended that could go, the first before the others; never the primary.
+    """Return the removable nodes that are not known to have terminated, in order of preference, without the primary.
 
-    One whose removal the operator's member has proposed stays the first, whoever is silent in this pass, so that
-    members are not asked for one after the other. Else one of which no pod is known goes first, then one that is
-    silent, for either may have died unseen: to remove another beside it could leave no quorum. Then one that lacks some
-    of the ledger, then the newest.
+    A node whose removal the operator member has proposed stays first, so that members are not asked about a different
+    node in each reconcile. Next come nodes without a known pod and then unresponsive nodes. Either may have failed
+    unnoticed, and removing another node could then lose the quorum. Nodes with an incomplete ledger follow, and then
+    the newest nodes.
     """
     proposed = proposed_by_operator_member(context.observation)
     incomplete = _incomplete(context.status, trusted)
-    could_go = {node: (True, False, context.now, node) for node in trusted if context.status.by_node_id(node) is None}
-    could_go |= {
+    removable = {node: (True, False, context.now, node) for node in trusted if context.status.by_node_id(node) is None}
+    removable |= {
         record.node_id: (
             record.name not in observed.answers,
             record.node_id in incomplete,
@@ -158,13 +165,13 @@ def _spare(context: ReadOnlyContext, observed: ServiceView, trusted: frozenset[s
         for record in context.status.live_nodes()
         if record.node_id is not None and record.node_id in trusted and record.name != observed.primary
     }
-    return sorted(could_go, key=lambda node: (canonical(remove_node(node)) in proposed, could_go[node]), reverse=True)
+    return sorted(removable, key=lambda node: (canonical(remove_node(node)) in proposed, removable[node]), reverse=True)
 
 
 def proposed_by_operator_member(observation: Observation) -> set[str]:
-    """The actions of the open proposals of the operator's member, as `canonical` has them."""
-    own, said = observation.operator_member, observation.governance
-    proposals = said.proposals if said is not None else ()
+    """Return the actions in the operator member's open proposals, in `canonical` form."""
+    own, governance = observation.operator_member, observation.governance
+    proposals = governance.proposals if governance is not None else ()
     return {
         canonical(action)
         for one in proposals
@@ -174,7 +181,7 @@ def proposed_by_operator_member(observation: Observation) -> set[str]:
 
 
 def current_membership(context: ReadOnlyContext, observed: ServiceView) -> Membership | None:
-    """Who is part of the service, and how it is with them; None without a primary, or while a change is under way."""
+    """Return the service's nodes and their states, or None without a primary or during a reconfiguration."""
     leader = observed.leader
     if leader is None or leader.node_id is None or len(observed.configs) != 1:
         return None
@@ -194,7 +201,7 @@ def current_membership(context: ReadOnlyContext, observed: ServiceView) -> Membe
 
 
 def _incomplete(status: NetworkStatus, trusted: Set[str]) -> frozenset[str]:
-    """The trusted nodes that are being backfilled and, if there are any, those that they could not be filled from."""
+    """Return the trusted nodes that are being backfilled and, if there are any, those too damaged to be a source."""
     nodes = [it for it in status.live_nodes() if it.node_id in trusted]
     if all(it.backfill is None for it in nodes):
         return frozenset()
@@ -203,7 +210,10 @@ def _incomplete(status: NetworkStatus, trusted: Set[str]) -> frozenset[str]:
 
 
 def _is_behind(context: ReadOnlyContext, leader: NodeAnswers, node: str) -> bool:
-    """Whether a node lacks what was committed by an earlier pass: a busy primary is always ahead by a moment."""
+    """Return whether a node lacks transactions that an earlier reconcile saw committed.
+
+    The current commit point is not used, because a busy primary is always slightly ahead.
+    """
     mark = context.observation.status.high_water_mark
     if node == leader.node_id or leader.consensus is None or mark is None:
         return False
@@ -212,13 +222,13 @@ def _is_behind(context: ReadOnlyContext, leader: NodeAnswers, node: str) -> bool
 
 
 def _following(observed: ServiceView, leader: NodeAnswers) -> frozenset[str]:
-    """Nodes that say in this pass that they follow the primary, in its view; itself included."""
+    """Return the nodes that currently report that they follow the primary in its view, including the primary."""
     assert leader.consensus is not None
     opinion = (leader.node_id, leader.consensus.view)
     return frozenset(
-        said.node_id
-        for said in observed.answers.values()
-        if said.node_id is not None
-        and said.consensus is not None
-        and (said.consensus.primary_id, said.consensus.view) == opinion
+        answers.node_id
+        for answers in observed.answers.values()
+        if answers.node_id is not None
+        and answers.consensus is not None
+        and (answers.consensus.primary_id, answers.consensus.view) == opinion
     )

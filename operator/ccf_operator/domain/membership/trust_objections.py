@@ -1,7 +1,8 @@
-"""What speaks against trusting a joiner, by the status alone: the operator and `kubectl ccf` go by the same rule.
+"""This module finds reasons not to trust a joiner. It uses only the status, so `kubectl ccf` applies the same rules.
 
-A node counts in the quorum as soon as it is trusted, and hears of that only from the one node that it joins through
-(CCF facts §7.1). If that is a primary which has just died, three nodes become four, of which two take part.
+A node counts toward the quorum as soon as it is trusted, but it learns that only from its join target (CCF facts §7.1).
+If that target is a primary that has just failed, a three-node service becomes a four-node service with only two working
+nodes.
 """
 
 from __future__ import annotations
@@ -19,27 +20,27 @@ _SILENT = frozenset({Participation.SILENT, Participation.NOT_REPORTED, Participa
 
 
 class TrustObjection(Enum):
-    """Why a joiner would count in the quorum without taking part."""
+    """The reason why a joiner would count toward the quorum without participating."""
 
     ENDED = auto()
     STOPPING = auto()
     TARGET_GONE = auto()
     TARGET_SILENT = auto()
-    """The node that it asks does not answer, or knows no primary. That may pass."""
+    """The join target does not respond or knows no primary. This may be temporary."""
     TARGET_UNKNOWN = auto()
-    """A newer operator reports a state of the node that it asks, and this version does not know that state."""
+    """A newer operator reports a state of the join target that this version does not recognize."""
     NO_QUORUM = auto()
-    """Nobody knows which nodes take part. That may pass."""
+    """No quorum is visible, so it is unknown which nodes participate. This may be temporary."""
 
 
 def is_target_gone(status: NetworkStatus, joiner: NodeRecord) -> bool:
-    """Whether the node that a joiner asks has ended, or is completely retired and hears of nothing any more."""
+    """Return whether a joiner's target has terminated, or is fully retired and no longer receives updates."""
     target = status.node(joiner.join_target or "")
     return target is not None and (target.ended is not None or target.stop is StopReason.RETIRED)
 
 
 def trust_objection(status: NetworkStatus, joiner: NodeRecord) -> TrustObjection | None:
-    """Why a joiner should not be trusted now; None if nothing is known against it."""
+    """Return why a joiner should not be trusted now, or None if there is no known reason."""
     if joiner.ended is not None:
         return TrustObjection.ENDED
     if joiner.stop is not None:
@@ -60,7 +61,7 @@ def trust_objection(status: NetworkStatus, joiner: NodeRecord) -> TrustObjection
 
 
 def trust_objections(status: NetworkStatus, actions: Iterable[Action]) -> Iterator[tuple[NodeRecord, TrustObjection]]:
-    """The nodes on record that the actions of a proposal would trust and should not, each with why."""
+    """Yield each recorded node that a proposal's actions would trust but should not, together with the reason."""
     trusting = (one.get("args") for one in actions if one.get("name") == ActionName.TRANSITION_NODE_TO_TRUSTED)
     trusted = [args["node_id"] for args in trusting if isinstance(args, dict) and args.get("node_id")]
     for joiner in status.nodes:

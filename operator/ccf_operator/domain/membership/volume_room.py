@@ -1,4 +1,4 @@
-"""Whether there is room on a volume for what a new node would write, as far as its pods have told of it."""
+"""This module uses the measurements of earlier pods to estimate whether a volume has enough space for a new node."""
 
 from __future__ import annotations
 
@@ -12,19 +12,19 @@ from ccf_operator.domain.nodes.termination import found_no_room
 from ccf_operator.domain.nodes.volume_use import has_grown_since, known_ledger_bytes, last_measurement
 
 REMEMBERED = timedelta(hours=1)
-"""How long a volume that was too full is avoided after its node has ended."""
+"""How long the operator avoids a volume that was too full, counted from the termination of its node."""
 
 SPARED = 10
-"""What a node writes that has the ledger on its volume already, and a snapshot: less than such a part of it."""
+"""A node that has the ledger and a snapshot on its volume writes less than 1/SPARED of the ledger's size."""
 
 
 def missing_room(context: ReadOnlyContext, volume: VolumeRecord) -> int:
-    """How many bytes more a node on this volume would write than are free; 0: there is room, or nobody knows."""
+    """Return how many more free bytes a new node needs on this volume, or 0 if it has enough or that is unknown."""
     measured = last_measurement(volume)
     if (
         measured is None
         or measured.free_bytes is None
-        or not _is_known(context.status, volume, measured.at, context.now)
+        or not _is_measurement_recent(context.status, volume, measured.at, context.now)
     ):
         return 0
     if has_grown_since(context, volume, measured):
@@ -32,30 +32,33 @@ def missing_room(context: ReadOnlyContext, volume: VolumeRecord) -> int:
     ledger = known_ledger_bytes(context.status)
     damaged = volume.check is not None and volume.check.damage is not None
     mark = context.status.high_water_mark
-    # Before so many transactions there may be no snapshot.
+    # A shorter ledger may not have a snapshot yet.
     is_long = mark is not None and mark.tx_id.seqno >= context.spec.snapshots.tx_count
     if not volume.lineage or damaged or least_snapshot(context.status, context.spec) is None or not is_long:
         written = ledger
     elif volume.service == context.status.service.public_key:
         written = ledger // SPARED
-    else:  # it has missed a recovery, and has the beginning
+    else:  # The volume missed a recovery, so it has only the beginning of the ledger.
         written = max(ledger // SPARED, ledger - (measured.ledger_bytes or 0))
     return max(0, written - measured.free_bytes)
 
 
-def _is_known(status: NetworkStatus, volume: VolumeRecord, measured_at: datetime, now: datetime) -> bool:
-    """Whether it is as it was: nobody looks at a volume any more whose node has ended, and somebody may make room."""
+def _is_measurement_recent(status: NetworkStatus, volume: VolumeRecord, measured_at: datetime, now: datetime) -> bool:
+    """Return whether a measurement is still valid.
+
+    An administrator may free space on a volume that no node measures.
+    """
     ends = (record.ended.at for record in status.nodes_on_volume(volume.name) if record.ended is not None)
     return now - max([measured_at, *ends]) < REMEMBERED
 
 
 def lacks_room(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
-    """Whether a node on this volume would fill it."""
+    """Return whether a new node would run out of disk space on this volume."""
     return missing_room(context, volume) > 0
 
 
 def refused_for_room_at(status: NetworkStatus, volume: VolumeRecord) -> datetime | None:
-    """When `stage` found no room for the last node on a volume; None: it did not, as far as is on record."""
+    """Return when `stage` found too little space for the last node on a volume, or None if that is not recorded."""
     failures = status.join_failures
     if failures is not None and failures.full_volume == volume.name:
         return failures.last_at

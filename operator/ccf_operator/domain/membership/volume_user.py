@@ -1,7 +1,8 @@
-"""The user that the files on the volumes belong to.
+"""This module tracks the user ID that owns the files on the volumes.
 
-From CCF 7.0.5 on nobody else can read them. The API server refuses another `spec.pods.runAsUser` once the service
-exists; what gets past it, through an older definition or an earlier operator, changes no pod.
+Starting with CCF 7.0.5, no other user can read those files. The API server rejects a change to `spec.pods.runAsUser`
+once the service exists. If a change gets through because of an older CRD or a previous operator release, it affects no
+pod.
 """
 
 from __future__ import annotations
@@ -15,9 +16,10 @@ from ccf_operator.domain.quorum.service import ServiceView
 
 
 def volume_user(context: ReadOnlyContext, service: ServiceView) -> int | None:
-    """The user on record, as long as a node runs as that; else that of most nodes of the service, if any leads it.
+    """Return the recorded user ID while a node runs as that user or there is no primary, or else the most common one.
 
-    They may differ, for earlier operators made each node as the spec was then. Of as many, that of the primary counts.
+    Nodes can differ because previous operator releases created each node from the spec at that time. In a tie, the
+    primary's user ID wins.
     """
     recorded, leader = context.status.run_as_user, context.observation.pods.get(service.primary or "")
     of_leader = leader.run_as_user if leader is not None else None
@@ -32,7 +34,7 @@ def volume_user(context: ReadOnlyContext, service: ServiceView) -> int | None:
 
 
 def with_volume_user(spec: CCFNetworkSpec, status: NetworkStatus) -> CCFNetworkSpec:
-    """The spec as pods are made of it."""
+    """Return the spec for creating pods, with `runAsUser` set to the user that owns the volumes."""
     if status.run_as_user in (None, spec.pods.run_as_user):
         return spec
     pods = spec.pods.model_copy(update={"run_as_user": status.run_as_user})

@@ -1,1 +1,1 @@
-"""What is known of each node: its pod, whether it has ended, whether it answers."""
+"""This package tracks each CCF node: its pod, whether it has terminated, and whether it responds."""

@@ -1,6 +1,7 @@
-"""Nodes that were said to have ended and that `stage` has found alive: they have not, and no word counts against that.
+"""This module finds nodes that are recorded as terminated but that the `stage` container found still writing.
 
-A candidate that has found such a writer is not used, and what it has seen takes the proof of the loss back.
+That observation overrides any claim that the Kubernetes node is lost. The operator does not use the candidate that
+found the writer, and the quorum loss no longer counts as proven.
 """
 
 from __future__ import annotations
@@ -10,16 +11,16 @@ from ccf_operator.contract.stage_report import ExitCode, Report, parse_report
 
 
 def found_active_writer(record: NodeRecord) -> bool:
-    """Whether the `stage` of a candidate's node has ended for that."""
+    """Return whether a candidate's `stage` container exited because another process is writing to the volume."""
     ended = record.ended
     return ended is not None and ended.never_ran is NeverRan.STAGE_FAILED and ended.exit_code == ExitCode.WRITTEN
 
 
 def active_writers(nodes: list[NodeRecord], candidate: NodeRecord) -> list[NodeRecord]:
-    """The writers that a candidate's `stage` has found, of which it is on record that they have ended.
+    """Return the nodes that a candidate's `stage` container found writing although they are recorded as terminated.
 
-    An end that a kubelet has reported stands. Where the report does not say who writes, every node that used the volume
-    may.
+    A termination that a kubelet reported is never overridden. If the report names no writer, every node that used the
+    volume is a possible writer.
     """
     report = _report_of(candidate.ended)
     names = set(report.alive) if report is not None else set[str]()
@@ -36,8 +37,8 @@ def active_writers(nodes: list[NodeRecord], candidate: NodeRecord) -> list[NodeR
 def describe_writer(candidate: NodeRecord) -> str:
     """Return the evidence from a candidate's `stage` container that a writer is still alive."""
     report = _report_of(candidate.ended)
-    why = (report.error if report is not None else None) or "it still writes"
-    return f"stage on {candidate.volume} has found it alive: {why[:300]}"
+    found = f"The stage container on volume {candidate.volume} found that a node is still writing to the volume"
+    return f"{found}: {report.error[:300]}" if report is not None and report.error else f"{found}."
 
 
 def _report_of(ended: Ended | None) -> Report | None:

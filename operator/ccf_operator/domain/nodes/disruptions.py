@@ -1,6 +1,7 @@
-"""Nodes whose pods Kubernetes is about to end: they are evicted or preempted, or their machine shuts down.
+"""This module detects pods that are about to stop because of eviction, preemption or a Kubernetes node shutdown.
 
-Nothing holds that up any more, and most end at once. One that takes its time still answers, and must not be relied on.
+Nothing can prevent the termination at that point, and most of these pods exit immediately. A node that exits slowly
+still responds, but the operator must not rely on it.
 """
 
 from __future__ import annotations
@@ -10,11 +11,11 @@ from ccf_operator.domain.observation import PodView
 
 
 def disruption_of(record: NodeRecord, pod: PodView | None) -> str | None:
-    """Why Kubernetes is about to end a node, in its word; None if it is not, or the node's end is on record."""
+    """Return Kubernetes' reason for disrupting a node's pod, or None if there is none or the node has terminated."""
     return pod.disruption if pod is not None and record.ended is None else None
 
 
 def describe_disruption(record: NodeRecord, pod: PodView | None) -> str | None:
-    """The same for people, to follow the node's name."""
+    """Return a sentence about the disruption of a node's pod, or None if the pod is not disrupted."""
     why = disruption_of(record, pod)
-    return f"Kubernetes is about to end its pod ({why})" if why is not None else None
+    return f"Kubernetes is about to terminate pod {record.name} ({why})." if why is not None else None

@@ -1,8 +1,8 @@
-"""Finding out which version of CCF an image holds: a node that has run it tells, else the image is asked itself.
+"""This module determines an image's CCF version, either from a node that runs the image or from a probe pod.
 
-An image that a node on record has run is asked only where its tag may have moved: the pod of a node shows a digest that
-is not on record. No recovery waits for that. Digests also differ by architecture and by runtime, and the pod that asks
-may get yet another, so each is asked for once, whatever comes of it.
+If a recorded node has run the image, the operator probes it only when the tag may have moved, that is, when a node's
+pod shows an unknown digest. A recovery never waits for such a probe. Digests also differ by architecture and container
+runtime, and the probe pod may get yet another one, so each digest triggers only one probe, whatever the result.
 """
 
 from __future__ import annotations
@@ -31,23 +31,26 @@ LOG_DEADLINE = timedelta(seconds=10)
 """How long the log of a probe may be unreadable before the status reports it."""
 
 ASKED_AGAIN_WITHIN = timedelta(minutes=2)
-"""How long joiners wait for the answer of an image whose version was known; then they go by that."""
+"""How long joiners wait for a repeated probe. After that, they use the version that was already known."""
 
 MOVED_TAG_INTERVAL = timedelta(minutes=5)
-"""How often a moved tag is asked while no node tells its version: if that is refused, no pod shows it moved back."""
+"""How often a moved tag is probed until a node reports its version.
+
+If the new version is refused, no pod starts that could show that the tag was moved back.
+"""
 
 KEPT_DIGESTS = 8
-"""How many digests stay on record that no pod shows any more."""
+"""How many digests stay in the status after no pod uses them."""
 
-LONGEST_DETAIL = 300
-"""Characters of what an image, or whoever runs it, is quoted with."""
+MAX_DETAIL_LENGTH = 300
+"""The maximum number of characters quoted from the output of an image or from an error of its pod."""
 
 
 def updated_images(context: ReadOnlyContext) -> list[ImageRecord]:
-    """The record of the images in use, with what nodes say of themselves."""
+    """Return the records of the images in use, updated with the versions that the nodes report."""
     status = context.status
     used = {context.spec.image, *(context.image_of(record) for record in status.nodes)}
-    if status.rollout is not None:  # to which a person may want to go back
+    if status.rollout is not None:  # The user may want to roll back to this image.
         used.add(status.rollout.previous.image)
     if status.fallback is not None:
         used.add(status.fallback.image)
@@ -59,38 +62,42 @@ def updated_images(context: ReadOnlyContext) -> list[ImageRecord]:
 
 
 def probed_images(context: ReadOnlyContext) -> list[ImageRecord]:
-    """The record of images, with what the spec's has answered where it is asked."""
+    """Return the image records, updated with the result of probing the spec's image."""
     images, image = context.status.images, context.spec.image
     if (tag := _known_tag(context)) is not None:
-        return _with_record(images, _judge_again(context, tag) if tag.asked_again_at else _doubted(context, tag))
-    if not (is_asked(context) and _is_time(context)):
+        return _with_record(
+            images, _apply_reprobe_result(context, tag) if tag.asked_again_at else _marked_for_reprobe(context, tag)
+        )
+    if not (is_asked(context) and _can_probe(context)):
         return images
     known = record_of(images, image) or ImageRecord(image=image, at=context.now)
-    return _with_record(images, _judge(context.observation, known, _probe(context.observation)))
+    return _with_record(images, _apply_probe_result(context.observation, known, _probe(context.observation)))
 
 
 def image_events(before: list[ImageRecord], after: list[ImageRecord]) -> Iterator[Event]:
-    """What people are told when the record of images changes so."""
+    """Yield the events for a change of the image records from `before` to `after`."""
     for found in (one for one in after if one not in before):
         known = next((one for one in before if one.image == found.image), None)
         if found.version is not None and (known is None or known.version != found.version):
             version = CCFVersion.parse(found.version)
             if known is not None and known.version is not None:
-                yield Event(
-                    EventReason.IMAGE_CHANGED, f"{found.image} holds CCF {version} by now, and held {known.version}"
-                )
+                message = f"Image {found.image} now contains CCF {version}. It contained CCF {known.version} before."
+                yield Event(EventReason.IMAGE_CHANGED, message)
             if support(version) is Support.NEWER:
-                newer = f"{found.image} holds CCF {version}, which came after this operator"
-                yield Event(EventReason.NEWER_VERSION, f"{newer}: it is treated as {counterpart(version)}")
+                message = (
+                    f"Image {found.image} contains CCF {version}, which is newer than the versions that this operator "
+                    f"knows. The operator treats it as CCF {counterpart(version)}."
+                )
+                yield Event(EventReason.NEWER_VERSION, message)
         elif found.problem is not None and (known is None or known.problem is not found.problem):
-            message = f"{found.image} does not tell its version of CCF: {found.detail}"
+            message = f"The operator cannot determine the CCF version of image {found.image}: {found.detail}"
             yield Event(EventReason.IMAGE_VERSION_UNKNOWN, message, warning=True)
 
 
 def probe_changes(context: ReadOnlyContext, another: ProbeImage | None = None) -> Iterator[Effect]:
     """Run the version probe if the image's version is needed, and also the probe `another`."""
     for_version = (
-        ProbeImage(_probe_name(context.name, context.spec)) if is_asked(context) and _is_time(context) else None
+        ProbeImage(_probe_name(context.name, context.spec)) if is_asked(context) and _can_probe(context) else None
     )
     wanted = []
     for probe in filter(None, (for_version, another)):
@@ -102,8 +109,11 @@ def probe_changes(context: ReadOnlyContext, another: ProbeImage | None = None) -
 
 
 def is_asked(context: ReadOnlyContext) -> bool:
-    """Whether the spec's image is to be asked for its version: nobody knows it, and it has not answered in vain; or
-    its tag may have moved."""
+    """Return whether the spec's image needs a version probe.
+
+    It needs one if its tag may have moved, or if its version is unknown and no probe has finished without printing a
+    version.
+    """
     if (tag := _known_tag(context)) is not None:
         return tag.asked_again_at is not None
     if version_of_image(context.spec, context.status.images) is not None or has_run(context):
@@ -113,7 +123,7 @@ def is_asked(context: ReadOnlyContext) -> bool:
 
 
 def _known_tag(context: ReadOnlyContext) -> ImageRecord | None:
-    """The record of the spec's image, where nodes go by a version in it that a moved tag would make wrong."""
+    """Return the record of the spec's image if nodes rely on a recorded version that a moved tag would invalidate."""
     spec = context.spec
     if "@" in spec.image or spec.ccf_version is not None or context.status.attempt is not None:
         return None
@@ -127,14 +137,14 @@ def _reported_versions(context: ReadOnlyContext, image: str) -> set[str]:
 
 
 def _shown_digests(context: ReadOnlyContext, image: str, version: str | None) -> set[str]:
-    """Digests on the pods of those nodes of an image that have told this version; with None, that have told none."""
+    """Return the image digests on the pods of nodes that reported `version`, or that reported none if it is None."""
     nodes = (record for record in context.status.nodes if context.image_of(record) == image)
     pods = (context.pod(record) for record in nodes if version_or_none(record.ccf_version) == version_or_none(version))
     return {pod.image_digest for pod in pods if pod is not None and pod.image_digest is not None}
 
 
-def _doubted(context: ReadOnlyContext, known: ImageRecord) -> ImageRecord:
-    """The record of a tag, marked to be asked again if there is a reason to."""
+def _marked_for_reprobe(context: ReadOnlyContext, known: ImageRecord) -> ImageRecord:
+    """Return the record of a tag, marked for another probe if the tag may have moved."""
     explained = {known.digest, *known.other_digests, *_shown_digests(context, known.image, known.version)} - {None}
     shown = _shown_digests(context, known.image, None)
     is_untried = known.previous_version is not None and known.version not in _reported_versions(context, known.image)
@@ -145,10 +155,10 @@ def _doubted(context: ReadOnlyContext, known: ImageRecord) -> ImageRecord:
     return known.model_copy(update={"asked_again_at": context.now, "other_digests": [*kept, *sorted(shown)]})
 
 
-def _judge_again(context: ReadOnlyContext, known: ImageRecord) -> ImageRecord:
-    """What is known of a tag that is asked again; without an answer, what was known before."""
+def _apply_reprobe_result(context: ReadOnlyContext, known: ImageRecord) -> ImageRecord:
+    """Return the record of a tag after a repeated probe. If the probe gives no result, the known version stays."""
     assert known.asked_again_at is not None
-    found = _judge(
+    found = _apply_probe_result(
         context.observation, ImageRecord(image=known.image, at=known.asked_again_at), _probe(context.observation)
     )
     if found.version is None and found.problem is None and context.now - found.at <= ASKED_AGAIN_WITHIN:
@@ -161,20 +171,20 @@ def _judge_again(context: ReadOnlyContext, known: ImageRecord) -> ImageRecord:
     return found.model_copy(update={"previous_version": previous, "other_digests": shown})
 
 
-def _is_time(context: ReadOnlyContext) -> bool:
-    """Whether a pod can be made, and nodes may soon follow: not while the spec refers to what is not there."""
+def _can_probe(context: ReadOnlyContext) -> bool:
+    """Return whether a probe pod can be created and nodes can follow. A new network first needs all its inputs."""
     incomplete = context.status.service.public_key is None and context.observation.inputs.problems
     return not (incomplete or context.observation.namespace_terminating)
 
 
 def is_awaited(context: ReadOnlyContext) -> bool:
-    """Whether nodes of the spec's image wait until it has told its version."""
+    """Return whether new nodes of the spec's image must wait for the version probe."""
     known = record_of(context.status.images, context.spec.image)
     return is_asked(context) and (known is None or known.problem is None)
 
 
 def has_run(context: ReadOnlyContext) -> bool:
-    """Whether a node on record has run the spec's image; one of which the image is not known counts as such."""
+    """Return whether a recorded node has run the spec's image. A node whose image is unknown counts too."""
     return any(
         context.image_of(record) in (None, context.spec.image)
         and (record.started_at is not None or record.node_id is not None)
@@ -183,17 +193,17 @@ def has_run(context: ReadOnlyContext) -> bool:
 
 
 def _reported_by_node(context: ReadOnlyContext, image: str, record: NodeRecord) -> ImageRecord | None:
-    """What a node tells of its image that is not on record yet."""
+    """Return an updated image record if a node reports something new about its image, and otherwise None."""
     version, pod = version_or_none(record.ccf_version), context.pod(record)
     known = next((one for one in context.status.images if one.image == image), None)
-    is_news = known is None or known.version is None or record.planned_at >= known.at
+    is_newer = known is None or known.version is None or record.planned_at >= known.at
     if (
         known is not None
         and known.previous_version is not None
         and _reported_versions(context, image) == {known.version}
     ):
         return known.model_copy(update={"previous_version": None})
-    if not is_news or version is None or (known is not None and known.version == str(version)):
+    if not is_newer or version is None or (known is not None and known.version == str(version)):
         return None
     digest = pod.image_digest if pod is not None else None
     return ImageRecord(image=image, digest=digest, version=str(version), at=context.now)
@@ -212,24 +222,24 @@ def _probe(observation: Observation) -> PodView | None:
     return own_pod(observation, Kind.IMAGE_PROBE, _probe_name(observation.name, observation.spec))
 
 
-def _judge(observation: Observation, known: ImageRecord, pod: PodView | None) -> ImageRecord:
-    """What is known of an image that is asked, by the pod that asks it."""
-    said = observation.probes.get(pod.uid) if pod is not None else None
+def _apply_probe_result(observation: Observation, known: ImageRecord, pod: PodView | None) -> ImageRecord:
+    """Return the image record, updated with the state and the output of the probe pod."""
+    log = observation.probes.get(pod.uid) if pod is not None else None
     if pod is None or (ended := _own_exit(pod, observation.now)) is None:
         late = observation.now - known.at > observation.spec.recovery.start_deadline
         return _with_problem(known, ImageProblem.NOT_STARTED, _why_not_started(pod)) if late else known
-    if said is None or said.text is None:
-        late = said is not None and observation.now - (ended.finished_at or known.at) > LOG_DEADLINE
-        return _with_problem(known, ImageProblem.NOT_READ, said.problem) if said is not None and late else known
-    version = version_in(said.text)
+    if log is None or log.text is None:
+        late = log is not None and observation.now - (ended.finished_at or known.at) > LOG_DEADLINE
+        return _with_problem(known, ImageProblem.NOT_READ, log.problem) if log is not None and late else known
+    version = version_in(log.text)
     if version is None:
-        words = said.text.strip() or ended.message or f"it prints nothing, and ends with exit code {ended.exit_code}"
-        return _with_problem(known, ImageProblem.SAYS_NOTHING, words)
+        output = log.text.strip() or ended.message or f"The probe exited with code {ended.exit_code} and no output."
+        return _with_problem(known, ImageProblem.SAYS_NOTHING, output)
     return ImageRecord(image=known.image, digest=pod.image_digest, version=str(version), at=observation.now)
 
 
 def _with_problem(known: ImageRecord, problem: ImageProblem, detail: str) -> ImageRecord:
-    return known.model_copy(update={"problem": problem, "detail": " ".join(detail.split())[:LONGEST_DETAIL]})
+    return known.model_copy(update={"problem": problem, "detail": " ".join(detail.split())[:MAX_DETAIL_LENGTH]})
 
 
 def _own_exit(pod: PodView, now: datetime) -> Terminated | None:
@@ -240,16 +250,18 @@ def _own_exit(pod: PodView, now: datetime) -> Terminated | None:
 
 def _why_not_started(pod: PodView | None) -> str:
     if pod is None:
-        return "the pod that asks it could not be made"
+        return "The operator could not create the probe pod."
     waits = f"{pod.ccf.waiting_reason or ''} {pod.ccf.waiting_message or ''}".strip()
-    return pod.unschedulable or waits or pod.message or f"the pod that asks it is {pod.phase}"
+    return pod.unschedulable or waits or pod.message or f"The probe pod is in phase {pod.phase}."
 
 
 def describe_probe(observation: Observation) -> str:
-    """How far the asking has come, in words."""
+    """Describe the progress of the version probe."""
     pod = _probe(observation)
     if pod is None:
-        return f"pod {_probe_name(observation.name, observation.spec)} is being made, which asks it"
+        return f"The operator is creating the probe pod {_probe_name(observation.name, observation.spec)}."
     if pod.ccf.terminated is not None:
-        return f"pod {pod.name} has asked it, and its answer is being read"
-    return f"pod {pod.name} asks it: {_why_not_started(pod)}" if not pod.ccf.running else f"pod {pod.name} asks it"
+        return f"The probe pod {pod.name} has finished, and the operator is reading its log."
+    if pod.ccf.running:
+        return f"The probe pod {pod.name} is running."
+    return f"The probe pod {pod.name} has not started: {_why_not_started(pod)}"

@@ -1,6 +1,7 @@
-"""Whether nodes may be started of the spec's image: the rules of `ccf.versions.upgrades` for what is on record.
+"""This module decides whether nodes may start from the spec's image.
 
-What is not known of a network that an earlier operator has made speaks against nothing.
+It applies the rules in `ccf.versions.upgrades` to the status. Information that a previous operator release did not
+record is never a reason to refuse an image.
 """
 
 from __future__ import annotations
@@ -20,30 +21,30 @@ from ccf_operator.domain.nodes.scrubbing import present_check
 
 
 def may_start_first_node(context: ReadOnlyContext) -> bool:
-    """Whether a node of the spec's image may make a new service now."""
+    """Return whether a node with the spec's image may create a new service now."""
     return not is_awaited(context) and first_node_refusal(context) is None
 
 
 def may_start_candidate(context: ReadOnlyContext) -> bool:
-    """Whether a node may be started now that recovers the ledger: of the spec's image, or of one that runs."""
+    """Return whether a recovery candidate may start now, with either the spec's image or the fallback image."""
     return context.status.active_fallback is not None or (
         not is_awaited(context) and candidate_refusal(context) is None
     )
 
 
 def may_start_joiner(context: ReadOnlyContext) -> bool:
-    """Whether a node of the spec's image may join the network now."""
+    """Return whether a node with the spec's image may join the network now."""
     return not is_awaited(context) and joiner_refusal(context) is None
 
 
 def first_node_refusal(context: ReadOnlyContext) -> Refused | None:
-    """Why a node of the spec's image makes no new service; None also while its version is awaited."""
-    return None if _is_not_judged(context) else refused_first_node(context.version_of(context.spec))
+    """Return why the spec's image may not create a service, or None if it may or the version probe is pending."""
+    return None if _skips_version_check(context) else refused_first_node(context.version_of(context.spec))
 
 
 def candidate_refusal(context: ReadOnlyContext) -> Refused | None:
-    """Why a node of the spec's image does not recover the ledger; None also while its version is awaited."""
-    if _is_not_judged(context):
+    """Return why the spec's image may not recover the ledger, or None if it may or the version probe is pending."""
+    if _skips_version_check(context):
         return None
     version, written = context.version_of(context.spec), context.status.service.versions
     newest = version_or_none(written.newest) if written is not None else None
@@ -53,8 +54,8 @@ def candidate_refusal(context: ReadOnlyContext) -> Refused | None:
 
 
 def joiner_refusal(context: ReadOnlyContext) -> Refused | None:
-    """Why a node of the spec's image does not join; None also while its version is awaited."""
-    if _is_not_judged(context):
+    """Return why the spec's image may not join the network, or None if it may or the version probe is pending."""
+    if _skips_version_check(context):
         return None
     version = context.version_of(context.spec)
     running = {
@@ -70,17 +71,20 @@ def joiner_refusal(context: ReadOnlyContext) -> Refused | None:
 
 
 def _downgrade_refusal(context: ReadOnlyContext) -> Refused | None:
-    """By the nodes that were trusted: a joiner that waits has written nothing."""
+    """Return why the image is a forbidden downgrade. Only trusted nodes count: a pending joiner has written nothing."""
     version, written = context.version_of(context.spec), context.status.service.versions
-    if version is None or written is None or _may_go_back(context):
+    if version is None or written is None or _is_downgrade_allowed(context):
         return None
     newest, running = version_or_none(written.newest), version_or_none(written.running)
     return refused_downgrade(version, newest, running) if newest and running else None
 
 
-def _may_go_back(context: ReadOnlyContext) -> bool:
-    """Whether a person says so, a rollout is taken back, or the image is the one that all nodes were last made of: a
-    tag that is moved back leaves no other to replace them by."""
+def _is_downgrade_allowed(context: ReadOnlyContext) -> bool:
+    """Return whether the image may have an older CCF version than the ledger.
+
+    It may if the spec allows downgrades, if a rollout is being rolled back, or if all nodes last ran this image. The
+    last case covers a tag that was moved back, which leaves no other image to replace the nodes with.
+    """
     spec, current, rollout = context.spec, context.status.current_revision, context.status.rollout
     return (
         spec.rollout.allow_downgrade
@@ -89,13 +93,13 @@ def _may_go_back(context: ReadOnlyContext) -> bool:
     )
 
 
-def _is_not_judged(context: ReadOnlyContext) -> bool:
-    """Whether the version of the image is being found out, or nobody needs to know it: a node has run it."""
+def _skips_version_check(context: ReadOnlyContext) -> bool:
+    """Return whether the version is unknown, and either the probe is pending or a node has already run the image."""
     return context.version_of(context.spec) is None and (has_run(context) or is_awaited(context))
 
 
 def _snapshot_version(status: NetworkStatus) -> CCFVersion | None:
-    """The oldest version that ran when the newest snapshot was made that is known of; None if there is none."""
+    """Return the oldest version that was running when the newest known snapshot was taken, or None if there is none."""
     written = status.service.versions
     checks = (present_check(status, record) for record in status.live_nodes())
     newest = max((check.newest_snapshot or 0 for check in checks if check is not None), default=0)

@@ -1,6 +1,7 @@
-"""Nodes that earlier operators have made without an interface for joiners and snapshots.
+"""This module supports nodes that a previous operator release created without a join interface.
 
-What pods of the network ask of such a node they ask at the interfaces of its clients and of the operator.
+Other pods of the network normally use that interface to join and to fetch snapshots. With these nodes, they use the
+client interface and the operator interface instead.
 """
 
 from __future__ import annotations
@@ -11,40 +12,42 @@ from ccf_operator.domain.effects import ApplyNetworkPolicy
 from ccf_operator.model import names
 
 JOIN, NODE_ROW = "/node/join", "/node/network/nodes/{node_id}"
-"""Endpoints that change the service and ask nobody who they are, as `accepted_endpoints` knows them: by the path as it
-is declared, whatever the method (CCF facts §1, §3)."""
+"""The endpoints that change the service without authenticating the caller.
+
+They are written as `accepted_endpoints` matches them: by declared path, for any HTTP method (CCF facts §1, §3).
+"""
 
 
 def port_to_join_through(status: NetworkStatus, target: NodeRecord) -> int:
-    """The port at which a joiner asks: that of the clients while any node runs that has no interface for joiners.
+    """Return the port for a joiner's requests. This is the client port while any live node has no join interface.
 
-    Whoever is asked and does not lead names the primary's interface of the same name, and the primary may change for as
-    long as the joiner waits to be trusted (CCF facts §1). A target that has closed it was made while none ran: one
-    that was wrongly declared gone may come back after that.
+    A backup redirects the joiner to the primary's interface of the same name, and the primary can change while the
+    joiner waits to be trusted (CCF facts §1). A target that refuses joins on its client port was created when all live
+    nodes had a join interface. An older node that was wrongly declared lost can still return after that.
     """
     if target.join_port is None:
         return names.CLIENT_PORT
-    takes_joins_there = JOIN not in (target.closed_endpoints or ())
-    is_beside_older = any(record.join_port is None for record in status.live_nodes())
-    return names.CLIENT_PORT if takes_joins_there and is_beside_older else target.join_port
+    accepts_joins_on_client_port = JOIN not in (target.closed_endpoints or ())
+    has_legacy_node = any(record.join_port is None for record in status.live_nodes())
+    return names.CLIENT_PORT if accepts_joins_on_client_port and has_legacy_node else target.join_port
 
 
 def endpoints_to_close(status: NetworkStatus) -> list[str]:
-    """What a node that is planned now refuses at its clients' port, from which no NetworkPolicy could keep them.
+    """Return the endpoints that a new node disables on its client port, where no NetworkPolicy can protect them.
 
-    It takes joins there while a node runs that has no interface for joiners, or a joiner that was planned beside one
-    waits: that would be sent on to this node, should it come to lead.
+    The node still accepts joins there while a live node has no join interface, or while a joiner that uses the client
+    port is pending. That joiner would be redirected to this node if it became the primary.
     """
-    is_joined_there = any(
+    needs_joins_on_client_port = any(
         record.join_port is None
         or (record.joined_at is None and (record.join_address or "").endswith(f":{names.CLIENT_PORT}"))
         for record in status.live_nodes()
     )
-    return [NODE_ROW] if is_joined_there else [JOIN, NODE_ROW]
+    return [NODE_ROW] if needs_joins_on_client_port else [JOIN, NODE_ROW]
 
 
 def wanted_network_policy(nodes: list[NodeRecord]) -> ApplyNetworkPolicy:
-    """Who may reach the nodes, by what the nodes are: one that no kubelet has reported ended may run still."""
+    """Return the NetworkPolicy that these nodes need. A node may be running until a kubelet reports its termination."""
     return ApplyNetworkPolicy(
         peers_use_operator_interface=any(
             record.join_port is None

@@ -1,4 +1,4 @@
-"""Which nodes run by all that Kubernetes says, and what speaks against ending them."""
+"""This module finds the nodes that Kubernetes reports as running, which is evidence against stopping them."""
 
 from __future__ import annotations
 
@@ -12,9 +12,10 @@ from ccf_operator.model.plurals import counted
 
 
 def is_reported_running(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Whether a node runs by the word of its kubelet, and its machine is Ready; where machines cannot be read, the pod.
+    """Return whether the kubelet reports the node as running and its Kubernetes node is Ready.
 
-    Of a machine that is not heard of any more Kubernetes takes that word back within a minute.
+    If the operator cannot read Node objects, it uses the pod's readiness instead. Kubernetes withdraws readiness within
+    a minute after it loses contact with a Kubernetes node.
     """
     pod = context.pod(record)
     if record.ended is not None or pod is None or not pod.ccf.running:
@@ -26,28 +27,34 @@ def is_reported_running(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 
 def evidence_of_life(context: ReadOnlyContext, living: Collection[NodeRecord]) -> str:
-    """What speaks against ending nodes: `2 of 3 containers are reported running on Ready machines (…), …`."""
+    """Describe the evidence that the `living` nodes are still running and may be serving clients."""
     own = [record for record in context.status.service_nodes() if record.stop is None or record.ended is None]
     machines = sorted({pod.machine for r in living if (pod := context.pod(r)) is not None and pod.machine is not None})
     where = f" ({', '.join(machines)})" if machines else ""
-    said = f"{len(living)} of {counted(len(own), 'container')} are reported running on Ready machines{where}"
-    ready, behind = _endpoints(context)
-    if not behind:
-        return said
+    running = (
+        f"Kubernetes reports {len(living)} of {counted(len(own), 'container')} as running on Ready Kubernetes "
+        f"nodes{where}."
+    )
+    ready, total = _endpoints(context)
+    if not total:
+        return running
     service = names.client_service(context.name)
-    return f"{said}, and {ready} of {counted(behind, 'endpoint')} of Service {service} are ready: clients may be served"
+    return (
+        f"{running} Service {service} has {ready} of {counted(total, 'endpoint')} ready, so the network may still be "
+        "serving clients."
+    )
 
 
 def _endpoints(context: ReadOnlyContext) -> tuple[int, int]:
-    """Ready ones, and all, of the Service that clients use."""
-    behind = [
+    """Return the number of ready endpoints and the total number of endpoints of the client Service."""
+    selected = [
         pod for pod in map(context.pod, context.status.live_nodes()) if pod is not None and is_selected_by_service(pod)
     ]
-    return sum(pod.ready for pod in behind), len(behind)
+    return sum(pod.ready for pod in selected), len(selected)
 
 
 def is_selected_by_service(pod: PodView) -> bool:
-    """Whether the Service that clients use selects a pod, and leads new clients to it once it is Ready."""
+    """Return whether the client Service selects a pod. The pod then receives new connections while it is Ready."""
     return pod.labels.get(labels.TRAFFIC) == "true" and not pod.deleting
 
 

@@ -1,7 +1,7 @@
-"""Which Kubernetes Node a pod runs on, and in which boot of its machine.
+"""This module tracks which Kubernetes node a pod runs on, and during which boot.
 
-A pod never changes its machine. A Kubernetes Node that was deleted and that its kubelet has registered again is the
-same machine as long as that has not booted: what ran there was not ended by it.
+A pod never moves to another Kubernetes node. If a Node object is deleted and the kubelet registers it again without a
+reboot, it is still the same host, and the processes on it have not stopped.
 """
 
 from __future__ import annotations
@@ -13,9 +13,10 @@ from ccf_operator.domain.observation import MachineView, PodView
 
 
 def machine_of_pod(known: Machine | None, pod: PodView, machines: Mapping[str, MachineView] | None) -> Machine | None:
-    """The machine of a pod, of which `known` is on record; `machines` by their names, None where they cannot be read.
+    """Return the `known` record of a pod's Kubernetes node, updated with the current observation.
 
-    Its boot id is that of the time when the pod runs: that of a later boot would pass for proof of its disk.
+    `machines` maps names to Node objects, and is None if they cannot be read. The boot ID is recorded only while the
+    pod runs. An ID from a later boot would wrongly prove that the disk has kept all writes.
     """
     if pod.machine is None:
         return known
@@ -33,6 +34,6 @@ def machine_of_pod(known: Machine | None, pod: PodView, machines: Mapping[str, M
 
 
 def machine_of_live_node(known: Machine | None, machines: Mapping[str, MachineView] | None) -> Machine | None:
-    """The machine of a node that provably lives: the one that its kubelet has registered by now."""
+    """Return the Kubernetes node of a CCF node that is proven alive, with the UID of the current Node object."""
     found = (machines or {}).get(known.name) if known is not None else None
     return known.model_copy(update={"uid": found.uid}) if known is not None and found is not None else known

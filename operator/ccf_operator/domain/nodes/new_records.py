@@ -1,4 +1,4 @@
-"""Builders for the records of new nodes and volumes. A record takes effect when a step calls `Draft.add_node`."""
+"""This module builds the records of new nodes and volumes. They take effect when a step calls `Draft.add_node`."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from ccf_operator.model.durations import milliseconds
 
 
 def new_volume(context: ReadOnlyContext) -> VolumeRecord:
-    """A new volume, under a name never used before."""
+    """Return the record of a new volume, with a name that was never used before."""
     return VolumeRecord(
         name=names.volume_name(context.name, context.uid, context.status.counters.next_volume),
         storage=storage_digest(context.spec),
@@ -25,7 +25,7 @@ def new_volume(context: ReadOnlyContext) -> VolumeRecord:
 
 
 def new_node(context: ReadOnlyContext, volume: VolumeRecord, command: Command, spec: CCFNetworkSpec) -> NodeRecord:
-    """A new node of a spec on a volume's next generation, under a name never used before."""
+    """Return the record of a new node on the volume's next generation, with a name that was never used before."""
     version = context.version_of(spec)
     return NodeRecord(
         name=names.node_name(context.name, context.uid, context.status.counters.next_node),
@@ -46,6 +46,6 @@ def new_node(context: ReadOnlyContext, volume: VolumeRecord, command: Command, s
 
 
 def _snapshot_interval_ms(spec: CCFNetworkSpec, version: CCFVersion | None) -> int | None:
-    """After how long nodes of a version make a snapshot by themselves; None where the operator must propose it."""
+    """Return the interval of CCF's own timed snapshots, or None if they are off or the operator must propose them."""
     interval = spec.snapshots.time_interval
     return milliseconds(interval) if interval and supports(version or ASSUMED, Capability.TIMED_SNAPSHOTS) else None

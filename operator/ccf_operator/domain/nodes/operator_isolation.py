@@ -1,7 +1,7 @@
-"""Whether it is the operator that is cut off, and not the nodes.
+"""This module detects that the operator, and not the nodes, has lost network connectivity.
 
-It hears none of the nodes of any network then. Clients may reach them all the same, and they one another, so that
-nothing which would end one of them is proposed to anybody.
+An isolated operator reaches no node of any network. The nodes may still reach each other and serve clients, so the
+operator does not recommend any action that would stop a node.
 """
 
 from __future__ import annotations
@@ -12,22 +12,25 @@ from ccf_operator.domain.observation import OperatorView
 from ccf_operator.model.plurals import counted
 
 ISOLATED_AFTER = timedelta(seconds=30)
-"""How long no node may answer before the operator says that it is cut off."""
+"""How long all nodes must be unreachable before the operator reports that it is isolated."""
 
 
 def is_isolated(operator: OperatorView, now: datetime) -> bool:
-    """Whether the operator has reached no node of any of several networks for so long that it says so of itself."""
+    """Return whether the operator manages several networks and has reached none of their nodes for `ISOLATED_AFTER`."""
     return operator.networks > 1 and reaches_nobody(operator, now)
 
 
 def reaches_nobody(operator: OperatorView, now: datetime) -> bool:
-    """The same where it may watch one network alone: then it can be that network, too."""
+    """Return whether the operator has reached no node for `ISOLATED_AFTER`.
+
+    If it manages only one network, the fault may be in that network instead of the operator.
+    """
     since = operator.unreached_since
     return operator.pods > 0 and since is not None and now - since >= ISOLATED_AFTER
 
 
 def describe_isolation(operator: OperatorView) -> str:
-    """`the operator on machine m1 reaches none of the 6 pods of 2 networks, which their kubelets report ready`."""
-    where = f" on machine {operator.machine}" if operator.machine else ""
+    """Describe how many ready pods the operator cannot reach."""
+    where = f" on Kubernetes node {operator.machine}" if operator.machine else ""
     pods, networks = counted(operator.pods, "pod"), counted(operator.networks, "network")
-    return f"the operator{where} reaches none of the {pods} of {networks}, which their kubelets report ready"
+    return f"The operator{where} cannot reach any pod, although Kubernetes reports {pods} in {networks} as ready."

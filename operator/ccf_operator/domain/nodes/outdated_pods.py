@@ -1,7 +1,7 @@
-"""Nodes that never started, and that the spec would make otherwise by now.
+"""This module finds nodes that never started and whose pods no longer match the spec.
 
-A node's name stands for one way of making it: its ConfigMap and its pod are made from the spec of the pass that planned
-it, or not at all. One whose process never ran is replaced as soon as that is corrected, under another name.
+A node's ConfigMap and pod are only ever created from the spec that the node was planned with, so a name always
+identifies one configuration. If the spec changes before the node's process has run, a node with a new name replaces it.
 """
 
 from __future__ import annotations
@@ -17,38 +17,41 @@ from ccf_operator.domain.spec_digests import node_digest, pod_spec_digest, stora
 
 
 def has_outdated_spec(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Whether a node has not started, and what it is made of has been corrected since it was planned."""
+    """Return whether a node has not started and its configuration has changed since it was planned."""
     if record.ended is not None or record.stop is not None or may_have_started(record, context.pod(record)):
         return False
     refused = context.observation.refusal(CreateNode, of=record.name)
-    if refused is not None and refused.made_otherwise:  # by an operator of another version, for one
+    if refused is not None and refused.made_otherwise:  # For example, another operator release created it.
         return True
-    return _is_of_another_spec(context, record) or _is_of_another_stage(context, record)
+    return _differs_from_spec(context, record) or _has_outdated_stage_image(context, record)
 
 
-def _is_of_another_spec(context: ReadOnlyContext, record: NodeRecord) -> bool:
+def _differs_from_spec(context: ReadOnlyContext, record: NodeRecord) -> bool:
     spec, pod = context.node_spec, context.pod(record)
-    if record.spec_digest is None:  # planned by an operator that did not note it
+    if record.spec_digest is None:  # A previous operator release planned the node and recorded no digest.
         if pod is None:
             return record.name in context.observation.config_maps
         return pod.images.get(CCF, spec.image) != spec.image
     return (
-        not _is_made_as_wanted(context, record)
+        not _matches_wanted_spec(context, record)
         or _wants_another_claim(context, record)
-        or _is_anothers(context.observation, record, pod)
+        or _belongs_to_another_node(context.observation, record, pod)
     )
 
 
-def _is_made_as_wanted(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Whether it is made of what new nodes are made of; while the service is open, a rollout may try the spec's."""
+def _matches_wanted_spec(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether a node matches the spec for new nodes.
+
+    Outside a recovery, a rollout may also try the user's spec.
+    """
     fallback = context.status.fallback
     tries = context.status.attempt is None and (fallback is None or fallback.reason is not FallbackReason.FAILED)
     wanted = [context.node_spec, context.spec] if tries else [context.node_spec]
     return any(record.spec_digest == pod_spec_digest(spec) for spec in wanted)
 
 
-def _is_anothers(observation: Observation, record: NodeRecord, pod: PodView | None) -> bool:
-    """Whether what bears its name was made for another node: one that a status knew which was lost since."""
+def _belongs_to_another_node(observation: Observation, record: NodeRecord, pod: PodView | None) -> bool:
+    """Return whether the pod or ConfigMap with this name was created for another node, whose record has been lost."""
     if pod is not None:
         return pod.spec_digest not in (None, record.spec_digest)
     return observation.config_map_digests.get(record.name) not in (None, node_digest(record))
@@ -64,15 +67,15 @@ def _wants_another_claim(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 
 def is_claim_unbound(context: ReadOnlyContext, volume: str) -> bool:
-    """Whether nothing can have been written to a volume: its claim is still to be made, or was never bound."""
+    """Return whether a volume must be empty because its PVC has not been created yet or was never bound."""
     claim, known = context.observation.claims.get(volume), context.status.volume(volume)
     if claim is None:
         return known is not None and known.uid is None
     return claim.phase == "Pending" and claim.volume_name is None
 
 
-def _is_of_another_stage(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Whether the image of `stage` keeps it from starting, and the operator is given another by now."""
+def _has_outdated_stage_image(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether the node is waiting for a `stage` image that differs from the one that the operator now uses."""
     if record.state not in (PodState.PULLING, PodState.CREATING) or not context.observation.stage_image:
         return False
     pod = context.pod(record)

@@ -1,8 +1,9 @@
-"""How far the pod of a node has come, since when, and when it is not waited for any longer.
+"""This module tracks the startup state of a node's pod and decides when to stop waiting for it.
 
-A pod can be stuck in each of its states: unplaced, with a volume that does not come, an image that cannot be pulled, a
-sandbox that was lost after its init container had ended (under `restartPolicy: Never` such a pod is Pending for ever).
-Each state has a deadline of its own that begins with it. While `stage` reads, what it says of its progress moves it.
+A pod can get stuck in any state: it is unschedulable, a volume does not attach, an image cannot be pulled, or the
+sandbox is lost after the init container has exited (with `restartPolicy: Never`, that pod stays Pending permanently).
+Each state has its own deadline, which starts when the pod enters the state. While the `stage` container reads the
+ledger, each progress report extends the deadline.
 """
 
 from __future__ import annotations
@@ -19,31 +20,31 @@ from ccf_operator.domain.observation import FINAL_PHASES, ContainerView, PodView
 from ccf_operator.model.backoff import Backoff
 
 UNHEARD = 6
-"""`stage` that cannot be asked how far it has come gets so many times the longest of the deadlines."""
+"""The multiple of the longest deadline that a `stage` container gets if the operator cannot query its progress."""
 
 LONGEST = timedelta(hours=1)
-"""The longest that a pod is waited for in one state, after doublings for the tries before it."""
+"""The maximum wait in one state. The wait doubles with each failed attempt until it reaches this limit."""
 
 PROGRESS_INTERVAL = timedelta(seconds=5)
-"""Least time between two notes of progress: what grows all the time is not written at every pass."""
+"""The minimum time between two progress updates, so that not every reconcile writes the status."""
 
 UNTIL_IT_RUNS = frozenset({PodState.ATTACHING, PodState.PULLING, PodState.CREATING, PodState.STAGING, PodState.STAGED})
-"""States of a pod that has its machine and whose node has not started: what keeps it there is on that machine."""
+"""The states of a scheduled pod whose CCF process has not started. The cause of a delay is on its Kubernetes node."""
 
 WITH_DEADLINE = UNTIL_IT_RUNS | {PodState.UNSCHEDULED}
-"""States in which a pod is not waited for for ever. One that is not created is asked for again at every pass."""
+"""The states that have a deadline. A missing pod has none, because every reconcile tries to create it."""
 
-_IN_WORDS = {
-    PodState.NOT_CREATED: "its pod is not created",
-    PodState.UNSCHEDULED: "its pod has no machine",
-    PodState.ATTACHING: "its volumes or its network are not ready",
-    PodState.PULLING: "an image is not there",
-    PodState.CREATING: "a container is not created",
-    PodState.STAGING: "stage reads, and comes no further",
-    PodState.STAGED: "stage has ended well, and CCF is not started",
-    PodState.RUNNING: "it runs",
-    PodState.ENDED: "it has ended",
-    PodState.REJECTED: "its pod was rejected",
+_DESCRIPTIONS = {
+    PodState.NOT_CREATED: "The pod has not been created.",
+    PodState.UNSCHEDULED: "The pod has not been scheduled to a Kubernetes node.",
+    PodState.ATTACHING: "The pod's volumes or its network are not ready.",
+    PodState.PULLING: "A container image has not been pulled.",
+    PodState.CREATING: "A container has not been created.",
+    PodState.STAGING: "The stage container has not finished reading the ledger.",
+    PodState.STAGED: "The stage container succeeded, but CCF has not started.",
+    PodState.RUNNING: "The pod is running.",
+    PodState.ENDED: "The pod has terminated.",
+    PodState.REJECTED: "The pod was rejected.",
 }
 
 _PULLING = frozenset(
@@ -60,13 +61,13 @@ _PULLING = frozenset(
 """The kubelet's reasons for a container that waits for its image."""
 
 _UNINFORMATIVE_REASONS = frozenset({None, "", "PodInitializing", "ContainerCreating"})
-"""Reasons that say no more than that a container does not run yet."""
+"""The reasons that only mean that a container is not running yet."""
 
 _RAN = frozenset({PodState.RUNNING, PodState.ENDED})
 
 
 def pod_state(pod: PodView | None) -> PodState:
-    """The state of a node's pod; None: it was not created yet."""
+    """Return the state of a node's pod. `pod` is None if it has not been created yet."""
     if pod is None:
         return PodState.NOT_CREATED
     if pod.ccf.running:
@@ -85,7 +86,7 @@ def pod_state(pod: PodView | None) -> PodState:
         return _waiting(pod.ccf) or PodState.STAGED
     if pod.is_held_by_others:
         return PodState.CREATING
-    # The address is the sandbox's, which is made once the volumes are there.
+    # The IP address belongs to the sandbox, which the kubelet creates after it has mounted the volumes.
     return _waiting(pod.stage) or (PodState.ATTACHING if pod.ip is None else PodState.PULLING)
 
 
@@ -96,19 +97,19 @@ def _waiting(container: ContainerView) -> PodState | None:
 
 
 def awaits_ccf_image(pod: PodView | None) -> bool:
-    """Whether the kubelet says that it cannot have the image of a pod's node."""
+    """Return whether the kubelet reports that it cannot pull the image of the `ccf` container."""
     return pod is not None and pod.ccf.waiting_reason in _PULLING
 
 
 def describe_state(state: PodState | None) -> str:
-    """What a state says of a node."""
-    return _IN_WORDS[state or PodState.NOT_CREATED]
+    """Return a sentence that describes a pod state."""
+    return _DESCRIPTIONS[state or PodState.NOT_CREATED]
 
 
 def update_read_progress(
     known: StageProgress | None, read: ReadProgress | None, recovery: Recovery, now: datetime
 ) -> StageProgress | None:
-    """The progress of a reading, from what was known of it and what it says now (None: it was not heard)."""
+    """Return the `known` progress, updated with the latest report. `read` is None if the pod did not respond."""
     interval = min(PROGRESS_INTERVAL, recovery.candidate_deadline / 4)
     if read is None or (known is not None and (read.done <= known.done or now - known.at < interval)):
         return known
@@ -118,7 +119,7 @@ def update_read_progress(
 def update_reader_progress(
     known: StageProgress | None, pod: PodView, read: ReadProgress | None, recovery: Recovery, now: datetime
 ) -> StageProgress | None:
-    """The same of a pod beside a node. After one that was deleted, the next of its name counts from nothing."""
+    """Return the updated progress of a helper pod. A recreated pod with the same name starts again from zero."""
     of_this_pod = known if known is not None and known.at >= pod.created_at else None
     return update_read_progress(of_this_pod, read, recovery, now)
 
@@ -126,16 +127,17 @@ def update_reader_progress(
 def has_stalled(
     known: StageProgress | None, pod: PodView, read: ReadProgress | None, recovery: Recovery, now: datetime
 ) -> bool:
-    """Whether such a pod is not waited for any longer.
+    """Return whether a helper pod has made no progress for too long.
 
-    One that is not heard at present may have come further: an operator that was away has not asked it yet.
+    A pod that did not respond in this reconcile gets a longer deadline. It may have made progress while the operator
+    was down.
     """
     since = known.at if known is not None else pod.created_at
     return reads_no_further(since, known if read is not None else None, recovery, now)
 
 
 def has_waited_too_long(record: NodeRecord, recovery: Recovery, now: datetime) -> bool:
-    """Whether a node that has not started is not waited for any longer in the state it is in."""
+    """Return whether a node that has not started has missed the deadline for its current state."""
     if record.state not in WITH_DEADLINE or record.state_since is None:
         return False
     since, limit = record.state_since, recovery.start_deadline
@@ -145,7 +147,7 @@ def has_waited_too_long(record: NodeRecord, recovery: Recovery, now: datetime) -
 
 
 def reads_no_further(since: datetime, read: StageProgress | None, recovery: Recovery, now: datetime) -> bool:
-    """Whether a reading that began at `since` is not waited for any longer; `read` None: it was never heard of."""
+    """Return whether a ledger read that began at `since` has stalled. `read` is None if it never reported progress."""
     progress = recovery.candidate_deadline
     begun, limit = (
         (read.at, progress) if read is not None else (since, UNHEARD * max(recovery.start_deadline, progress))
@@ -154,7 +156,7 @@ def reads_no_further(since: datetime, read: StageProgress | None, recovery: Reco
 
 
 def may_have_started(record: NodeRecord, pod: PodView | None) -> bool:
-    """Whether the process of a node may have run: it was seen, or its pod is gone and with it what would tell."""
+    """Return whether a node's process may have run: it was seen running, or its pod is gone and left no evidence."""
     if record.node_id is not None or record.started_at is not None or record.state in _RAN:
         return True
     if pod is None:

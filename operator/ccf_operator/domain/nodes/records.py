@@ -1,7 +1,8 @@
-"""Keeping the record of nodes true: which pod, which machine, which CCF node id, whether it has ended.
+"""This module keeps node records in sync with pods: the Kubernetes node, the CCF node ID and the termination.
 
-A record is dropped only when its node has provably ended, its pod is gone and no configuration that still matters
-names it. Pods are created once, stopped by UID, and released from our finalizer only when their end is on record.
+A record is dropped only when the node is proven terminated, its pod is gone, and no relevant consensus configuration
+contains it. Each pod is created once and deleted by UID. The operator removes its finalizer only after it has recorded
+the termination.
 """
 
 from __future__ import annotations
@@ -47,25 +48,28 @@ from ccf_operator.domain.spec_digests import spec_of_node
 from ccf_operator.model import labels, names
 
 _MOUNTS_LATER = frozenset({PodState.UNSCHEDULED, PodState.ATTACHING})
-"""States of a pod whose volumes may not be there yet."""
+"""The states in which a pod may not have mounted its volumes yet."""
 
 LOSER_GRACE_SECONDS = 2
-"""How long a losing candidate has to end by itself. The members are asked only after its end, nothing that it writes is
-ever read, and CCF 7.0.0-dev7 was seen not to end when it was told to while it replayed a ledger."""
+"""The grace period of a losing candidate.
+
+It is short because members are asked to act only after the candidate has exited, and nothing that it writes is ever
+read. CCF 7.0.0-dev7 was also seen to ignore the stop signal while it replayed a ledger.
+"""
 
 LOG_AWAITED = timedelta(seconds=10)
-"""For how long the pod of a refused joiner is kept at most, so that its log can be read."""
+"""The maximum time for which the pod of a refused joiner is kept so that the operator can read its log."""
 
 
 def describe_removed_pod(machines: Mapping[str, MachineView] | None, record: NodeRecord) -> str:
     """Return the note for a node whose pod disappeared before the operator saw it terminate."""
-    problem = "its pod was removed before its end was seen"
+    problem = f"Pod {record.name} was removed before the operator saw it terminate."
     found = (machines or {}).get(record.machine.name) if record.machine is not None else None
     if found is not None and found.ready:
-        return f"{problem}; look on its machine {found.name}, which is Ready, whether the process still runs"
+        return f"{problem} Kubernetes node {found.name} is Ready. Check whether the CCF process is still running there."
     return (
-        f"{problem}; if its machine is down for good, taint it node.kubernetes.io/out-of-service or delete the "
-        "Kubernetes Node"
+        f"{problem} If its Kubernetes node is permanently down, add the taint node.kubernetes.io/out-of-service or "
+        "delete the Node object."
     )
 
 
@@ -83,7 +87,7 @@ def end_of_never_created(record: NodeRecord, pod: PodView | None, now: datetime)
 
 
 def unreached_ids(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, str]]:
-    """Nodes the operator never reached itself, with their ids from the rows of the service's trusted nodes."""
+    """Yield each node that the operator never reached, with its ID from the service's list of trusted nodes."""
     unknown = [record for record in context.status.nodes if record.node_id is None]
     if not unknown:
         return
@@ -96,17 +100,17 @@ def unreached_ids(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, str]]:
 
 
 def ids_in_rows(context: ReadOnlyContext) -> dict[str, str]:
-    """The ids of the service's trusted nodes, by the names at which they are published."""
+    """Return the IDs of the service's trusted nodes, keyed by the node names in their published addresses."""
     by_host = dict[str, str]()
-    for answers in _of_service(context):
+    for answers in _service_answers(context):
         for row in answers.nodes:
             if row.status == NodeStatus.TRUSTED:
                 by_host.setdefault(row.node_name, row.node_id)
     return by_host
 
 
-def _of_service(context: ReadOnlyContext) -> list[NodeAnswers]:
-    """What nodes of the service say, and of the one that is being recovered."""
+def _service_answers(context: ReadOnlyContext) -> list[NodeAnswers]:
+    """Return the answers of the nodes that belong to the current service or to the service being recovered."""
     attempt = context.status.attempt
     recovering = attempt.winner.public_key if attempt is not None and attempt.winner is not None else None
     keys = {context.status.service.public_key, recovering}
@@ -115,7 +119,7 @@ def _of_service(context: ReadOnlyContext) -> list[NodeAnswers]:
 
 
 def pod_changes(context: ReadOnlyContext) -> Iterator[Effect]:
-    """The pods that should be, the end of those that should not, and the release of those that have ended."""
+    """Yield the effects that create missing pods, delete unwanted pods and release terminated pods."""
     for record in context.status.nodes:
         pod = context.pod(record)
         if record.ended is None and pod is not None and _has_lost_its_finalizer(context.observation, pod):
@@ -128,13 +132,13 @@ def pod_changes(context: ReadOnlyContext) -> Iterator[Effect]:
                 grace = LOSER_GRACE_SECONDS if record.stop is StopReason.LOSER else None
                 yield DeletePod(pod=pod.name, uid=pod.uid, grace_seconds=grace)
         elif context.observation.namespace_terminating:
-            continue  # nothing can be made there any more
+            continue  # Nothing can be created in a terminating namespace.
         elif not would_read_beside_writer(context, record):
             volume = context.status.volume(record.volume)
             if volume is not None and volume.uid is None:
                 yield CreateClaim(volume=record.volume)
-            unmade = record.pod_uid is None or _lacks_its_configuration(context.observation, record, pod)
-            if unmade and not _cannot_be_made(context, record):
+            uncreated = record.pod_uid is None or _lacks_its_configuration(context.observation, record, pod)
+            if uncreated and not _has_lost_its_spec(context, record):
                 yield CreateNode(node=record.name)
     for pod in _foreign_pods(context):
         if prove_pod_termination(None, pod, context.observation.machines, context.now) is not None:
@@ -149,9 +153,9 @@ def pod_changes(context: ReadOnlyContext) -> Iterator[Effect]:
 
 
 def _lacks_its_configuration(observation: Observation, record: NodeRecord, pod: PodView | None) -> bool:
-    """Whether somebody has deleted the ConfigMap that a pod is still to mount: made again, it lets the pod go on.
+    """Return whether a ConfigMap that a pod still has to mount was deleted. Recreating it lets the pod continue.
 
-    The pods of a backfill mount it, too.
+    Backfill pods also mount the node's ConfigMap.
     """
     absent = record.name not in observation.config_maps
     is_mounted_later = pod_state(pod) in _MOUNTS_LATER or record.backfill is not None
@@ -159,25 +163,28 @@ def _lacks_its_configuration(observation: Observation, record: NodeRecord, pod: 
 
 
 def _has_lost_its_finalizer(observation: Observation, pod: PodView) -> bool:
-    """Whether somebody has taken our finalizer off; a pod that is being deleted takes none."""
+    """Return whether the operator's finalizer was removed and can be restored. A terminating pod accepts no new one."""
     return not (pod.deleting or observation.namespace_terminating or labels.POD_FINALIZER in pod.finalizers)
 
 
 def joiners_without_spec(context: ReadOnlyContext) -> list[NodeRecord]:
-    """Joiners to give up, whoever leads, or nobody: they cannot be made, and would hold their volumes for nothing."""
-    unmade = (record for record in context.status.live_nodes() if record.stop is None and record.pod_uid is None)
-    return [record for record in unmade if _cannot_be_made(context, record)]
+    """Return the joiners whose pods cannot be created because their spec is no longer known.
+
+    They would only block their volumes, so the operator abandons them even if there is no primary.
+    """
+    uncreated = (record for record in context.status.live_nodes() if record.stop is None and record.pod_uid is None)
+    return [record for record in uncreated if _has_lost_its_spec(context, record)]
 
 
-def _cannot_be_made(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Whether the spec that a joiner was planned from is not known any more."""
+def _has_lost_its_spec(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether the spec that a joiner was planned with is no longer known."""
     if record.command is not Command.JOIN or context.observation.namespace_terminating:
         return False
     return spec_of_node(context.spec, context.observation.inputs, record, context.status.current_revision) is None
 
 
 def _may_be_released(observation: Observation, record: NodeRecord, pod: PodView) -> bool:
-    """Of a node that has ended: whether nothing rests on its pod any more, and nothing would go with it."""
+    """Return whether the pod of a terminated node is no longer needed and can be removed without losing a ledger."""
     wanted = record.stop is not None or pod.deleting or hinders_recreation(observation, pod)
     unread = is_refused_for_its_code(pod) and pod.uid not in observation.probes
     if unread and record.ended is not None and observation.now - record.ended.at < LOG_AWAITED:
@@ -186,20 +193,23 @@ def _may_be_released(observation: Observation, record: NodeRecord, pod: PodView)
 
 
 def would_read_beside_writer(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Whether a node runs, or may again, on the volume of a candidate that was planned when it was said to be gone."""
+    """Return whether another node is running, or may run again, on the volume of a candidate.
+
+    This happens if the candidate was planned while that node was declared lost.
+    """
     others = (other for other in context.status.nodes_on_volume(record.volume) if other is not record)
     return record.command is Command.RECOVER and any(o.ended is None or may_return(o, context.pod(o)) for o in others)
 
 
 def may_return(record: NodeRecord, pod: PodView | None) -> bool:
-    """Whether a kubelet that comes back goes on with a node that is said to be gone: its pod has not been let go."""
+    """Return whether a returning kubelet could resume a node that was declared lost but not released."""
     if record.ended is None or record.ended.evidence not in MACHINE_EVIDENCE or pod is None:
         return False
     return not pod.deleting or labels.POD_FINALIZER in pod.finalizers
 
 
 def _foreign_pods(context: ReadOnlyContext) -> Iterator[PodView]:
-    """Pods of nodes that are forgotten, or that came after their node's own: a creation that took effect late."""
+    """Yield the pods whose node record was dropped, and duplicate pods from a create request that took effect late."""
     owners = {record.name: record for record in context.status.nodes}
     for pod in context.observation.pods.values():
         owner = owners.get(pod.name)
@@ -209,14 +219,14 @@ def _foreign_pods(context: ReadOnlyContext) -> Iterator[PodView]:
 
 
 def _is_forgotten(context: ReadOnlyContext, name: str) -> bool:
-    """Whether a node of this name, of no record, was once planned; a status that knows of nothing says so of none."""
+    """Return whether the counters show that a node with this name was once planned. An empty status shows nothing."""
     number = names.node_counter(name, context.name, context.uid)
     knows = bool(context.status.volumes) or context.status.service.public_key is not None
     return knows and number is not None and number < context.status.counters.next_node
 
 
 def label_changes(context: ReadOnlyContext) -> Iterator[LabelPod]:
-    """The labels that Services and disruption budgets select by, and those of its creation that others have changed."""
+    """Yield the label updates that Services and PodDisruptionBudgets select on, and restore changed labels."""
     trusted = trusted_node_ids(context.status)
     winner = context.status.attempt.winner if context.status.attempt else None
     for record in context.status.live_nodes():
@@ -224,11 +234,11 @@ def label_changes(context: ReadOnlyContext) -> Iterator[LabelPod]:
         if pod is None or (record.stop is not None and pod.deleting):
             continue
         wanted: dict[str, str | None] = {
-            **_lasting_labels(context.observation, record, pod),
+            **_permanent_labels(context.observation, record, pod),
             labels.TRAFFIC: "true" if record.serves_whole_ledger and record.stop is None else None,
             labels.BACKFILL: "true" if record.backfill is not None else None,
         }
-        # It is never taken away: see `quorum.disruption_budgets`.
+        # This label is never removed. See `quorum.disruption_budgets`.
         if record.node_id in trusted:
             wanted[labels.TRUSTED] = "true"
         if winner is not None and winner.node == record.name:
@@ -243,10 +253,11 @@ def label_changes(context: ReadOnlyContext) -> Iterator[LabelPod]:
             yield LabelPod(pod=pod.name, uid=pod.uid, labels=changes)
 
 
-def _lasting_labels(observation: Observation, record: NodeRecord, pod: PodView) -> dict[str, str]:
-    """What a node's pod is found by: by Services, by whoever resolves the name of its node, and by the operator.
+def _permanent_labels(observation: Observation, record: NodeRecord, pod: PodView) -> dict[str, str]:
+    """Return the labels that Services, DNS and the operator use to find a node's pod.
 
-    What it says beyond that is evidence, should the status be lost: it is put back, and never overwritten.
+    The pod's other labels are evidence for rebuilding a lost status. They are restored if missing but never
+    overwritten.
     """
     network = names.NetworkRef(observation.name, observation.namespace, observation.uid)
     created = labels.node_labels(network, record.name, record.volume, record.generation, record.command.value)
@@ -255,27 +266,28 @@ def _lasting_labels(observation: Observation, record: NodeRecord, pod: PodView) 
 
 
 def receives_traffic(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Whether clients reach a node through the Service: it is serving, and its pod bears the label and is Ready."""
+    """Return whether the client Service routes to a node: the node is serving, and its pod is selected and Ready."""
     pod = context.pod(record)
     return record.serving and pod is not None and is_selected_by_service(pod) and pod.ready
 
 
 def current_configuration(status: NetworkStatus) -> Configuration | None:
-    """The consensus configuration of the service, or of the one that is being recovered once there is one."""
+    """Return the consensus configuration of the service being recovered if it has one, or else the current one."""
     attempt = status.attempt
     return attempt.network if attempt is not None and attempt.network is not None else status.configuration
 
 
 def trusted_node_ids(status: NetworkStatus) -> frozenset[str]:
-    """CCF ids of the nodes of the current configuration; none while that is not known."""
+    """Return the CCF node IDs in the current configuration. The set is empty while the configuration is unknown."""
     configuration = current_configuration(status)
     return frozenset(configuration.nodes if configuration is not None else ())
 
 
 def needed_records(context: ReadOnlyContext, *, led: bool) -> list[NodeRecord]:
-    """The records of nodes without those that are gone and that nothing depends on any more.
+    """Return the node records to keep, leaving out released nodes that nothing depends on.
 
-    `led`: whether the service, or the one that is being recovered once a winner is chosen, has a primary.
+    `led` is whether the service has a primary. After a recovery has chosen a winner, it refers to the recovered
+    service.
     """
     matters, needed = relevant_node_ids(context.status), _names_needed(context.status)
     return [
@@ -290,7 +302,7 @@ def needed_records(context: ReadOnlyContext, *, led: bool) -> list[NodeRecord]:
 
 
 def relevant_node_ids(status: NetworkStatus) -> set[str | None]:
-    """Ids of the nodes of every configuration that a quorum may still be counted in."""
+    """Return the node IDs of every configuration that may still be needed to count a quorum."""
     attempt = status.attempt
     configurations = [
         status.configuration,
@@ -307,7 +319,10 @@ def relevant_node_ids(status: NetworkStatus) -> set[str | None]:
 
 
 def _names_needed(status: NetworkStatus) -> set[str | None]:
-    """Candidates, and the last first node of a service that was never met: how that ended tells what is to be done."""
+    """Return the names of the candidates and, until the service is identified, of the latest first node.
+
+    The way that first node terminated decides what the operator does next.
+    """
     attempt = status.attempt
     needed: set[str | None] = {candidate.node for candidate in attempt.candidates} if attempt is not None else set()
     if status.service.public_key is None:
@@ -316,7 +331,10 @@ def _names_needed(status: NetworkStatus) -> set[str | None]:
 
 
 def _may_be_trusted(attempt: Attempt | None, record: NodeRecord, *, led: bool) -> bool:
-    """A joiner that ran may be in a configuration that no primary has told of yet; its end then counts."""
+    """Return whether a joiner that ran may be in a configuration that no primary has reported yet.
+
+    If so, its termination still counts when the operator evaluates the quorum.
+    """
     ended = record.ended
     ran = ended is not None and (ended.evidence is not EndEvidence.NEVER_STARTED or may_have_run_unseen(ended))
     if record.command is not Command.JOIN or not ran:

@@ -1,7 +1,8 @@
-"""Scrubbing: the ledger on each volume is read and verified, beside the node that writes it if there is one.
+"""This module schedules scrubbing: a helper pod reads and verifies the ledger on each volume, even while a node uses
+it.
 
-So what has rotted is known before it is needed. And what has been verified need not be read in a recovery, where
-everybody waits for it (`ccf.ledger.checkpoints`).
+Scrubbing finds corruption before the ledger is needed. It also shortens recoveries, which can skip the part of the
+ledger that is already verified (`ccf.ledger.checkpoints`).
 """
 
 from __future__ import annotations
@@ -43,23 +44,30 @@ MAX_CLOCK_SKEW = timedelta(minutes=5)
 """How far a Kubernetes node's clock may be off, as in Kerberos. CCF checks certificates, tokens and proposals against
 that clock (CCF facts §14.6)."""
 
-LEAST_INTERVAL = timedelta(minutes=10)
-"""Least time between two scrubbings of a volume whose ledger grows."""
+MIN_INTERVAL = timedelta(minutes=10)
+"""The minimum time between two scrubs of a volume whose ledger is growing."""
 
-DEGRADED_FOR_LONG = timedelta(hours=1)
-"""After how long a network that is degraded is scrubbed all the same: mostly that passes, or a recovery follows."""
+SCRUB_DEGRADED_AFTER = timedelta(hours=1)
+"""How long a network must be degraded before scrubbing resumes. By then, it has usually healed or begun a recovery."""
 
-AFTER_A_PROBLEM = timedelta(hours=1)
-"""The same where the last one could not read the volume, or brought it no snapshot: nodes of an earlier operator give
-none."""
+INTERVAL_AFTER_PROBLEM = timedelta(hours=1)
+"""The minimum time between two scrubs if the last one could not read the volume or fetched no snapshot.
+
+Nodes that a previous operator release created do not serve snapshots.
+"""
 
 
 def new_ledger_checks(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, LedgerCheck]]:
-    """What scrubbers and copiers that have ended have found of volumes; each is to be written before the next."""
-    beside_nodes = [(context.status.volume(it.volume), it.generation, pod) for it, pod in _scrubbers(context)]
+    """Yield the results of finished scrubbers and copiers.
+
+    The caller must record each result before it takes the next.
+    """
+    with_node = [(context.status.volume(it.volume), it.generation, pod) for it, pod in _scrubbers(context)]
     pods = {pod.name: pod for pod in own_pods(context.observation, Kind.SPARE_SCRUBBER)}
-    alone = [(it, it.lineage[-1], pods[name]) for it in spare_volumes(context) if (name := _spare_name(it)) in pods]
-    for volume, generation, pod in [*beside_nodes, *alone]:
+    without_node = [
+        (it, it.lineage[-1], pods[name]) for it in spare_volumes(context) if (name := _spare_name(it)) in pods
+    ]
+    for volume, generation, pod in [*with_node, *without_node]:
         if volume is None or pod.deleting or not (outcome := _outcome(context, pod)).is_over:
             continue
         ended = outcome.exit
@@ -82,7 +90,7 @@ def new_ledger_checks(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, 
 
 
 def removed_generations(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, list[int], Event]]:
-    """The newest generations that are gone from a volume, with an event, where its scrubber tells of new ones."""
+    """Yield each volume from which a scrubber removed more generations, with the latest removed ones and an event."""
     for record, pod in _scrubbers(context):
         volume, ended = context.status.volume(record.volume), pod.scanner.terminated
         report = parse_report(ended.message) if ended is not None else None
@@ -90,21 +98,25 @@ def removed_generations(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord
             continue
         removed = sorted({*volume.removed, *report.removed})[-MOST_REMOVED:]
         if gone := ", ".join(f"gen-{number}" for number in removed if number not in volume.removed):
-            event = Event(EventReason.GENERATIONS_REMOVED, f"{volume.name}: {gone}, which its ledger does not need")
+            message = f"The scrubber removed generations that the ledger on volume {volume.name} does not need: {gone}."
+            event = Event(EventReason.GENERATIONS_REMOVED, message)
             yield volume, removed, event
 
 
 def damage_events(before: Mapping[str, str], damaged: Mapping[str, str]) -> list[Event]:
-    """Of each volume that was not known to be damaged before."""
+    """Return an event for each volume that is newly found to be damaged."""
     return [
-        Event(EventReason.LEDGER_DAMAGED, f"{name}: {it}", warning=True)
+        Event(EventReason.LEDGER_DAMAGED, f"The ledger on volume {name} is damaged: {it}", warning=True)
         for name, it in damaged.items()
         if name not in before
     ]
 
 
 def _damage_found_by_copiers(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, datetime, str]]:
-    """In whose ledger, when the pod began, and what. A node planned since then writes another generation."""
+    """Yield the node, the copier's creation time and the damage for each copier that found a damaged ledger.
+
+    Nodes that were planned after the copier are skipped, because they write another generation.
+    """
     for pod in own_pods(context.observation, Kind.COPIER):
         ended = pod.scanner.terminated
         report = backup_report.parse_report(ended.message) if ended is not None else None
@@ -171,7 +183,7 @@ def _volumes_to_measure(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
 
 
 def spare_volumes(context: ReadOnlyContext) -> list[VolumeRecord]:
-    """Those that hold a ledger of the service and have no node: a recovery or a joiner may start one there."""
+    """Return the volumes that hold a ledger of the service but have no node. A candidate or a joiner can reuse them."""
     used, service = {record.volume for record in context.status.live_nodes()}, context.status.service.public_key
     return [
         volume
@@ -182,18 +194,22 @@ def spare_volumes(context: ReadOnlyContext) -> list[VolumeRecord]:
 
 
 def spare_checks(context: ReadOnlyContext) -> dict[str, LedgerCheck]:
-    """What was found of spare volumes since their nodes have gone, by volume."""
+    """Return the checks that were made on spare volumes after their nodes terminated, keyed by volume."""
     checks = {volume.name: _check_of(volume, volume.lineage[-1]) for volume in spare_volumes(context)}
     return {name: check for name, check in checks.items() if check is not None and check.without_node}
 
 
 def damaged_spare_volumes(context: ReadOnlyContext) -> dict[str, str]:
-    """What is damaged on them, by volume. What was found beside a node has been told, and is why that has gone."""
+    """Return the damage on spare volumes, keyed by volume.
+
+    Damage that was found while a node used the volume is left out. It was already reported, and it caused that node's
+    replacement.
+    """
     return {name: check.damage for name, check in spare_checks(context).items() if check.damage is not None}
 
 
 def _has_settled(status: NetworkStatus) -> bool:
-    """Whether no node comes or goes, so that none is about to need a spare volume."""
+    """Return whether no node is joining or leaving, so that no node is about to need a spare volume."""
     rollout = status.rollout
     if not is_at_rest(status) or (rollout is not None and rollout.is_progressing):
         return False
@@ -201,13 +217,16 @@ def _has_settled(status: NetworkStatus) -> bool:
 
 
 def _is_spare_due(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
-    """By the interval alone, for nothing grows there; a disk that has failed is soon asked once more."""
+    """Return whether a spare volume is due.
+
+    Its ledger does not grow, so only time counts. A disk error is retried sooner.
+    """
     storage, check = context.spec.storage, _check_of(volume, volume.lineage[-1])
     if not is_scrubbed(storage) or any(pod.volume == volume.name for pod in context.observation.pods.values()):
         return False
     if check is not None and check.without_node:
-        asks_again = check.failure is ScrubFailure.DISK_ERROR and check.damage is None
-        pause = min(storage.scrub_interval, AFTER_A_PROBLEM) if asks_again else storage.scrub_interval
+        retries = check.failure is ScrubFailure.DISK_ERROR and check.damage is None
+        pause = min(storage.scrub_interval, INTERVAL_AFTER_PROBLEM) if retries else storage.scrub_interval
         return context.now - check.at >= pause
     if check is not None and check.damage is not None:
         return False
@@ -221,18 +240,24 @@ def _spare_name(volume: VolumeRecord) -> str:
 
 
 def is_scrubbed(storage: Storage) -> bool:
-    """Whether such volumes are ever scrubbed: one that no second pod can mount is read by nobody beside its node."""
+    """Return whether scrubbing is enabled and possible.
+
+    A scrubber cannot share a ReadWriteOncePod volume with a node.
+    """
     return bool(storage.scrub_interval) and storage.access_mode is not AccessMode.READ_WRITE_ONCE_POD
 
 
 def damaged_volumes(status: NetworkStatus) -> dict[str, str]:
-    """What is damaged, by volume, in the ledgers that nodes write at present."""
+    """Return the damage in the ledgers of live nodes, keyed by volume."""
     checks = {record.volume: present_check(status, record) for record in status.live_nodes()}
     return {volume: it.damage for volume, it in checks.items() if it is not None and it.damage is not None}
 
 
 def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
-    """Scrubbings that are due; of a network that is not at rest only those by the interval, and no generation goes."""
+    """Yield the scrubs that are due.
+
+    Unless the network is idle, only the interval counts and no generation is removed.
+    """
     storage, mark = context.spec.storage, context.status.high_water_mark
     if mark is None or not is_scrubbed(storage):
         return
@@ -242,16 +267,16 @@ def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
         if not record.serves_whole_ledger or record.stop is not None or record.machine is None or there:
             continue
         if claim is None or claim.deleting:
-            continue  # no pod is placed on it any more
+            continue  # Kubernetes does not schedule pods that use a missing or terminating PVC.
         check, since = present_check(context.status, record), record.joined_at or record.planned_at
-        pause = LEAST_INTERVAL if check is None or check.problem is None else AFTER_A_PROBLEM
+        pause = MIN_INTERVAL if check is None or check.problem is None else INTERVAL_AFTER_PROBLEM
         if check is not None and context.now - check.at < min(storage.scrub_interval, pause):
             continue
         before = check.committed.seqno if check is not None and check.committed is not None else 0
-        # A short ledger is read in no time, at a recovery too; of a long one less than a tenth is left to read then.
+        # A recovery reads a short ledger quickly. For a long ledger, keep the unverified part below one tenth.
         grown = committed - before >= max(snapshot_spacing(context.spec.snapshots, check), before // 10)
         grown = grown or (check is not None and _needs_measuring(context, record, check, committed - before))
-        grown = grown and not _gives_way_to_joiners(context.status, since, context.now)
+        grown = grown and not _yields_to_joiners(context.status, since, context.now)
         last_whole = check.whole_at if check is not None else None
         due = context.now - (last_whole or since) >= storage.scrub_interval
         if not is_at_rest(context.status):
@@ -263,19 +288,19 @@ def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
             or _lacks_snapshot(context, check)
             or lacks_snapshot_for_upgrade(context.status, record, context.spec)
         ):
-            # Who began this generation passed over what had been verified before: disks lose bits without a word.
+            # The node that began this generation skipped the verified files, and disks can corrupt data silently.
             whole = due or (record.generation > 0 and last_whole is None)
-            # Damage that a copier has found may lie in what was verified before, too.
+            # Damage that a copier found can also be in files that were verified earlier.
             whole = whole or (check is not None and check.damage is not None)
-            # Right after a recovery nothing is removed: somebody may still regret it.
+            # Nothing is removed right after a recovery, because an administrator may still need the old generations.
             yield _with_removals(context, record) if due else ScrubVolume(node=record.name, whole=whole)
 
 
 def _with_removals(context: ReadOnlyContext, record: NodeRecord) -> ScrubVolume:
-    """A whole reading after which goes what is not needed.
+    """Return a full scrub that also removes unneeded files afterward.
 
-    Only snapshot directories that a scrubber has seen are named: a kubelet makes what it is to mount, and a generation
-    that nobody has claimed would then look claimed.
+    It lists only snapshot directories that a scrubber has seen. The kubelet creates any missing directory that it must
+    mount, which would make an unclaimed generation look claimed.
     """
     volume, check = context.status.volume(record.volume), present_check(context.status, record)
     remove = superseded_generations(context.status, context.spec.storage, record)
@@ -285,18 +310,20 @@ def _with_removals(context: ReadOnlyContext, record: NodeRecord) -> ScrubVolume:
     return ScrubVolume(node=record.name, whole=True, remove=remove, prune=prune, at_least=at_least)
 
 
-def _gives_way_to_joiners(status: NetworkStatus, joined_at: datetime, now: datetime) -> bool:
-    """Whether the volume of a node that has just joined is left unread: the next joiner of a rollout needs disks and
-    processors, and so does a backfill."""
+def _yields_to_joiners(status: NetworkStatus, joined_at: datetime, now: datetime) -> bool:
+    """Return whether to postpone scrubbing a new node, because a rollout or a backfill needs the disks and the CPU."""
     rollout = status.rollout
     is_backfilled = any(record.backfill is not None for record in status.live_nodes())
     is_busy = is_backfilled or (rollout is not None and rollout.is_progressing)
-    return is_busy and now - joined_at < LEAST_INTERVAL
+    return is_busy and now - joined_at < MIN_INTERVAL
 
 
 def _needs_measuring(context: ReadOnlyContext, record: NodeRecord, check: LedgerCheck, since: int) -> bool:
-    """Whether a quarter of the room that a volume had may be gone after so many transactions, or it has grown, or a
-    clock that was wrong may have been set."""
+    """Return whether a volume should be measured again.
+
+    It should if `since` transactions may have used a quarter of its free space, if it was expanded, or if its clock was
+    wrong and may have been corrected.
+    """
     if check.clock_skew_seconds is not None:
         return True
     volume, room = context.status.volume(record.volume), transactions_left(check)
@@ -306,10 +333,10 @@ def _needs_measuring(context: ReadOnlyContext, record: NodeRecord, check: Ledger
 
 
 def _lacks_snapshot(context: ReadOnlyContext, check: LedgerCheck | None) -> bool:
-    """Whether another volume has a newer snapshot that spares a node enough to be worth fetching."""
+    """Return whether another volume has a snapshot that is enough newer to be worth fetching."""
     if check is None or check.problem is not None or check.damage is not None:
         return False
-    if context.now - check.at < min(context.spec.storage.scrub_interval, AFTER_A_PROBLEM):
+    if context.now - check.at < min(context.spec.storage.scrub_interval, INTERVAL_AFTER_PROBLEM):
         return False
     others = (present_check(context.status, record) for record in context.status.live_nodes())
     newest = max((it.newest_snapshot or 0 for it in others if it is not None), default=0)
@@ -317,9 +344,10 @@ def _lacks_snapshot(context: ReadOnlyContext, check: LedgerCheck | None) -> bool
 
 
 def lacks_snapshot_for_upgrade(status: NetworkStatus, record: NodeRecord, spec: CCFNetworkSpec) -> bool:
-    """Whether joiners of a spec with the next major version need a snapshot that is not known to be on a node's volume.
+    """Return whether joiners with the next major CCF version need a snapshot that this node is not known to have.
 
-    Whoever leads sends it to them. Nodes of 6.0 have only those that they made as primaries; scrubbing brings the rest.
+    The primary sends that snapshot to the joiners. A CCF 6.0 node has only the snapshots that it took as the primary,
+    so scrubbing fetches the others.
     """
     check = present_check(status, record)
     known = check.newest_snapshot if check is not None else None
@@ -327,19 +355,19 @@ def lacks_snapshot_for_upgrade(status: NetworkStatus, record: NodeRecord, spec: 
 
 
 def _last_check(status: NetworkStatus, node: str) -> tuple[float, str]:
-    """When the volume of a node was scrubbed last, in seconds since 1970; then its name, so that there is an order."""
+    """Return a sort key: the Unix time of the last scrub of a node's volume, then the node's name to break ties."""
     record = status.node(node)
     check = present_check(status, record) if record is not None else None
     return check.at.timestamp() if check is not None else 0.0, node
 
 
 def superseded_generations(status: NetworkStatus, storage_spec: Storage, record: NodeRecord) -> tuple[int, ...]:
-    """Generations on the volume of a node whose files are to go."""
+    """Return the generations to remove from a node's volume under the retention policy."""
     return () if storage_spec.retention is Retention.KEEP_ALL else unneeded_generations(status, record)
 
 
 def unneeded_generations(status: NetworkStatus, record: NodeRecord) -> tuple[int, ...]:
-    """Generations before that of a node which its ledger does not need, and no other decision either."""
+    """Return the generations older than a node's own that neither its ledger nor any recovery decision needs."""
     volume = status.volume(record.volume)
     if volume is None or record.generation not in volume.lineage:
         return ()
@@ -350,7 +378,7 @@ def unneeded_generations(status: NetworkStatus, record: NodeRecord) -> tuple[int
 
 
 def present_check(status: NetworkStatus, record: NodeRecord) -> LedgerCheck | None:
-    """The last check of a node's volume, if it was of what this node writes."""
+    """Return the last check of a node's volume, if it covered the generation that this node writes."""
     volume = status.volume(record.volume)
     return _check_of(volume, record.generation) if volume is not None else None
 
@@ -360,7 +388,7 @@ def _check_of(volume: VolumeRecord, generation: int) -> LedgerCheck | None:
 
 
 def is_at_rest(status: NetworkStatus) -> bool:
-    """Whether nobody waits for anything: a recovery needs processors and disks for itself."""
+    """Return whether the network is running and no recovery is imminent. A recovery needs the CPU and the disks."""
     return status.phase is Phase.RUNNING and not _is_recovery_near(status)
 
 
@@ -369,15 +397,15 @@ def _is_recovery_near(status: NetworkStatus) -> bool:
 
 
 def _stays_degraded(context: ReadOnlyContext) -> bool:
-    """Whether a network has long been degraded with its quorum, and no new node needs disks and processors."""
+    """Return whether the network has long been degraded but has a quorum, and no new node needs disks and CPU."""
     status = context.status
     if status.phase is not Phase.DEGRADED or status.phase_since is None or _is_recovery_near(status):
         return False
     for record in status.live_nodes():
-        pod, is_new = context.pod(record), context.now - (record.joined_at or record.planned_at) < LEAST_INTERVAL
+        pod, is_new = context.pod(record), context.now - (record.joined_at or record.planned_at) < MIN_INTERVAL
         if is_new or record.backfill is not None or (pod is not None and pod.stage.running):
             return False
-    return context.now - status.phase_since >= DEGRADED_FOR_LONG
+    return context.now - status.phase_since >= SCRUB_DEGRADED_AFTER
 
 
 def _outcome(context: ReadOnlyContext, pod: PodView) -> Outcome:
@@ -386,7 +414,7 @@ def _outcome(context: ReadOnlyContext, pod: PodView) -> Outcome:
 
 
 def _scrubbers(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, PodView]]:
-    """Those of nodes on record, each with its node."""
+    """Yield each recorded node that has a scrubber, together with the scrubber's pod."""
     for record in context.status.nodes:
         if (pod := own_pod(context.observation, Kind.SCRUBBER, names.scrubber(record.name))) is not None:
             yield record, pod
@@ -397,7 +425,10 @@ def _farthest_verified(check: LedgerCheck | None) -> TxID | None:
 
 
 def _shrunk_from(before: LedgerCheck | None, report: ScrubReport) -> TxID | None:
-    """Up to where a ledger was whole that now ends earlier: nothing that is left tells of files that are gone."""
+    """Return the TxID up to which the ledger was verified before, if the ledger now ends earlier.
+
+    This comparison is needed because the remaining files show no sign of the missing ones.
+    """
     farthest = _farthest_verified(before)
     return farthest if farthest is not None and (report.up_to is None or report.up_to < farthest) else None
 
@@ -414,17 +445,18 @@ def _updated_check(
     committed = mark.tx_id if mark is not None else None
     if report is None:
         ended = pod.scanner.terminated
-        overdue = "its pod did not finish in time" if pod.scanner.running else "its pod did not start"
-        said = describe_exit(ended, 200) if ended is not None else overdue
+        overdue = f"The scrubber pod did not {'finish in time' if pod.scanner.running else 'start'}."
+        problem = describe_exit(ended, 200) if ended is not None else overdue
         known = before or LedgerCheck(at=at, generation=generation)
         disk_fails = ended is not None and ended.exit_code == ExitCode.DISK_ERROR
         failure = ScrubFailure.DISK_ERROR if disk_fails else ScrubFailure.OTHER
         fails_again = disk_fails and known.failure is ScrubFailure.DISK_ERROR
-        damage = known.damage or (f"its disk fails: {said}" if fails_again else None)
-        return known.model_copy(update={"at": at, "problem": said, "failure": failure, "damage": damage})
+        damage = known.damage or (f"The disk failed in two consecutive scrubs: {problem}" if fails_again else None)
+        return known.model_copy(update={"at": at, "problem": problem, "failure": failure, "damage": damage})
     unread_damage = before.damage if before is not None and not report.whole else None
     earlier = _shrunk_from(before, report)
-    shrinking = f"it was whole up to {earlier}, and its closed files now end at {report.up_to or 'nothing'}"
+    remaining = f"its committed files now end at {report.up_to}" if report.up_to else "it now has no committed files"
+    shrinking = f"The ledger was intact up to {earlier}, but {remaining}."
     return LedgerCheck(
         at=at,
         generation=generation,

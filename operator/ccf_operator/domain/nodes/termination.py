@@ -1,9 +1,9 @@
-"""What proves that a node has ended.
+"""This module defines what proves that a node has terminated.
 
-A node that ever ran has provably ended if the kubelet reported its container `ccf` terminated, or if a person or the
-cloud says that its machine is gone. The phase of its pod, a rejection by its kubelet, absence and silence prove nothing
-(`domain.nodes.unreported` says what was seen instead). One that was never seen to run has ended, too, if it
-can never start.
+A node that has run is proven terminated if the kubelet reports that its `ccf` container terminated, or if an
+administrator or the cloud provider declares its Kubernetes node lost. A pod phase, a rejection by the kubelet, a
+missing pod and a lack of response prove nothing (`domain.nodes.unreported` describes those cases). A node that was
+never seen running also counts as terminated once it can no longer start.
 """
 
 from __future__ import annotations
@@ -21,27 +21,29 @@ from ccf_operator.domain.observation import FINAL_PHASES, MachineView, PodView, 
 MESSAGE_LIMIT = 500
 
 MACHINE_EVIDENCE = frozenset({EndEvidence.OUT_OF_SERVICE, EndEvidence.MACHINE_DELETED})
-"""Evidence that is somebody's word about a machine, where a report of the kubelet cannot be had."""
+"""The evidence that rests on a declaration about a Kubernetes node, used when the kubelet cannot report."""
 
 OUT_OF_MEMORY = "OOMKilled"
-"""The kubelet's reason for a container that was killed, for it needed more memory than its limit."""
+"""The kubelet's reason for a container that was killed because it exceeded its memory limit."""
 
 _COULD_NOT_START = frozenset({"StartError", "ContainerCannotRun"})
-"""Reasons that runtimes give for a container whose process they could not start, as where there is no such command."""
+"""The reasons that container runtimes report when they cannot start the process, for example for a missing command."""
 
 _CLAIMED = frozenset({ExitCode.CLAIMED, ExitCode.OUTDATED})
-"""Exit codes of `stage` for a generation that has its claim, or that newer ones have followed: of a pod that was
-started anew, its own from before."""
+"""The exit codes of `stage` for a generation that is already claimed or that newer generations follow.
+
+In a restarted pod, the claim is the pod's own from its previous run.
+"""
 _STOPPED_WAITING = frozenset({StopReason.NOT_STARTED, StopReason.REPLACED})
-"""Why only such nodes are stopped as have not started."""
+"""The stop reasons that apply only to nodes that have not started."""
 _NOT_SEEN_BY_THE_RUNTIME = frozenset({"Unknown", "ContainerStatusUnknown"})
-"""Reasons given for a container that was found gone, as after a crash of its machine."""
+"""The reasons reported for a container that has disappeared, for example after its Kubernetes node crashed."""
 
 
 def has_run(record: NodeRecord) -> bool:
-    """Whether a node is known to have run: it has proven its id, or its service names it, or the kubelet has said so.
+    """Return whether a node is known to have run: it proved its ID, its service lists it, or the kubelet reported it.
 
-    An operator that was away has seen neither; see `may_have_run_unseen`.
+    The operator can miss all of these while it is down. See `may_have_run_unseen`.
     """
     return record.node_id is not None or record.started_at is not None
 
@@ -49,11 +51,11 @@ def has_run(record: NodeRecord) -> bool:
 def prove_pod_termination(
     machine: Machine | None, pod: PodView | None, machines: Mapping[str, MachineView] | None, now: datetime
 ) -> Ended | None:
-    """The proof that the process of a pod of which nothing is on record has ended, or None.
+    """Return proof that the process in a pod without a node record has terminated, or None.
 
-    `machine` is where it is known to have run, `pod` the pod (None: it is not there, which proves nothing); `machines`
-    the Kubernetes Nodes that exist, None where they could not be read. Whether it ran is not known: that its kubelet
-    rejects it proves nothing.
+    `machine` is the Kubernetes node where it is known to have run. `pod` is None if the pod is missing, which proves
+    nothing. `machines` holds the existing Node objects, or is None if they could not be read. A rejection by the
+    kubelet proves nothing here, because the process may have run before.
     """
     return (
         _reported(machine, pod, machines, now)
@@ -69,85 +71,88 @@ def prove_node_termination(
     now: datetime,
     watched_since: datetime | None,
 ) -> Ended | None:
-    """The proof that a node on record has ended, or None.
+    """Return proof that a recorded node has terminated, or None.
 
-    `pod` is its own pod (None: it is not there, which proves nothing), `machines` as above. `watched_since`: since when
-    this operator has looked without a gap, None where that is not known. One that started while nobody looked was never
-    seen to run: where there was a gap since it was planned, the proof says so (`unseen`).
+    `pod` and `machines` are as in `prove_pod_termination`. `watched_since` is the time since which this operator has
+    observed the network without a gap, or None if that is unknown. A node can start unobserved during a gap, so the
+    proof is marked `unseen` if there was a gap after the node was planned.
     """
-    word = _machine_is_gone(_where(record.machine, pod), machines, now)
+    machine_proof = _machine_is_gone(_where(record.machine, pod), machines, now)
     ended = _reported(record.machine, pod, machines, now)
     if ended is not None and ended.evidence is EndEvidence.NEVER_STARTED and has_run(record):
         # It has run before, and the container runtime failed to start it again.
         ended = ended.model_copy(update={"evidence": EndEvidence.CONTAINER_TERMINATED})
-    if pod is None and _went_without_a_machine(record):
+    if pod is None and _was_removed_unscheduled(record):
         return Ended(evidence=EndEvidence.NEVER_STARTED, at=now, never_ran=NeverRan.NEVER_BOUND, unseen=True)
     if ended is not None or pod is None or has_run(record):
-        return ended or word
+        return ended or machine_proof
     ended = _staging_failed(pod, now) or _never_bound(pod, now) or _rejected(pod, now)
     if ended is None:
-        return word
-    away = watched_since is None or watched_since > record.planned_at
-    waited = word is None and _was_stopped_waiting(record) and _is_reported_waiting(pod)
-    ended = ended.model_copy(update={"unseen": away and _may_hide_a_start(ended) and not waited})
-    return word if ended.unseen and word is not None else ended
+        return machine_proof
+    had_gap = watched_since is None or watched_since > record.planned_at
+    waited = machine_proof is None and _was_stopped_waiting(record) and _is_reported_waiting(pod)
+    ended = ended.model_copy(update={"unseen": had_gap and _may_hide_a_start(ended) and not waited})
+    return machine_proof if ended.unseen and machine_proof is not None else ended
 
 
-def _went_without_a_machine(record: NodeRecord) -> bool:
-    """Whether the pod of a node that was told to stop is gone, and no pass has shown a machine for it: there is none of
-    which anybody could tell whether it runs there."""
+def _was_removed_unscheduled(record: NodeRecord) -> bool:
+    """Return whether the pod of a stopped node is gone and was never seen on a Kubernetes node.
+
+    In that case, there is no Kubernetes node on which an administrator could check whether it is running.
+    """
     return record.stop is not None and record.pod_uid is not None and record.machine is None and not has_run(record)
 
 
 def may_have_run_unseen(ended: Ended) -> bool:
-    """Whether a node that is on record as never started may have run, and may run still, for nobody looked.
+    """Return whether a node that is recorded as never started may have run unobserved, and may still be running.
 
-    It counts as one that may live wherever a loss is to be proven, and as one that may have served; what it wrote stays
-    on its volume. If it is part of a service, a primary's rows tell its id, and the record is mended.
+    Such a node counts as possibly alive when the operator proves a quorum loss, and as having possibly served clients.
+    Its data stays on its volume. If it is part of a service, the primary's node list reveals its ID and the operator
+    corrects the record.
     """
     return ended.evidence is EndEvidence.NEVER_STARTED and ended.unseen
 
 
 def may_be_running(record: NodeRecord) -> bool:
-    """Whether a node's end is not proven, or it may have run while nobody looked, and may do so still."""
+    """Return whether a node is not proven terminated, or may have started unobserved and may still be running."""
     return record.ended is None or may_have_run_unseen(record.ended)
 
 
 def is_disproved(record: NodeRecord) -> bool:
-    """Whether a node is on record as never started which has run, as has been learned since."""
+    """Return whether a node that is recorded as never started has since turned out to have run."""
     ended = record.ended
     if ended is None or ended.evidence is not EndEvidence.NEVER_STARTED or ended.never_ran is NeverRan.NEVER_CREATED:
-        return False  # one that was never created is there again when its pod turns up
+        return False  # `end_of_never_created` handles a pod that appears after all.
     return has_run(record)
 
 
 def describe_termination(ended: Ended) -> str:
-    """What proves an end, shortly: the evidence, and what was seen."""
-    said = [ended.evidence.value]
+    """Return the evidence of a termination as a comma-separated list, such as `ContainerTerminated, exit code 1`."""
+    parts = [ended.evidence.value]
     if ended.out_of_memory:
-        said.append(OUT_OF_MEMORY)
+        parts.append(OUT_OF_MEMORY)
     elif ended.exit_code is not None:
         of_stage = ended.message if ended.never_ran is NeverRan.STAGE_FAILED else None
-        said.append(f"exit code {ended.exit_code}{describe_last_message(of_stage)}")
+        parts.append(f"exit code {ended.exit_code}{describe_last_message(of_stage)}")
     elif ended.reason is not None:
-        said.append(ended.reason + describe_last_message(ended.message))
+        parts.append(ended.reason + describe_last_message(ended.message))
     if ended.disruption is not None:
-        said.append(ended.disruption)
-    return ", ".join(said)
+        parts.append(ended.disruption)
+    return ", ".join(parts)
 
 
 def found_no_room(ended: Ended) -> bool:
-    """Whether `stage` ended because the volume had no room for what it was to write."""
+    """Return whether the `stage` container failed because the volume had too little disk space."""
     return ended.never_ran is NeverRan.STAGE_FAILED and ended.exit_code == ExitCode.NO_ROOM
 
 
 def found_no_snapshot(ended: Ended) -> bool:
-    """Whether `stage` ended because its joiner may start only from a snapshot, and has got none."""
+    """Return whether the `stage` container failed because its joiner needs a snapshot and received none."""
     return ended.never_ran is NeverRan.STAGE_FAILED and ended.exit_code == ExitCode.NO_SNAPSHOT
 
 
 def missing_bytes(ended: Ended) -> int | None:
-    """How much more of its volume would have had to be free for a node to start; None: that is not what ended it."""
+    """Return how many more free bytes the node needed to start, or None if disk space was not the cause."""
     if not found_no_room(ended) or not ended.message:
         return None
     report = parse_report(ended.message)
@@ -168,8 +173,8 @@ def _reported(
     if ended.reason in _COULD_NOT_START:
         return _by_report(EndEvidence.NEVER_STARTED, ended, now)
     kept = ended.reason not in _NOT_SEEN_BY_THE_RUNTIME and has_run_on(machine, machines)
-    said = replace(ended, message=failure_in(ended.message))
-    return _by_report(EndEvidence.CONTAINER_TERMINATED, said, now, disk_kept=kept)
+    report = replace(ended, message=failure_in(ended.message))
+    return _by_report(EndEvidence.CONTAINER_TERMINATED, report, now, disk_kept=kept)
 
 
 def _staging_failed(pod: PodView, now: datetime) -> Ended | None:
@@ -200,14 +205,14 @@ def _by_report(
 
 
 def _never_bound(pod: PodView, now: datetime) -> Ended | None:
-    """A pod that is being deleted is not given a machine any more."""
+    """Return proof for a pod that is being deleted before it was scheduled. The scheduler ignores such a pod."""
     if not pod.deleting or pod.machine is not None or _may_be_running(pod):
         return None
     return Ended(evidence=EndEvidence.NEVER_STARTED, at=now, never_ran=NeverRan.NEVER_BOUND)
 
 
 def _rejected(pod: PodView, now: datetime) -> Ended | None:
-    """A kubelet that was never seen to start a pod, and that has given it up, does not start it any more."""
+    """Return proof for a pod in a final phase that was never seen to start. The kubelet will not start it later."""
     if pod.phase not in FINAL_PHASES or _may_be_running(pod):
         return None
     return Ended(
@@ -219,10 +224,10 @@ def _rejected(pod: PodView, now: datetime) -> Ended | None:
 
 
 def _failure_of_others(pod: PodView) -> str:
-    """What became of containers that others have put into a pod, and that have failed."""
+    """Describe the failed containers that other software injected into the pod."""
     failed = ((name, one.terminated) for name, one in pod.others.items() if one.terminated is not None)
-    return "; ".join(
-        f"container {name} ended with exit code {end.exit_code}{describe_last_message(end.message)}"
+    return " ".join(
+        f"Container {name} exited with code {end.exit_code}{describe_last_message(end.message) or '.'}"
         for name, end in failed
         if end.exit_code != 0
     )
@@ -233,26 +238,31 @@ def _may_be_running(pod: PodView) -> bool:
 
 
 def _may_hide_a_start(ended: Ended) -> bool:
-    """Whether its pod would look the same if it had run: rejected since, or started anew on what it had claimed."""
+    """Return whether the pod would look the same if it had run and was then rejected or restarted on its own
+    generation.
+    """
     if ended.never_ran is NeverRan.STAGE_FAILED:
         return ended.exit_code in _CLAIMED
     return ended.never_ran is not NeverRan.NEVER_BOUND
 
 
 def _was_stopped_waiting(record: NodeRecord) -> bool:
-    """Whether a node was seen not to have started, on a machine that works, when it was told to stop."""
+    """Return whether a node was seen waiting to start on a working Kubernetes node when the operator stopped it."""
     hopeless = record.stop is StopReason.TARGET_GONE and record.state in UNTIL_IT_RUNS
     return hopeless or record.stop in _STOPPED_WAITING
 
 
 def _is_reported_waiting(pod: PodView) -> bool:
-    """Whether the kubelet reports of a pod that is over that its node still waits to be started: so it does where it
-    ends a pod by itself, and never starts it afterwards. Of one that it rejects it reports no container at all."""
+    """Return whether the kubelet reports that the `ccf` container of a deleted pod is still waiting to start.
+
+    The kubelet reports this when it terminates the pod itself, and it never starts the container afterward. For a pod
+    that it rejects, it reports no container status.
+    """
     return pod.deleting and pod.ccf.waiting_reason is not None
 
 
 def has_run_on(machine: Machine | None, machines: Mapping[str, MachineView] | None) -> bool:
-    """Whether a machine is seen to have run on, with the same boot id, since it was last noted."""
+    """Return whether a Kubernetes node still has its recorded UID and boot ID, which shows that it has not rebooted."""
     if machine is None or machine.boot_id is None or machines is None:
         return False
     current = machines.get(machine.name)
@@ -272,12 +282,15 @@ def _machine_is_gone(
     return None
 
 
-_ENDED_FROM_OUTSIDE = frozenset({0, 130, 137, 143, 255})
-"""Exit codes of a node that was asked to end, was killed, or went down with its machine (CCF facts §10)."""
+_EXTERNAL_STOP_EXIT_CODES = frozenset({0, 130, 137, 143, 255})
+"""The exit codes of a node that was stopped, was killed or went down with its Kubernetes node (CCF facts §10)."""
 
 
 def describe_last_message(message: str | None) -> str:
-    """What a container said of its end: of the report of `stage` the error alone."""
+    """Return a container's termination message as a suffix that starts with a colon, or "" if there is none.
+
+    For a report of the `stage` container, the suffix contains only the error.
+    """
     if not message:
         return ""
     report = parse_report(message)
@@ -285,9 +298,11 @@ def describe_last_message(message: str | None) -> str:
 
 
 def describe_ccf_failure(ended: Ended) -> str | None:
-    """What a CCF process said that ended by itself; None of one that was ended from outside, or of which no more is
-    known than that it has ended."""
+    """Describe the failure of a CCF process that exited on its own.
+
+    Return None if the process was stopped externally, or if its exit code is unknown.
+    """
     seen = ended.evidence is EndEvidence.CONTAINER_TERMINATED and ended.exit_code is not None
-    if not seen or ended.exit_code in _ENDED_FROM_OUTSIDE:
+    if not seen or ended.exit_code in _EXTERNAL_STOP_EXIT_CODES:
         return None
-    return f"CCF gave up with exit code {ended.exit_code}{describe_last_message(ended.message)}"
+    return f"CCF exited with code {ended.exit_code}{describe_last_message(ended.message) or '.'}"

@@ -1,4 +1,4 @@
-"""Decides which unusable answers of a node are normal for its situation, and when the others become obstacles.
+"""This module decides which unusable answers of a node are normal for its situation, and when others become obstacles.
 
 The clients report every answer that they cannot use. `obstacles.answer_tracking` keeps the unexpected ones in the
 status.
@@ -73,7 +73,7 @@ def _is_before_service(context: ReadOnlyContext, node: str, answers: NodeAnswers
 
 
 def _is_trusted(context: ReadOnlyContext, node_id: str | None) -> bool:
-    """Return whether a primary lists the node as trusted, or a committed configuration on record has it."""
+    """Return whether a primary lists the node as trusted, or a recorded committed configuration has it."""
     status = context.status
     recorded = status.attempt.network if status.attempt is not None else status.configuration
     rows = (row for answers in context.observation.answers.values() if is_primary(answers) for row in answers.nodes)

@@ -1,8 +1,8 @@
-"""Nodes that have run, and whose pods cannot tell any more whether they still do: what was seen of them, in words.
+"""This module describes nodes that have run but whose pods no longer show whether they are still running.
 
-A kubelet that starts anew and does not want a pod any more, for a label of its machine has changed, rejects it and says
-nothing of its containers; so do evictions and whoever else makes a pod's phase final. What ran may run on, and a
-majority of such nodes still commits. Only words are made here; what is proven is in `domain.nodes.termination`.
+A restarted kubelet can reject a pod, for example after a Node label has changed, without reporting on its containers.
+Evictions and other changes to a final pod phase have the same effect. The process may keep running, and a majority of
+such nodes still commits transactions (`domain.nodes.termination` defines what counts as proof).
 """
 
 from __future__ import annotations
@@ -19,37 +19,42 @@ _MESSAGE_LIMIT = 200
 
 
 def unreported_state(record: NodeRecord, pod: PodView | None) -> str | None:
-    """What a pod says that leaves it open whether its node still runs, in a few words; None if it says it clearly.
+    """Describe why a pod does not show whether its node is still running.
 
-    None, too, for a node that was never seen to run.
+    Return None if the pod does show it, or if the node was never seen running.
     """
     if pod is None or not has_run(record) or pod.ccf.running or pod.ccf.terminated is not None:
         return None
     if pod.phase in FINAL_PHASES:
         why = f"{pod.phase} ({pod.reason})" if pod.reason else pod.phase
-        return f"its pod is {why}, and the end of its process was not reported"
+        return f"Pod {pod.name} is in phase {why}, but the kubelet has not reported that the CCF process exited."
     if pod.stage.terminated is not None and pod.stage.terminated.exit_code != 0:
         return (
-            f"its pod was started anew, where stage ended with exit code {pod.stage.terminated.exit_code}, and the end "
-            "of the process that had run before was not reported"
+            f"Pod {pod.name} was restarted, and its stage container exited with code {pod.stage.terminated.exit_code}. "
+            "The kubelet has not reported that the previous CCF process exited."
         )
-    return "the kubelet reports nothing of its process any more"
+    return f"The kubelet no longer reports the state of the CCF process in pod {pod.name}."
 
 
 def unreported_end(record: NodeRecord, answers: NodeAnswers | None, pod: PodView | None) -> str | None:
-    """What is seen of a silent node whose pod is over or gone, though its end is not known; None of others.
+    """Describe an unresponsive node whose pod is finished or gone without proof of termination, or return None.
 
-    Nothing more is to be expected of it. Of a pod that is over a kubelet that works reports the end once it is deleted.
+    The operator expects nothing more from such a node. If the pod is in a final phase, a working kubelet reports the
+    termination after the pod is deleted.
     """
     if record.ended is not None or answers is not None:
         return None
     if pod is None:
-        return "its pod is gone, and its end was not seen" if record.pod_uid is not None else None
+        removed = f"Pod {record.name} was removed before the operator saw it terminate."
+        return removed if record.pod_uid is not None else None
     return unreported_state(record, pod) if pod.phase in FINAL_PHASES else None
 
 
 def unreported_nodes(context: ReadOnlyContext, records: Iterable[NodeRecord]) -> list[NodeRecord]:
-    """Those of the nodes that may run on, or not: nobody but they themselves, or a person, can tell."""
+    """Return the nodes that may or may not be running.
+
+    Only a response from the node or an administrator can settle it.
+    """
     return [
         record
         for record in records
@@ -60,7 +65,7 @@ def unreported_nodes(context: ReadOnlyContext, records: Iterable[NodeRecord]) ->
 
 
 def nodes_without_pods(context: ReadOnlyContext, records: Iterable[NodeRecord]) -> list[NodeRecord]:
-    """Those of the nodes whose pods went before their ends were seen, from machines that are Ready."""
+    """Return the nodes on Ready Kubernetes nodes whose pods disappeared before the operator saw them terminate."""
     ready = {name for name, machine in (context.observation.machines or {}).items() if machine.ready}
     return [
         record
@@ -73,19 +78,19 @@ def nodes_without_pods(context: ReadOnlyContext, records: Iterable[NodeRecord]) 
 
 
 def describe_unreported(context: ReadOnlyContext, record: NodeRecord) -> str | None:
-    """What a person should know of such a node: what was seen, and what was said to it; None of any other."""
+    """Return the note for a node whose pod does not show whether it is running, or None for any other node."""
     pod = context.pod(record)
     state = unreported_state(record, pod)
     if state is None or pod is None or record.ended is not None:
         return None
     if context.answers(record) is not None:
-        return f"{state}; but it answers, so it still runs"
-    said = f": {pod.message[:_MESSAGE_LIMIT]}" if pod.message else ""
-    return f"{state}; it may still run{said}{_rebooted(context.observation.machines, record)}"
+        return f"{state} The node responds, so it is still running."
+    reported = f" Kubernetes reports: {pod.message[:_MESSAGE_LIMIT]}" if pod.message else ""
+    return f"{state} The node may still be running.{_describe_reboot(context.observation.machines, record)}{reported}"
 
 
 def excluded_from_service(context: ReadOnlyContext, records: Iterable[NodeRecord]) -> list[NodeRecord]:
-    """Those of the nodes that run by their own word, and to which no Service leads, for their pods are over."""
+    """Return the nodes that respond but that no Service routes to, because Kubernetes considers their pods finished."""
     return [
         record
         for record in records
@@ -94,16 +99,16 @@ def excluded_from_service(context: ReadOnlyContext, records: Iterable[NodeRecord
 
 
 def describe_excluded(context: ReadOnlyContext, found: Sequence[NodeRecord]) -> str:
-    """What is to be known of such nodes; empty if there is none."""
-    return "; ".join(
-        f"{record.name} answers, but {unreported_state(record, context.pod(record))}: Services leave it out"
+    """Describe the nodes that `excluded_from_service` found. Return an empty string if there are none."""
+    return " ".join(
+        f"Node {record.name} responds, but Services do not route to it. {unreported_state(record, context.pod(record))}"
         for record in found
     )
 
 
-def _rebooted(machines: Mapping[str, MachineView] | None, record: NodeRecord) -> str:
+def _describe_reboot(machines: Mapping[str, MachineView] | None, record: NodeRecord) -> str:
     known = record.machine
     now = (machines or {}).get(known.name) if known is not None else None
     if known is None or now is None or known.boot_id is None or now.boot_id in (None, known.boot_id):
         return ""
-    return f"; {known.name} has another boot id than when it was seen to run"
+    return f" Kubernetes node {known.name} has a different boot ID than when the node was last seen running."

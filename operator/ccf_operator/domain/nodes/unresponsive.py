@@ -1,7 +1,7 @@
-"""Nodes that run and do not answer: since when and why, kept in their records, and the words for it.
+"""This module records and describes nodes that are running but do not respond.
 
-Silence proves nothing, and nothing is done for it. It is told because in most cases the cause is the network between
-the operator and the nodes, where people find it quickly once they know where to look.
+A lack of response proves nothing, so the operator takes no action. It reports the problem because the usual cause is
+the network between the operator and the nodes, which administrators can fix quickly once they know where to look.
 """
 
 from __future__ import annotations
@@ -16,24 +16,24 @@ from ccf_operator.domain.observation import MachineView, PodView
 from ccf_operator.model import names
 
 REPORTED_AFTER = timedelta(seconds=30)
-"""How long a node whose container runs may be silent before people are told."""
+"""How long a running node may be unresponsive before the operator reports it."""
 
 
 SHOWN = 3
-"""Nodes that are named in a sentence; the others are counted."""
+"""How many nodes a message names. The remaining nodes are only counted."""
 
 
 def updated_silence(context: ReadOnlyContext, record: NodeRecord) -> Silence | None:
-    """Since when a node runs and does not answer, and why; None once it answers, ends or has no address.
+    """Return since when and why a running node is unresponsive, or None if it responds, has terminated or has no IP.
 
-    Of a node that was never heard it is known without being noted since when its container runs: nothing is written in
-    the moment in which a node starts.
+    For a node that has never responded, the time counts from the start of its container. This avoids a status write
+    each time a node starts.
     """
     pod = context.pod(record)
     answers = context.observation.answers.get(record.name)
     if pod is None or pod.ip is None or pod.deleting or not pod.ccf.running or record.ended is not None:
         return None
-    if answers is None or not _says_nothing(answers):
+    if answers is None or not _gave_no_response(answers):
         return None
     before = record.silence
     since = context.now if record.node_id is not None else pod.ccf.started_at or context.now
@@ -52,8 +52,11 @@ def updated_silence(context: ReadOnlyContext, record: NodeRecord) -> Silence | N
     )
 
 
-def _says_nothing(answers: NodeAnswers) -> bool:
-    """Whether nothing was heard of it at all; of one that is another than expected something was."""
+def _gave_no_response(answers: NodeAnswers) -> bool:
+    """Return whether nothing responded at the node's address.
+
+    A response with the wrong identity is still a response.
+    """
     return not answers.impostor and (not answers.reached or answers.silence is not None)
 
 
@@ -65,32 +68,32 @@ def _is_machine_ready(machines: Mapping[str, MachineView] | None, pod: PodView) 
 
 
 def is_unresponsive(record: NodeRecord, now: datetime) -> bool:
-    """Whether a node has been silent for so long, for a cause that is known, that people are told."""
+    """Return whether a node has been unresponsive for long enough to report, and the cause is known."""
     silence = record.silence
     return silence is not None and silence.cause is not None and now - silence.since >= REPORTED_AFTER
 
 
 def unresponsive_nodes(records: Iterable[NodeRecord], now: datetime) -> list[NodeRecord]:
-    """Those of the nodes that run and do not answer, as people are told."""
+    """Return the running nodes that have been unresponsive for long enough to report."""
     return [record for record in records if is_unresponsive(record, now)]
 
 
 def describe_silence(record: NodeRecord) -> str:
-    """`runs and does not answer at 10.1.2.3:8443 (connection timed out)`; empty if it is not silent."""
+    """Describe where and why a node does not respond. Return an empty string if it responds."""
     silence = record.silence
     if silence is None:
         return ""
     why = f" ({silence.words})" if silence.words else ""
-    return f"runs and does not answer at {silence.address}{why}"
+    return f"Node {record.name} is running but does not respond at {silence.address}{why}."
 
 
 def describe_unresponsive(record: NodeRecord) -> str:
-    """The same with the node's name."""
-    return f"{record.name} {describe_silence(record)}"
+    """Return the note for an unresponsive node."""
+    return describe_silence(record)
 
 
 def describe_all_unresponsive(records: Iterable[NodeRecord]) -> str:
-    """The same of several nodes; empty if there are none."""
+    """Describe the first few unresponsive nodes and count the rest. Return an empty string if there are none."""
     silent = [describe_unresponsive(record) for record in records if record.silence is not None]
-    more = [f"{len(silent) - SHOWN} more do not answer"] if len(silent) > SHOWN else []
-    return "; ".join([*silent[:SHOWN], *more])
+    more = [f"In total, {len(silent)} nodes do not respond."] if len(silent) > SHOWN else []
+    return " ".join([*silent[:SHOWN], *more])

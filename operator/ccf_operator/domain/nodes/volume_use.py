@@ -1,7 +1,6 @@
-"""How full the volumes of the nodes are, as the file systems themselves said when their ledgers were last read,
-or their nodes were staged.
+"""This module tracks the disk usage of volumes, as measured by the last scrubber or `stage` container.
 
-A node whose volume is full ends (CCF facts §14.6), so people are told while a fifth is left.
+A node exits when its volume is full (CCF facts §14.6), so the operator warns when less than a fifth is free.
 """
 
 from __future__ import annotations
@@ -17,18 +16,18 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.model.quantities import readable_size
 
 FILLING = 5
-"""A volume is filling when less than such a part of it is free."""
+"""A volume is filling when less than 1/FILLING of it is free."""
 
 NEARLY_FULL = 20
-"""It is nearly full when less than such a part is."""
+"""A volume is nearly full when less than 1/NEARLY_FULL of it is free."""
 
 LEAST_GROWTH = 64 << 20
-"""Bytes of the ledger between two snapshots that are never too many: a joiner copies them in a second or two."""
+"""The ledger growth, in bytes, that is always acceptable between snapshots. A joiner copies it in a second or two."""
 
 
 @dataclass(frozen=True)
 class VolumeUse:
-    """Room on a volume, in bytes."""
+    """The free space and the size of a volume, in bytes."""
 
     volume: str
     free: int
@@ -36,22 +35,22 @@ class VolumeUse:
 
     @property
     def is_filling(self) -> bool:
-        """Whether somebody should see to it."""
+        """Whether the volume is full enough to need an administrator's attention."""
         return self.free * FILLING < self.size
 
     @property
     def is_nearly_full(self) -> bool:
-        """Whether its node may end soon."""
+        """Whether the volume is so full that its node may exit soon."""
         return self.free * NEARLY_FULL < self.size
 
     @property
     def used_percent(self) -> int:
-        """How much of it is used, rounded down."""
+        """The used percentage of the volume, rounded down."""
         return (self.size - self.free) * 100 // self.size
 
 
 def volume_use(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeUse | None:
-    """Room on a volume; None where nobody has measured it, or it has grown since."""
+    """Return the disk usage of a volume, or None if it was never measured or has been expanded since."""
     check = volume.check
     if check is None or check.free_bytes is None or not check.size_bytes or has_grown_since(context, volume, check):
         return None
@@ -74,22 +73,22 @@ def has_started_since_measured(record: NodeRecord, volume: VolumeRecord | None) 
 
 def describe_use(use: VolumeUse) -> str:
     """Describe how full a volume is."""
-    return f"{use.volume} is {use.used_percent}% full, with {readable_size(use.free)} free"
+    return f"Volume {use.volume} is {use.used_percent}% full, with {readable_size(use.free)} free."
 
 
 def capacity_of(context: ReadOnlyContext, volume: VolumeRecord) -> str | None:
-    """The size that a volume's claim has, as a Kubernetes quantity; None where Kubernetes does not say."""
+    """Return the capacity of a volume's PVC as a Kubernetes quantity, or None if Kubernetes does not report one."""
     claim = context.claim(volume.name)
     return (claim.capacity or None) if claim is not None else None
 
 
 def has_grown_since(context: ReadOnlyContext, volume: VolumeRecord, check: LedgerCheck | StagedRoom) -> bool:
-    """Whether the claim of a volume has got another size since it was measured."""
+    """Return whether the capacity of a volume's PVC has changed since the measurement."""
     return check.capacity is not None and capacity_of(context, volume) not in (None, check.capacity)
 
 
 def updated_room(context: ReadOnlyContext, volume: VolumeRecord) -> StagedRoom | None:
-    """The room that the last node on a volume has found whose `stage` has ended well."""
+    """Return the disk space that the latest successful `stage` container measured on a volume."""
     known = volume.room
     for record in context.status.nodes_on_volume(volume.name):
         pod = context.pod(record)
@@ -108,7 +107,10 @@ def updated_room(context: ReadOnlyContext, volume: VolumeRecord) -> StagedRoom |
 
 
 def last_measurement(volume: VolumeRecord) -> LedgerCheck | StagedRoom | None:
-    """What is known last of the room on a volume and the size of its ledger: a node is staged, and then scrubbed."""
+    """Return the latest measurement of free space and ledger size.
+
+    Within a generation, a scrub is newer than staging.
+    """
     check, room = volume.check, volume.room
     if check is None or check.free_bytes is None:
         return room
@@ -116,10 +118,10 @@ def last_measurement(volume: VolumeRecord) -> LedgerCheck | StagedRoom | None:
 
 
 def known_ledger_bytes(status: NetworkStatus) -> int:
-    """How large the ledger is at least that joiners are given; 0: nobody knows.
+    """Return a lower bound for the size of the ledger that joiners receive, or 0 if it is unknown.
 
-    It is known by the nodes that stay, and outside a recovery by every volume of the service. Other volumes may hold a
-    longer one that was not chosen.
+    The bound comes from the nodes that are not stopping and, outside a recovery, from every volume of the service.
+    Other volumes do not count, because they may hold a longer ledger that a recovery did not choose.
     """
     sizes = [0]
     for record in status.live_nodes():
@@ -128,7 +130,7 @@ def known_ledger_bytes(status: NetworkStatus) -> int:
         measured = last_measurement(volume)
         if measured is not None and measured.generation == record.generation:
             sizes.append(measured.ledger_bytes or 0)
-        sizes.append(record.least_ledger_bytes or 0)  # one that copies, or is backfilled, has begun with nothing
+        sizes.append(record.least_ledger_bytes or 0)  # A node that copies or backfills the ledger starts empty.
     for volume in status.volumes if status.attempt is None else ():
         check = volume.check
         if (
@@ -141,24 +143,25 @@ def known_ledger_bytes(status: NetworkStatus) -> int:
 
 
 def volumes_in_use(context: ReadOnlyContext) -> dict[str, VolumeUse | None]:
-    """Room on the volumes of the nodes that serve, by their names."""
+    """Return the disk usage of the serving nodes' volumes, keyed by volume name."""
     names = sorted({record.volume for record in context.status.live_nodes() if record.serving})
     records = (context.status.volume(name) for name in names)
     return {it.name: volume_use(context, it) for it in records if it is not None}
 
 
 def transactions_left(check: LedgerCheck) -> int | None:
-    """How many more transactions like those of its ledger a volume has room for; None where nobody can say."""
+    """Return how many more transactions of average size fit on a volume, or None if that is unknown."""
     if not check.ledger_bytes or check.free_bytes is None or check.committed is None:
         return None
     return check.free_bytes * check.committed.seqno // check.ledger_bytes
 
 
 def snapshot_spacing(snapshots_spec: Snapshots, check: LedgerCheck | None) -> int:
-    """After how many transactions like those of a ledger a snapshot is due: `txCount`, or fewer where they are large.
+    """Return the number of transactions between snapshots: `txCount`, or fewer if the transactions are large.
 
-    So many as make a twentieth of the ledger, `LEAST_GROWTH`, or four snapshots, whichever is the most: where the state
-    is as large as the ledger, snapshots spare nobody anything, and fill the volumes.
+    The lower number corresponds to the largest of three sizes: a twentieth of the ledger, `LEAST_GROWTH`, and four
+    snapshots. The last one matters when the state is as large as the ledger, because snapshots then save no time and
+    fill the volumes.
     """
     if check is None or check.up_to is None or not check.ledger_bytes:
         return snapshots_spec.tx_count

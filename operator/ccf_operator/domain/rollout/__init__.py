@@ -1,1 +1,1 @@
-"""The replacement of nodes that are well by others, one at a time: which, in which order, and when not."""
+"""This package replaces running nodes one at a time. It decides which nodes to replace, in which order, and when."""

@@ -1,7 +1,8 @@
-"""Machines that are drained: whose nodes are replaced for that, and what an eviction may take meanwhile.
+"""This module handles drains of Kubernetes nodes and decides how many CCF nodes may be evicted.
 
-`kubectl drain`, autoscalers and cluster upgrades mark a machine, and then try to evict its pods until they succeed.
-Once the operator has seen the mark, the budget refuses that until another node has taken the place of the machine's.
+`kubectl drain`, autoscalers and cluster upgrades cordon a Kubernetes node and then retry evicting its pods until they
+succeed. After the operator sees the cordon, the PodDisruptionBudget blocks the eviction until a new CCF node has
+replaced the affected one.
 """
 
 from __future__ import annotations
@@ -21,45 +22,47 @@ from ccf_operator.domain.observation import MachineView, PodView
 from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.domain.rollout.failures import describe_failure_to_join, has_way_back
 
-PATIENCE = timedelta(minutes=3)
-"""How long a new node may wait for its machine, or for what it needs there, before a drain no longer waits for it.
+REPLACEMENT_TIMEOUT = timedelta(minutes=3)
+"""How long a new node may wait to be scheduled or started before the operator stops blocking the drain.
 
-Autoscalers add a machine for a pod that waits, which takes minutes.
+An autoscaler needs several minutes to add a Kubernetes node for a pending pod.
 """
 
 TRIES = 3
-"""How many new nodes in a row may fail before a drain no longer waits for the next."""
+"""How many new nodes in a row may fail before the operator stops blocking the drain."""
 
-_STANDS_STILL = UNTIL_IT_RUNS - {PodState.STAGING} | {PodState.NOT_CREATED, PodState.UNSCHEDULED}
-"""States in which nothing of a long ledger is read."""
+_WAITING_STATES = UNTIL_IT_RUNS - {PodState.STAGING} | {PodState.NOT_CREATED, PodState.UNSCHEDULED}
+"""The startup states in which a pod only waits. Staging is left out, because reading a long ledger takes time."""
 
 
 def drained_machine(machines: Mapping[str, MachineView] | None, record: NodeRecord) -> str | None:
-    """The machine of a node, if that is being drained."""
+    """Return the name of a node's Kubernetes node if it is being drained, and otherwise None."""
     machine = record.machine.name if record.machine is not None else None
     return machine if machine is not None and is_cordoned(machines, machine) else None
 
 
 def drained_machines(status: NetworkStatus, machines: Mapping[str, MachineView] | None) -> list[str]:
-    """Those on which nodes of the network run."""
+    """Return the names of the Kubernetes nodes that are being drained and that run nodes of this network."""
     joined = status.joined_nodes()
     return sorted({machine for record in joined if (machine := drained_machine(machines, record)) is not None})
 
 
 def evictable_nodes(context: ReadOnlyContext) -> int:
-    """How many nodes of an open service may be evicted before others have taken their place, while all are well.
+    """Return how many nodes of a healthy, open service may be evicted before they are replaced.
 
-    None where a drain goes on by itself as soon as its node is replaced. One where nothing would replace it, for else
-    no machine could ever be drained; and while none is, unless the spec says otherwise: tools that upgrade clusters do
-    not begin under a budget that allows nothing. A network of one or two nodes can spare none, nor can one
-    in which a trusted node has not caught up: the budget counts it, though it may not have heard of its trust yet.
+    The result is 0 during a drain that can continue once the node is replaced. It is 1 if no replacement can be
+    expected, because the drain could otherwise never finish. It is also 1 while there is no drain, unless the spec says
+    otherwise, because cluster upgrade tools do not start if a PodDisruptionBudget allows no disruptions.
+
+    A network of one or two nodes cannot spare a node. Neither can a network in which a trusted node has not caught up:
+    the PodDisruptionBudget counts that node although it may not know yet that it is trusted.
     """
     trusted = trusted_node_ids(context.status)
-    if any(record.node_id in trusted for record in _coming(context.status)):
+    if any(record.node_id in trusted for record in _joiners_in_progress(context.status)):
         return 0
     rollout, wanted = context.status.rollout, context.spec.rollout
     has_stopped = wanted.paused or (rollout is not None and rollout.failure is not None and not has_way_back(context))
-    if has_stopped or context.observation.machines is None or not _do_new_nodes_come(context):
+    if has_stopped or context.observation.machines is None or not _is_replacement_expected(context):
         return 1
     if joiner_refusal(context) is not None:
         return 1
@@ -72,41 +75,45 @@ def evictable_nodes(context: ReadOnlyContext) -> int:
 
 
 def describe_obstructed_drain(context: ReadOnlyContext) -> str | None:
-    """Why a drain does not go on, and what becomes of it; None where a new node is on its way."""
+    """Describe why a drain is blocked and what happens next. Return None if there is no drain or it is not blocked."""
     machines, joiner = drained_machines(context.status, context.observation.machines), _unplaced_joiner(context)
-    come = _do_new_nodes_come(context)
+    come = _is_replacement_expected(context)
     if not machines or (joiner is None and come):
         return None
-    why = f"no other machine can take {joiner.name} ({joiner.unschedulable})" if joiner else "no new node comes to run"
-    wait = f"unless that changes within {PATIENCE.seconds // 60} minutes, " if come else ""
+    why = (
+        f"The replacement pod {joiner.name} cannot be scheduled ({joiner.unschedulable})."
+        if joiner
+        else "Replacement nodes are failing to start or join."
+    )
+    when = f"If that does not change within {REPLACEMENT_TIMEOUT.seconds // 60} minutes, the" if come else "The"
     return (
-        f"{', '.join(machines)} is being drained, and {why}; {wait}the drain may take its node away, as long as all "
-        "others are well"
+        f"These Kubernetes nodes are being drained: {', '.join(machines)}. {why} {when} operator allows the drain to "
+        "evict a CCF node without a replacement, provided that all other nodes are healthy."
     )
 
 
-def _do_new_nodes_come(context: ReadOnlyContext) -> bool:
-    """Whether a new node can be expected: none has waited too long, nor have too many failed in a row."""
+def _is_replacement_expected(context: ReadOnlyContext) -> bool:
+    """Return whether a replacement can be expected: no joiner has waited too long, and not too many have failed."""
     failures = context.status.join_failures
-    if has_way_back(context):  # new nodes are made as before: how those of the spec have failed says nothing of them
+    if has_way_back(context):  # New nodes use the previous revision, so failures of the new one do not count.
         if describe_failure_to_join(context.status.join_failures, context.node_spec) is not None:
             return False
     elif failures is not None and failures.count >= TRIES:
         return False
-    return not any(_waits_in_vain(record, context.now) for record in _coming(context.status))
+    return not any(_has_timed_out(record, context.now) for record in _joiners_in_progress(context.status))
 
 
-def _waits_in_vain(record: NodeRecord, now: datetime) -> bool:
-    """Whether a new node has waited too long for what it needs to start, or for the primary to know it."""
-    since = record.state_since if record.state in _STANDS_STILL else record.unregistered_since
-    return since is not None and now - since >= PATIENCE
+def _has_timed_out(record: NodeRecord, now: datetime) -> bool:
+    """Return whether a new node has waited too long to start or to register with the primary."""
+    since = record.state_since if record.state in _WAITING_STATES else record.unregistered_since
+    return since is not None and now - since >= REPLACEMENT_TIMEOUT
 
 
 def _unplaced_joiner(context: ReadOnlyContext) -> PodView | None:
-    """The pod of a new node that the scheduler has found no machine for."""
-    pods = (context.pod(record) for record in _coming(context.status))
+    """Return the pod of a new node that the scheduler cannot place, if there is one."""
+    pods = (context.pod(record) for record in _joiners_in_progress(context.status))
     return next((pod for pod in pods if pod is not None and pod.machine is None and pod.unschedulable), None)
 
 
-def _coming(status: NetworkStatus) -> list[NodeRecord]:
+def _joiners_in_progress(status: NetworkStatus) -> list[NodeRecord]:
     return [r for r in service_joiners(status) if r.ended is None and r.stop is None and r.joined_at is None]

@@ -1,4 +1,4 @@
-"""When the nodes that a rollout brings are worse than those that they replace, so that it stops by itself."""
+"""This module detects that the new nodes of a rollout are failing, so that the rollout stops automatically."""
 
 from __future__ import annotations
 
@@ -15,21 +15,24 @@ from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long
 from ccf_operator.domain.spec_digests import pod_spec_digest, revision_digest
 
 TRIES = 3
-"""How many new nodes in a row may fail to join: one may have had bad luck."""
+"""How many new nodes in a row must fail to join before the rollout stops. A single failure may be transient."""
 
 
 def find_failure(context: ReadOnlyContext, since: datetime, trusted: Set[str] = frozenset()) -> RolloutFailure | None:
-    """Why the nodes that the spec asks for must not replace others; None if nothing is known against them.
+    """Return why nodes with the new spec must not replace more nodes, or None if no failure is known.
 
-    `since`: when the rollout began, or was resumed. `trusted`: CCF ids of the nodes of the service.
+    `since` is when the rollout started or was resumed. `trusted` holds the CCF node IDs of the service's nodes.
     """
     found = _crash(context, since, trusted) or _lag(context, since) or _failures_to_join(context, since)
     return _as_failure(context, found)
 
 
 def find_storage_class_failure(context: ReadOnlyContext, since: datetime) -> RolloutFailure | None:
-    """The same where only the storage class is new. Old and new nodes are of one revision then, so that one crashes or
-    lags says nothing."""
+    """Return the failure of a rollout that changes only the storage class, or None.
+
+    Only join failures count. Old and new nodes have the same revision, so a crash or lag is no evidence against the
+    change.
+    """
     failure = _as_failure(context, _failures_to_join(context, since))
     if failure is None:
         return None
@@ -44,12 +47,12 @@ def _as_failure(context: ReadOnlyContext, found: tuple[str | None, str] | None) 
 
 
 def awaits_permission(failures: JoinFailures | None, spec: CCFNetworkSpec) -> bool:
-    """Whether the new nodes cannot join before the members have allowed their code: that is no failure of theirs."""
+    """Return whether new nodes cannot join until the members allow their code. This does not count as a failure."""
     return failures is not None and failures.refused is not None and failures.spec_digest == pod_spec_digest(spec)
 
 
 def has_way_back(context: ReadOnlyContext) -> bool:
-    """Whether the rollout has failed, and nodes can be made as they were before it."""
+    """Return whether the rollout has failed and new nodes can use the previous revision."""
     fallback, rollout = context.status.active_fallback, context.status.rollout
     if rollout is None or rollout.failure is None or fallback is None or fallback.reason is not FallbackReason.FAILED:
         return False
@@ -57,14 +60,17 @@ def has_way_back(context: ReadOnlyContext) -> bool:
 
 
 def describe_failure_to_join(failures: JoinFailures | None, spec: CCFNetworkSpec) -> str | None:
-    """That too many nodes of a spec could not join, and why the last; None as long as more are tried."""
+    """Describe the join failures of nodes with this spec if there are at least `TRIES`, and otherwise return None."""
     if failures is None or failures.count < TRIES or failures.spec_digest != pod_spec_digest(spec):
         return None
-    return f"{failures.count} new nodes in a row could not join, last {failures.message}"
+    return f"{failures.count} new nodes in a row failed to join. {failures.message}"
 
 
 def _failures_to_join(context: ReadOnlyContext, since: datetime) -> tuple[str | None, str] | None:
-    """Each rollout has one try, whatever has failed before it: somebody may have mended the cause."""
+    """Return the node and the message for repeated join failures.
+
+    Each rollout gets one attempt regardless of earlier failures, because the cause may have been fixed.
+    """
     failures, why = context.status.join_failures, describe_failure_to_join(context.status.join_failures, context.spec)
     if (
         failures is None
@@ -79,8 +85,8 @@ def _failures_to_join(context: ReadOnlyContext, since: datetime) -> tuple[str | 
 def _crash(context: ReadOnlyContext, since: datetime, trusted: Set[str]) -> tuple[str | None, str] | None:
     for record in context.status.nodes:
         has_joined = record.joined_at is not None or record.node_id in trusted
-        if has_joined and record.revision == context.revision and (why := _gave_up(record, since)) is not None:
-            return record.name, f"{record.name} had joined, and then {why}"
+        if has_joined and record.revision == context.revision and (why := _describe_crash(record, since)) is not None:
+            return record.name, f"Node {record.name} failed after it joined. {why}"
     return None
 
 
@@ -89,12 +95,12 @@ def _lag(context: ReadOnlyContext, since: datetime) -> tuple[str | None, str] | 
         lags = record.unhealthy is not None and record.unhealthy.reason is UnhealthyReason.LAGGING
         is_new = record.revision == context.revision and record.planned_at >= since
         if lags and is_new and is_unhealthy_for_long(context, record):
-            return record.name, f"{record.name} does not keep up with what is committed"
+            return record.name, f"Node {record.name} cannot keep up with the committed transactions."
     return None
 
 
-def _gave_up(record: NodeRecord, since: datetime) -> str | None:
-    """Why a node has ended by itself since then; None of one that was ended from outside."""
+def _describe_crash(record: NodeRecord, since: datetime) -> str | None:
+    """Describe why a node crashed after `since`. Return None if it did not crash or was stopped externally."""
     if record.ended is None or record.ended.at < since:
         return None
-    return "needed more memory than its limit" if record.ended.out_of_memory else describe_ccf_failure(record.ended)
+    return "CCF exceeded its memory limit." if record.ended.out_of_memory else describe_ccf_failure(record.ended)

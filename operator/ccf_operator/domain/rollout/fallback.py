@@ -1,9 +1,9 @@
-"""What recoveries and replacements go on with while nobody has seen the spec's image run.
+"""This module chooses the revision for recoveries and replacement nodes while the spec's image is unproven.
 
-An image that cannot be pulled, that hides its version or that crashes is for a rollout to find out, and for a person to
-correct. Neither a network that has lost its quorum nor one that lacks a node waits for that: their nodes are made of
-what the network has run. Should that not start any more, the spec's is tried: a person may have named another image for
-just that reason. Nor do they wait for settings that the version of CCF cannot be configured by.
+A rollout detects an image that cannot be pulled, reports no version or crashes, and an administrator then corrects it.
+A network that has lost its quorum or a node cannot wait for that, or for unsupported settings to be corrected, so its
+new nodes use a revision that it has already run. If that revision no longer starts, the operator tries the spec's
+image, which may have been changed for exactly that reason.
 """
 
 from __future__ import annotations
@@ -38,14 +38,14 @@ from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.spec_digests import revision_digest, with_image, with_settings
 
 PULLED_WITHIN = timedelta(minutes=2)
-"""How long an image may be unavailable before another is tried: registries fail for moments."""
+"""How long an image may be unavailable before the operator tries another. Registries have brief outages."""
 
 _RECOVERS = frozenset({CandidateResult.RECOVERED, CandidateResult.SURPASSED})
 _FAILS = frozenset({CandidateResult.UNREACHABLE, CandidateResult.TIMED_OUT, CandidateResult.DAMAGED})
 
 
 def fallback_events(status: NetworkStatus, before: Fallback | None) -> list[Event]:
-    """That a recovery goes on with another image than the spec's, if it does, and did not with that one `before`."""
+    """Return an event if a recovery uses a fallback revision that differs from the one `before`."""
     fallback = status.active_fallback
     if status.attempt is None or fallback is None or (before is not None and before.made_of == fallback.made_of):
         return []
@@ -53,41 +53,47 @@ def fallback_events(status: NetworkStatus, before: Fallback | None) -> list[Even
 
 
 def describe_fallback(fallback: Fallback) -> str:
-    """What new nodes are made of, and why, in words."""
-    asked, used = fallback.instead_of, fallback.image
-    if asked.image == used:
-        return f"new nodes are made as before, not as the spec asks for: {fallback.message}"
-    return f"new nodes are of {used}, which the network has run, and not of {asked.image}: {fallback.message}"
+    """Describe which revision new nodes use instead of the spec's, and why."""
+    requested, used = fallback.instead_of, fallback.image
+    if requested.image == used:
+        return f"New nodes use the previous configuration instead of the current spec. {fallback.message}"
+    return (
+        f"New nodes use image {used}, which the network has run before, instead of {requested.image}. "
+        f"{fallback.message}"
+    )
 
 
 def find_fallback(context: ReadOnlyContext) -> Fallback | None:
-    """Of what new nodes are made if they cannot be of what the spec says; None: they can."""
+    """Return the revision that new nodes use instead of the spec's, or None if they use the spec's."""
     status = context.status
-    asked = Revision(image=context.spec.image, command=context.spec.command)
+    requested = Revision(image=context.spec.image, command=context.spec.command)
     failed, refused = _rollout_failure(context), _refusal(context)
-    back = _revision_to_go_back_to(context, failed)
-    is_relied_on = failed is None and refused is None and asked in _joined(status)
+    back = _rollback_revision(context, failed)
+    is_relied_on = failed is None and refused is None and requested in _joined(status)
     if status.service.opened_at is None or (is_relied_on and (back is None or not _unsupported(context, context.spec))):
         return None
-    others = (it for it in _known(status) if it != asked and refused_return(status, it.image) is None)
+    others = (it for it in _known(status) if it != requested and refused_return(status, it.image) is None)
     runs = Revision(image=back.image, command=back.command) if back is not None else next(others, None)
     if runs is None:
         return None
-    reason, message = _objection(context, asked, failed, refused)
+    reason, message = _objection(context, requested, failed, refused)
     return Fallback(
         image=runs.image,
         command=runs.command,
         settings=back.settings if back is not None else None,
-        instead_of=asked,
+        instead_of=requested,
         reason=reason,
         message=message,
-        failure=_find_failure(context, runs, asked),
+        failure=_find_failure(context, runs, requested),
     )
 
 
-def _revision_to_go_back_to(context: ReadOnlyContext, failed: RolloutFailure | None) -> CurrentRevision | None:
-    """Where the spec has failed, or its settings have with the image of before, or do not fit that image: naming
-    another does not mend these."""
+def _rollback_revision(context: ReadOnlyContext, failed: RolloutFailure | None) -> CurrentRevision | None:
+    """Return the previous revision if new nodes need its settings as well as its image, and otherwise None.
+
+    They do if the spec has failed, or if its settings have failed with the previous image or do not fit that image.
+    Changing only the image would not help in those cases.
+    """
     current, rollout = context.status.current_revision, context.status.rollout
     if current is None or current.digest == context.revision or refused_return(context.status, current.image):
         return None
@@ -95,7 +101,7 @@ def _revision_to_go_back_to(context: ReadOnlyContext, failed: RolloutFailure | N
         return current
     has_failed = rollout.failure.revision if rollout is not None and rollout.failure is not None else None
     mixed = with_image(context.spec, current.image, current.command)
-    # `enclave` says what an image was built for, and an upgrade to 7 has to take it out of the spec.
+    # `enclave` names the platform that an image was built for. An upgrade to CCF 7 must remove it from the spec.
     is_other_platform = mixed.enclave != with_settings(context.spec, current.settings).enclave
     return (
         current if has_failed == revision_digest(mixed) or is_other_platform or _unsupported(context, mixed) else None
@@ -103,51 +109,56 @@ def _revision_to_go_back_to(context: ReadOnlyContext, failed: RolloutFailure | N
 
 
 def _unsupported(context: ReadOnlyContext, spec: CCFNetworkSpec) -> tuple[UnsupportedSetting, ...]:
-    """What a spec sets that the CCF in its image cannot be configured by, as far as its version is known."""
+    """Return the settings in a spec that its CCF version does not support.
+
+    The result is empty for an unknown version.
+    """
     version = context.version_of(spec)
     return unsupported_settings(spec, version) if version is not None else ()
 
 
-def _find_failure(context: ReadOnlyContext, runs: Revision, asked: Revision) -> FallbackFailure | None:
-    """Why nodes of what has run do not do, as it shows now, or has shown since.
+def _find_failure(context: ReadOnlyContext, runs: Revision, requested: Revision) -> FallbackFailure | None:
+    """Return why the fallback revision fails now or failed earlier, or None if it has not failed.
 
-    Two images that cannot be pulled take turns: a registry may come back.
+    If neither image can be pulled, the operator alternates between them, because a registry may recover.
     """
     if _is_unavailable(context, runs):
         return FallbackFailure.IMAGE_UNAVAILABLE
-    if _describe_giving_up(context.status, runs) is not None:
+    if _describe_failed_candidate(context.status, runs) is not None:
         return FallbackFailure.GIVES_UP
     before = context.status.fallback
-    if (before is None or before.instead_of != asked) and (known := _failure_known_to_person(context, runs)):
+    if (before is None or before.instead_of != requested) and (known := _failure_before_image_change(context, runs)):
         return known
     if before is None or before.made_of != runs:
         return None
-    if before.failure is FallbackFailure.IMAGE_UNAVAILABLE and _is_unavailable(context, asked):
+    if before.failure is FallbackFailure.IMAGE_UNAVAILABLE and _is_unavailable(context, requested):
         return None
     return before.failure
 
 
-def _failure_known_to_person(context: ReadOnlyContext, runs: Revision) -> FallbackFailure | None:
-    """What somebody may have seen who names another image now, for a network that has lost its quorum."""
+def _failure_before_image_change(context: ReadOnlyContext, runs: Revision) -> FallbackFailure | None:
+    """Return the fallback failure that may have led an administrator to change the image after a quorum loss."""
     attempt = context.status.attempt
     if attempt is None:
         return FallbackFailure.GIVES_UP if context.status.quorum.verdict is Verdict.LOST else None
     if any(one.result in _FAILS for one in attempt.candidates):
         return FallbackFailure.GIVES_UP
-    awaited = any(awaits_ccf_image(context.pod(record)) for record in _made_of(context.status.nodes, runs).values())
+    awaited = any(
+        awaits_ccf_image(context.pod(record)) for record in _nodes_with_revision(context.status.nodes, runs).values()
+    )
     return FallbackFailure.IMAGE_UNAVAILABLE if awaited else None
 
 
 def _refusal(context: ReadOnlyContext) -> Refused | None:
-    """Why no node of the spec's image may be started, of those that are needed now."""
+    """Return why the spec's image is refused for the kind of node that is needed now, or None."""
     attempt = context.status.attempt
     return candidate_refusal(context) if attempt is not None and attempt.winner is None else joiner_refusal(context)
 
 
 def _rollout_failure(context: ReadOnlyContext) -> RolloutFailure | None:
-    """Why the rollout of just what the spec asks for has stopped, unless a person has had it tried again.
+    """Return the failure of the rollout to the spec's revision, unless an administrator has resumed the rollout.
 
-    A rollout that goes back to what has run says nothing against that, nor does one that a storage class has stopped.
+    A rollback, or a rollout that a storage class stopped, is no evidence against the revision.
     """
     rollout = context.status.rollout
     failure = rollout.failure if rollout is not None else None
@@ -157,8 +168,9 @@ def _rollout_failure(context: ReadOnlyContext) -> RolloutFailure | None:
 
 
 def _joined(status: NetworkStatus) -> list[Revision]:
-    """What nodes were made of that have been part of the network, or have recovered its ledger, the newest first; last
-    those that gave up."""
+    """Return the revisions of nodes that joined the network or recovered its ledger, newest first and crashed ones
+    last.
+    """
     attempt = status.attempt
     recovered = {one.node for one in attempt.candidates if one.result in _RECOVERS} if attempt is not None else set()
     joined = [record for record in status.nodes if record.joined_at is not None or record.name in recovered]
@@ -171,7 +183,7 @@ def _has_crashed(record: NodeRecord) -> bool:
 
 
 def _known(status: NetworkStatus) -> Iterator[Revision]:
-    """What the network has run, as far as that is on record."""
+    """Yield the revisions that the status shows the network to have run."""
     yield from _joined(status)
     rollout, before = status.rollout, status.fallback
     if rollout is not None and rollout.phase is not RolloutPhase.COMPLETE and not rollout.rollback:
@@ -181,54 +193,57 @@ def _known(status: NetworkStatus) -> Iterator[Revision]:
 
 
 def _objection(
-    context: ReadOnlyContext, asked: Revision, failed: RolloutFailure | None, refused: Refused | None
+    context: ReadOnlyContext, requested: Revision, failed: RolloutFailure | None, refused: Refused | None
 ) -> tuple[FallbackReason, str]:
-    """Why what the spec asks for is not relied on."""
+    """Return the reason and the message that explain why new nodes do not use the spec's revision."""
     status, before = context.status, context.status.fallback
     if failed is not None:
         return FallbackReason.FAILED, failed.message
     if refused is not None:
-        return FallbackReason.REFUSED, f"its version of CCF is refused ({refused.why})"
+        return FallbackReason.REFUSED, f"The operator refuses the CCF version of the image in the spec ({refused.why})."
     if unsupported := _unsupported(context, context.spec):
-        return FallbackReason.REFUSED, "; ".join(map(str, unsupported))
-    if status.attempt is not None or status.quorum.verdict is Verdict.LOST:  # else the rollout finds out
-        if before is not None and before.reason is FallbackReason.FAILED and before.instead_of == asked:
+        return FallbackReason.REFUSED, " ".join(map(str, unsupported))
+    if status.attempt is not None or status.quorum.verdict is Verdict.LOST:  # Otherwise the rollout tests it.
+        if before is not None and before.reason is FallbackReason.FAILED and before.instead_of == requested:
             return before.reason, before.message
-        if (why := _describe_giving_up(status, asked)) is not None:
+        if (why := _describe_failed_candidate(status, requested)) is not None:
             return FallbackReason.FAILED, why
-    return FallbackReason.NOT_TRIED, "no node of it has joined yet"
+    return FallbackReason.NOT_TRIED, "No node with the current spec has joined yet."
 
 
-def _made_of(nodes: list[NodeRecord], of: Revision) -> dict[str, NodeRecord]:
+def _nodes_with_revision(nodes: list[NodeRecord], of: Revision) -> dict[str, NodeRecord]:
     return {r.name: r for r in nodes if r.image == of.image and r.entrypoint == of.command}
 
 
 def _is_unavailable(context: ReadOnlyContext, of: Revision) -> bool:
-    """Whether a node made of this has waited for its image for too long."""
+    """Return whether a node with this revision has waited too long for its image."""
     return any(
         record.ended is None
         and record.stop is None
         and awaits_ccf_image(context.pod(record))
         and context.now - (record.state_since or context.now) >= PULLED_WITHIN
-        for record in _made_of(context.status.nodes, of).values()
+        for record in _nodes_with_revision(context.status.nodes, of).values()
     )
 
 
-def _describe_giving_up(status: NetworkStatus, of: Revision) -> str | None:
-    """Which candidate made of this does not recover its ledger, where the others do not do without it: none has
-    recovered, or what they recover may lack something. None: nothing speaks against it."""
+def _describe_failed_candidate(status: NetworkStatus, of: Revision) -> str | None:
+    """Describe a candidate with this revision that failed to recover its ledger, or return None.
+
+    A failure counts only if the other candidates are not enough: none of them has recovered, or their ledgers may lack
+    transactions.
+    """
     attempt = status.attempt
     if attempt is None or attempt.winner is not None or not all(one.result for one in attempt.candidates):
         return None
     recovers = any(one.result in _RECOVERS for one in attempt.candidates)
     if recovers and attempt.reason is not Reason.APPROVAL_REQUIRED:
         return None
-    made = _made_of(status.nodes, of)
+    made = _nodes_with_revision(status.nodes, of)
     for one in attempt.candidates:
         record = made.get(one.node) if one.node is not None else None
         if record is None or one.result not in _FAILS:
             continue
-        said = describe_ccf_failure(record.ended) if record.ended is not None else None
-        if said is not None or one.result is CandidateResult.TIMED_OUT or not recovers:
-            return f"{record.name} does not recover its ledger{f': {said}' if said is not None else ''}"
+        failure = describe_ccf_failure(record.ended) if record.ended is not None else None
+        if failure is not None or one.result is CandidateResult.TIMED_OUT or not recovers:
+            return f"Node {record.name} failed to recover its ledger. {failure or ''}".rstrip()
     return None

@@ -1,6 +1,7 @@
-"""The host data that members must allow before nodes of new code can join: a refused joiner has logged it.
+"""This module finds the host data that members must allow before nodes with new code can join.
 
-Where it has not, the image is asked: without SEV-SNP it is the SHA-256 of the application (CCF facts §3).
+A refused joiner normally logs the value. Otherwise a probe pod computes it from the image: without SEV-SNP, it is the
+SHA-256 hash of the application (CCF facts §3).
 """
 
 from __future__ import annotations
@@ -21,14 +22,14 @@ _LAUNCHERS = frozenset({"sh", "bash", "dash", "env", "tini", "dumb-init"})
 
 
 def is_virtual(spec: CCFNetworkSpec) -> bool:
-    """Whether its nodes run without confidential hardware."""
+    """Return whether the spec's nodes run without confidential hardware."""
     return not spec.attestation.model_dump(exclude_defaults=True)
 
 
 def application_file(spec: CCFNetworkSpec) -> str | None:
-    """Path of the application in the image: the program, or up to CCF 6 the library that this loads.
+    """Return the path of the application in the image: the executable or, up to CCF 6, the library that it loads.
 
-    None where the command only launches it.
+    Return None if the command is only a launcher, such as a shell.
     """
     words = [word for argument in spec.command for word in argument.split("=", 1)]
     if "--enclave-file" in words[:-1]:
@@ -38,18 +39,21 @@ def application_file(spec: CCFNetworkSpec) -> str | None:
 
 
 def with_attested_code(context: ReadOnlyContext) -> JoinFailures | None:
-    """The failures to join that are on record, with what the last joiner attests once its log has been read."""
+    """Return the recorded join failures, with the code that the last joiner attested once its log has been read."""
     failures = context.status.join_failures
     record = context.status.node(failures.node or "") if failures is not None else None
-    said = context.observation.probes.get(record.pod_uid or "") if record is not None else None
-    if failures is None or said is None or (found := attested_in(said.text or "")) is None:
+    log = context.observation.probes.get(record.pod_uid or "") if record is not None else None
+    if failures is None or log is None or (found := attested_in(log.text or "")) is None:
         return failures
     attested = AttestedCode(host_data=found.host_data, snp_measurement=found.snp_measurement)
     return failures.model_copy(update={"attested": attested})
 
 
 def host_data_probe(context: ReadOnlyContext) -> ProbeImage | None:
-    """The pod that asks. It stays, and so does its answer, for as long as the members are waited for."""
+    """Return the probe that computes the host data, if needed.
+
+    Its pod and log stay until the members allow the code.
+    """
     if (
         not awaits_permission(context.status.join_failures, context.spec)
         or not is_virtual(context.spec)
@@ -61,9 +65,9 @@ def host_data_probe(context: ReadOnlyContext) -> ProbeImage | None:
 
 
 def probed_host_data(context: ReadOnlyContext) -> str | None:
-    """What it has answered, hex; None before that, and of an image without `sha256sum`."""
+    """Return the probed host data in hex, or None if the probe has not finished or the image has no `sha256sum`."""
     probe = host_data_probe(context)
     pod = context.observation.pods.get(probe.pod) if probe is not None else None
-    said = context.observation.probes.get(pod.uid) if pod is not None else None
-    found = re.match(r"[0-9a-f]{64}\b", said.text or "") if said is not None else None
+    log = context.observation.probes.get(pod.uid) if pod is not None else None
+    found = re.match(r"[0-9a-f]{64}\b", log.text or "") if log is not None else None
     return found.group() if found is not None else None

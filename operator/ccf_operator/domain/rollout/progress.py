@@ -1,7 +1,7 @@
-"""A rollout from its beginning to its end: each step follows from what is observed, and from what the status says.
+"""This module drives a rollout from start to finish.
 
-Nothing is remembered of a step: who is trusted, who has caught up and who has ended tells what comes next. The status
-keeps what no node tells: of what the nodes before were made, and that new ones have failed.
+The operator stores no step: it derives the next one from which nodes are trusted, have caught up or have terminated.
+The status keeps only what the nodes cannot report, which is the previous revision and any failure of the new nodes.
 """
 
 from __future__ import annotations
@@ -44,17 +44,19 @@ from ccf_operator.domain.rollout.revisions import (
 )
 from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long
 from ccf_operator.domain.spec_digests import pod_spec_digest
+from ccf_operator.model.plurals import counted
 
-_RECONFIGURING = RolloutPhase.REPLACING_NODE, "a change of the nodes is under way"
+_RECONFIGURING = RolloutPhase.REPLACING_NODE, "The service is committing a change to its set of nodes."
 
 
 @dataclass(frozen=True)
 class RolloutPlan:
-    """What a rollout wants of this pass.
+    """What a rollout needs from this reconcile.
 
-    `surge`: how many nodes more than the spec says there may be. `unwanted`: CCF ids of trusted nodes that go before
-    others. `in_progress`: whether nodes are left to replace. `replacement`: what is to be replaced now; nothing while
-    the rollout stands still. `unhealthy`: names of those that go for being unhealthy.
+    `surge` is the number of nodes allowed above `spec.nodes`. `unwanted` holds the CCF IDs of the trusted nodes to
+    remove first. `in_progress` is whether nodes remain to be replaced. `replacement` holds the nodes to replace now,
+    and is empty while the rollout is paused or stopped. `unhealthy` names the nodes that are replaced because they are
+    unhealthy.
     """
 
     surge: int = 0
@@ -66,19 +68,19 @@ class RolloutPlan:
 
 @dataclass(frozen=True)
 class NodesLeft:
-    """What a rollout finds to do as a pass begins: the nodes to replace, and whether it has failed and can go back."""
+    """The nodes that remain to be replaced at the start of a reconcile, and whether a failed rollout can roll back."""
 
     old: Sequence[NodeRecord]
     goes_back: bool
 
 
 def find_nodes_left(context: ReadOnlyContext, observed: ServiceView) -> NodesLeft:
-    """What is left to do for the rollout of an open service that has a primary."""
+    """Return the remaining work of the rollout. The service must be open and have a primary."""
     return NodesLeft(nodes_to_replace(context, observed), has_way_back(context))
 
 
 def plan_rollout(context: ReadOnlyContext, observed: ServiceView, left: NodesLeft) -> RolloutPlan:
-    """What the rollout on record wants of this pass."""
+    """Return what the recorded rollout needs from this reconcile."""
     rollout, old, trusted = context.status.rollout, left.old, observed.trusted
     if rollout is None or not (old or left.goes_back):
         return RolloutPlan()
@@ -89,38 +91,41 @@ def plan_rollout(context: ReadOnlyContext, observed: ServiceView, left: NodesLef
             return RolloutPlan(0, _ids(new), in_progress=True)
     unhealthy = frozenset(record.name for record in old if is_unhealthy_for_long(context, record))
     ids = _ids(old)
-    may_begin = not context.spec.rollout.paused and _what_comes_first(context, observed) is None
-    surge = int(may_begin or _is_one_more(context, trusted))
+    may_begin = not context.spec.rollout.paused and _blocker(context, observed) is None
+    surge = int(may_begin or _has_surge_node(context, trusted))
     if context.spec.rollout.paused:
         return RolloutPlan(surge, ids, in_progress=True, unhealthy=unhealthy)
-    joined = frozenset(_ids([r for r in context.status.live_nodes() if not _catches_up(context, r)]))
+    joined = frozenset(_ids([r for r in context.status.live_nodes() if not _is_catching_up(context, r)]))
     return RolloutPlan(surge, ids, True, Replacement(ids, joined, _joins_through(context.status.nodes)), unhealthy)
 
 
 def _describe_failed_rollback(context: ReadOnlyContext) -> str | None:
-    """Why no more nodes are tried on the way back, but for those that are missing; None while they are."""
+    """Describe why a rollback has stopped, or return None if it has not. Missing nodes are still replaced afterward."""
     why = describe_failure_to_join(context.status.join_failures, context.node_spec) if has_way_back(context) else None
-    return f"nodes as they were before fail, too: {why}" if why is not None else None
+    return f"Nodes with the previous revision also fail. {why}" if why is not None else None
 
 
-def _catches_up(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Whether a trusted node is waited for. One that does not come nearer would keep its own replacement waiting."""
+def _is_catching_up(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether the rollout waits for a trusted node to catch up.
+
+    It does not wait for a node that makes no progress, because that node would block its own replacement.
+    """
     return record.joined_at is None and not is_unhealthy_for_long(context, record)
 
 
 def suspended_rollout(status: NetworkStatus) -> RolloutStatus | None:
-    """The rollout on record; one in progress says that something else comes first: a recovery, or an election."""
+    """Return the recorded rollout. If it is in progress, mark it as waiting for a recovery or an election."""
     rollout = status.rollout
     if rollout is None or rollout.phase in (RolloutPhase.COMPLETE, RolloutPhase.STOPPED):
         return rollout
-    why = "a recovery comes first" if status.attempt is not None else "the service has no primary"
+    why = "A recovery must finish first." if status.attempt is not None else "The service has no primary."
     return rollout.model_copy(update={"phase": RolloutPhase.WAITING, "message": why, "remove": [], "waiting": []})
 
 
 def add_replacement(
     context: ReadOnlyContext, observed: ServiceView, changes: MembershipChanges, plan: RolloutPlan
 ) -> MembershipChanges:
-    """What is to be decided about nodes, with the next step of the rollout."""
+    """Return the membership changes with the next step of the rollout added."""
     spare = sorted(changes.spare, key=lambda node: node not in plan.unwanted)
     too_many = max(0, changes.too_many - plan.surge)
     changes = replace(
@@ -135,7 +140,7 @@ def add_replacement(
 def rollout_with_progress(
     context: ReadOnlyContext, observed: ServiceView, changes: MembershipChanges, plan: RolloutPlan
 ) -> RolloutStatus | None:
-    """The rollout on record, saying how far its next step is."""
+    """Return the recorded rollout, updated with the progress of its next step."""
     if context.status.rollout is None or not plan.in_progress:
         return context.status.rollout
     rollout = context.status.rollout.model_copy()
@@ -147,7 +152,7 @@ def rollout_with_progress(
 
 
 def _with_next_step(context: ReadOnlyContext, observed: ServiceView, changes: MembershipChanges) -> MembershipChanges:
-    """Joiners that are missing are trusted at once; the one more only as the next step of the rollout."""
+    """Trust the joiners that replace missing nodes immediately, and the surge node only as the rollout's next step."""
     trusted = observed.configs[-1].nodes
     missing = max(0, context.spec.nodes - len(trusted) + len(changes.ended))
     needed = changes.trust[:missing]
@@ -159,64 +164,67 @@ def _with_next_step(context: ReadOnlyContext, observed: ServiceView, changes: Me
 
 
 def are_join_failures_obsolete(context: ReadOnlyContext, left: NodesLeft) -> bool:
-    """Whether they are about what nobody wants any more, or a person has the rollout that they stopped tried again."""
+    """Return whether the join failures concern unwanted joiners, or a rollout that has been resumed."""
     failures = context.status.join_failures
     if failures is None or left.goes_back:
         return False
     if not left.old:
         lacks_no_node = len(context.status.joined_nodes()) >= context.spec.nodes
         return lacks_no_node or failures.spec_digest not in (None, pod_spec_digest(context.spec))
-    before = _about_these(context, left.old)
-    return before is not None and _goes_on(context, before) and _is_resumed(context.spec, before)
+    before = _applicable_rollout(context, left.old)
+    return before is not None and _is_still_current(context, before) and _is_resumed(context.spec, before)
 
 
 def updated_rollout(
     context: ReadOnlyContext, observed: ServiceView, left: NodesLeft
 ) -> tuple[RolloutStatus | None, list[Event]]:
-    """The rollout on record, as it stands with these nodes left to replace; a new one where that is about others."""
+    """Return the updated rollout and its events. Start a new rollout if the recorded one does not cover these nodes."""
     before, old = context.status.rollout, left.old
     done = sum(record not in old for record in context.status.joined_nodes())
     numbers = {"total": context.spec.nodes, "done": max(0, min(done, context.spec.nodes - len(old)))}
-    if before is not None and left.goes_back:  # even if the last of the old nodes has ended meanwhile
+    if before is not None and left.goes_back:  # This applies even if the last old node has terminated.
         return before.model_copy(
             update={**numbers, "drained_machines": drained_machines(context.status, context.observation.machines)}
         ), []
     if not old:
         return _without_old_nodes(context, observed, before, numbers)
     drained = drained_machines(context.status, context.observation.machines)
-    before, events = _about_these(context, old), []
-    if before is not None and _goes_on(context, before):
+    before, events = _applicable_rollout(context, old), []
+    if before is not None and _is_still_current(context, before):
         rollout = before.model_copy(deep=True)
     else:
-        rollout = _begun(context.observation, before, old, wanted_revision(context)).model_copy(
+        rollout = _new_rollout(context.observation, before, old, wanted_revision(context)).model_copy(
             update={"drained_machines": drained}
         )
-        unhealthy = "".join(f"; {r.name} is unhealthy: {r.unhealthy.reason}" for r in old if r.unhealthy is not None)
-        disrupted = "".join(
-            f"; {r.name}: {why}" for r in old if (why := describe_disruption(r, context.pod(r))) is not None
-        )
-        words = f"{len(old)} nodes are replaced, one at a time: {describe_revisions(rollout)}{unhealthy}{disrupted}"
-        events.append(Event(EventReason.ROLLOUT_STARTED, words))
+        unhealthy = (f"Node {r.name} is unhealthy ({r.unhealthy.reason})." for r in old if r.unhealthy is not None)
+        disrupted = filter(None, (describe_disruption(r, context.pod(r)) for r in old))
+        started = f"The operator is replacing {counted(len(old), 'node')}, one at a time."
+        message = " ".join([started, describe_revisions(rollout), *unhealthy, *disrupted])
+        events.append(Event(EventReason.ROLLOUT_STARTED, message))
     rollout.from_storage_class = rollout.from_storage_class or _other_storage_class(context, observed.trusted)
     if _is_resumed(context.spec, rollout):
         rollout.failure, rollout.started_at = None, context.now
-        events.append(Event(EventReason.ROLLOUT_RESUMED, "new nodes are tried again"))
+        events.append(
+            Event(EventReason.ROLLOUT_RESUMED, "The rollout has resumed. The operator retries the new nodes.")
+        )
     if rollout.failure is None and (failure := _new_failure(context, rollout, observed.trusted)) is not None:
         rollout.failure = failure
         events.append(_stopped(failure))
     return rollout.model_copy(update={**numbers, "drained_machines": drained or rollout.drained_machines}), events
 
 
-def _about_these(context: ReadOnlyContext, old: Sequence[NodeRecord]) -> RolloutStatus | None:
-    """The rollout on record, unless those that are left go for another reason than it has: then nothing that happens
-    now speaks against what all are made of."""
+def _applicable_rollout(context: ReadOnlyContext, old: Sequence[NodeRecord]) -> RolloutStatus | None:
+    """Return the recorded rollout, or None if the remaining nodes are replaced for an unrelated reason.
+
+    If they all have the wanted revision already, a later failure must not count against that revision.
+    """
     before, to = context.status.rollout, wanted_revision(context)
     if before is not None and all((made := revision_of(r)) is not None and made.is_same(to) for r in old):
         return before if before.previous.is_same(to) else None
     return before
 
 
-def _goes_on(context: ReadOnlyContext, rollout: RolloutStatus) -> bool:
+def _is_still_current(context: ReadOnlyContext, rollout: RolloutStatus) -> bool:
     return rollout.phase is not RolloutPhase.COMPLETE and rollout.to.is_same(wanted_revision(context))
 
 
@@ -228,16 +236,19 @@ def _is_resumed(spec: CCFNetworkSpec, rollout: RolloutStatus) -> bool:
 
 
 def _other_storage_class(context: ReadOnlyContext, trusted: frozenset[str]) -> str | None:
-    """That of a node of the service that is replaced for it."""
+    """Return the old storage class of a trusted node that is replaced because of its class, if there is one."""
     volumes = (r.volume for r in context.status.live_nodes() if r.node_id in trusted)
     claims = (context.claim(volume) for volume in volumes if is_of_another_class(context, volume))
     return next((claim.storage_class for claim in claims if claim is not None), None)
 
 
-def _begun(
+def _new_rollout(
     observation: Observation, before: RolloutStatus | None, old: Sequence[NodeRecord], to: Revision
 ) -> RolloutStatus:
-    """A rollout to another revision. One that was in progress had come from what is known to be good: so does this."""
+    """Return a new rollout.
+
+    If it interrupts another one, it keeps that rollout's known good revision for a rollback.
+    """
     previous = next((made for made in map(revision_of, old) if made is not None and not made.is_same(to)), to)
     in_progress = before is not None and before.phase is not RolloutPhase.COMPLETE
     rollback = False
@@ -261,7 +272,7 @@ def _new_failure(context: ReadOnlyContext, rollout: RolloutStatus, trusted: froz
         return find_failure(context, rollout.started_at, trusted)
     if _other_storage_class(context, trusted) is not None:
         return find_storage_class_failure(context, rollout.started_at)
-    return None  # of nodes for drained machines nothing is new that could fail
+    return None  # A replacement for a drain changes nothing that could fail.
 
 
 def _stopped(failure: RolloutFailure) -> Event:
@@ -271,8 +282,10 @@ def _stopped(failure: RolloutFailure) -> Event:
 def _without_old_nodes(
     context: ReadOnlyContext, observed: ServiceView, before: RolloutStatus | None, numbers: dict[str, int]
 ) -> tuple[RolloutStatus | None, list[Event]]:
-    """A rollout is complete once the last new node has caught up, and the last removal is committed; until then it may
-    fail."""
+    """Complete the rollout once the last new node has caught up and the last removal is committed.
+
+    Until then, the rollout can still fail.
+    """
     if before is None or before.phase is RolloutPhase.COMPLETE:
         return before, []
     trusted = observed.trusted
@@ -281,24 +294,28 @@ def _without_old_nodes(
     if may_fail and (failure := _new_failure(context, last, trusted)) is not None:
         return last.model_copy(update={"failure": failure}), [_stopped(failure)]
     if late := ", ".join(
-        r.name for r in context.status.live_nodes() if r.node_id in trusted and _catches_up(context, r)
+        r.name for r in context.status.live_nodes() if r.node_id in trusted and _is_catching_up(context, r)
     ):
-        last.phase, last.message = RolloutPhase.CATCHING_UP, f"{late} catches up with the primary"
+        last.phase, last.message = (
+            RolloutPhase.CATCHING_UP,
+            f"The rollout is waiting for {late} to catch up with the primary.",
+        )
         return last, []
     if len(observed.configs) > 1:
         last.phase, last.message = _RECONFIGURING
         return last, []
-    complete = Event(EventReason.ROLLOUT_COMPLETE, f"no node is left to replace: {describe_revisions(before)}")
+    complete = Event(EventReason.ROLLOUT_COMPLETE, f"The rollout is complete. {describe_revisions(before)}")
     over = {"phase": RolloutPhase.COMPLETE, "message": "", "paused": False, "failure": None}
     return last.model_copy(update={**over, "to": wanted_revision(context)}), [complete]
 
 
 def describe_revisions(rollout: RolloutStatus) -> str:
-    """From what to what, as far as the images tell, and which machines are drained."""
-    drained = f"{', '.join(rollout.drained_machines)} cordoned" if rollout.drained_machines else ""
+    """Describe the image change of a rollout and the cordoned Kubernetes nodes that it moves nodes away from."""
+    cordoned = ", ".join(rollout.drained_machines)
+    drained = f"The rollout moves CCF nodes off these cordoned Kubernetes nodes: {cordoned}." if cordoned else ""
     if rollout.previous.image != rollout.to.image:
-        return ", ".join(filter(None, (f"{rollout.previous.image} becomes {rollout.to.image}", drained)))
-    return drained or f"the image stays {rollout.to.image}"
+        return f"The image changes from {rollout.previous.image} to {rollout.to.image}. {drained}".rstrip()
+    return drained or f"The image remains {rollout.to.image}."
 
 
 def _ids(records: Sequence[NodeRecord]) -> tuple[str, ...]:
@@ -306,53 +323,53 @@ def _ids(records: Sequence[NodeRecord]) -> tuple[str, ...]:
 
 
 def _joins_through(nodes: list[NodeRecord]) -> dict[str, str | None]:
-    """The CCF ids of whom joiners ask, by those of the joiners."""
+    """Return a map from the CCF node ID of each joiner to the ID of its join target."""
     ids = {record.name: record.node_id for record in nodes}
     return {r.node_id: ids.get(r.join_target or "") for r in nodes if r.node_id is not None}
 
 
-def _is_one_more(context: ReadOnlyContext, trusted: frozenset[str]) -> bool:
-    """Whether there is one node more than the spec says, or is to be: it stays until its turn has come."""
+def _has_surge_node(context: ReadOnlyContext, trusted: frozenset[str]) -> bool:
+    """Return whether the live nodes and joiners exceed `spec.nodes`. The extra node is kept until its turn comes."""
     living = [node for node in trusted if (r := context.status.by_node_id(node)) is None or r.ended is None]
     return len(living) + len(coming_joiners(service_joiners(context.status), trusted)) > context.spec.nodes
 
 
-def _what_comes_first(context: ReadOnlyContext, observed: ServiceView) -> tuple[RolloutPhase, str] | None:
-    """What must be over before the next node is replaced."""
+def _blocker(context: ReadOnlyContext, observed: ServiceView) -> tuple[RolloutPhase, str] | None:
+    """Return the phase and the message for whatever must finish before the next node is replaced, or None."""
     if context.status.quorum.verdict is not Verdict.HEALTHY:
-        return RolloutPhase.WAITING, f"the network must be well first: {context.status.quorum.message}"
+        return RolloutPhase.WAITING, f"The network must be healthy first. {context.status.quorum.message}"
     trusted = observed.configs[-1].nodes
     if len(observed.configs) != 1:
         return _RECONFIGURING
     members = [context.status.by_node_id(node) for node in trusted]
     if any(record is None for record in members):
-        return RolloutPhase.WAITING, "a node of the service has no known pod"
-    behind = [record.name for record in members if record is not None and _catches_up(context, record)]
+        return RolloutPhase.WAITING, "The service has a trusted node that matches no known pod."
+    behind = [record.name for record in members if record is not None and _is_catching_up(context, record)]
     if behind:
-        return RolloutPhase.CATCHING_UP, f"{', '.join(behind)} catches up with the primary"
+        return RolloutPhase.CATCHING_UP, f"The rollout is waiting for {', '.join(behind)} to catch up with the primary."
     leaving = [r for r in context.status.live_nodes() if r.joined_at is not None and r.node_id not in trusted]
-    # The service does without them: none is waited for whose end nobody will report.
+    # The service no longer needs these nodes, so do not wait for one whose termination will never be reported.
     ending = [
         record.name
         for record in leaving
         if unreported_end(record, context.answers(record), context.pod(record)) is None
     ]
     if ending:
-        return RolloutPhase.STOPPING_NODE, f"{', '.join(ending)} is being stopped"
+        return RolloutPhase.STOPPING_NODE, f"The operator is stopping {', '.join(ending)}."
     if (refused := joiner_refusal(context)) is not None:
         return RolloutPhase.WAITING, _describe_refusal(context, refused)
     if is_awaited(context):
-        return RolloutPhase.WAITING, f"which version of CCF {context.spec.image} holds is being found out"
+        return RolloutPhase.WAITING, f"The operator is determining the CCF version of image {context.spec.image}."
     if len(trusted) < context.spec.nodes:
-        return RolloutPhase.WAITING, f"{len(trusted)} of {context.spec.nodes} nodes are part of the service"
+        return RolloutPhase.WAITING, f"The service has only {len(trusted)} of {context.spec.nodes} nodes."
     return None
 
 
 def _describe_refusal(context: ReadOnlyContext, refused: Refused) -> str:
     written, image = context.status.service.versions, context.spec.image
     if refused.why is Refusal.OLDER_THAN_LEDGER and written is not None:
-        return f"nodes of CCF {written.newest} have joined, and nodes of {image} cannot any more: they are older"
-    return f"no node of {image} may be started ({refused.why})"
+        return f"Nodes with image {image} cannot join, because the newer CCF {written.newest} has already joined."
+    return f"The operator refuses to start nodes with image {image} ({refused.why})."
 
 
 def _progress(
@@ -360,29 +377,27 @@ def _progress(
 ) -> tuple[RolloutPhase, str]:
     if rollout.failure is not None and not changes.replacement.old:
         failures = rollout.failure.message, _describe_failed_rollback(context)
-        return RolloutPhase.STOPPED, "; ".join(filter(None, failures))
+        return RolloutPhase.STOPPED, " ".join(filter(None, failures))
     if context.spec.rollout.paused:
-        return RolloutPhase.PAUSED, "spec.rollout.paused says so"
+        return RolloutPhase.PAUSED, "The field spec.rollout.paused is set to true."
     if awaits_permission(context.status.join_failures, context.spec):
-        return RolloutPhase.WAITING, f"the members must allow the code of {rollout.to.image}"
-    if (first := _what_comes_first(context, observed)) is not None:
+        return RolloutPhase.WAITING, f"The members must allow the code in image {rollout.to.image}."
+    if (first := _blocker(context, observed)) is not None:
         return first
     if changes.replaced or changes.trust:
         leaving = ", ".join(map(context.status.node_title, changes.replaced))
         coming = ", ".join(record.name for record in changes.trust)
-        said = [f"{coming} is to be trusted"] if coming else []
-        said += [f"{leaving} is to be removed"] if leaving else []
-        return RolloutPhase.REPLACING_NODE, f"it waits for the members: {' and '.join(said)}"
+        actions = [f"trust {coming}"] if coming else []
+        actions += [f"remove {leaving}"] if leaving else []
+        return RolloutPhase.REPLACING_NODE, f"The rollout is waiting for the members to {' and '.join(actions)}."
     now = current_membership(context, observed)
     if changes.waiting and now is not None and now.behind:
-        return (
-            RolloutPhase.CATCHING_UP,
-            f"{', '.join(map(context.status.node_title, sorted(now.behind)))} has fallen behind",
-        )
+        behind = ", ".join(map(context.status.node_title, sorted(now.behind)))
+        return RolloutPhase.CATCHING_UP, f"The rollout is waiting because {behind} fell behind the primary."
     if changes.waiting and now is not None and now.disrupted:
         ending = ", ".join(map(context.status.node_title, sorted(now.disrupted)))
-        return RolloutPhase.WAITING, f"Kubernetes is about to end {ending}"
+        return RolloutPhase.WAITING, f"Kubernetes is about to terminate {ending}."
     if (why := describe_obstructed_drain(context)) is not None:
         return RolloutPhase.WAITING, why
     coming = ", ".join(r.name for r in coming_joiners(service_joiners(context.status), observed.configs[-1].nodes))
-    return RolloutPhase.STARTING_NODE, f"{coming or 'a new node'} is being started"
+    return RolloutPhase.STARTING_NODE, f"The operator is starting {coming or 'a new node'}."

@@ -1,7 +1,7 @@
-"""Which nodes are to be replaced though they run.
+"""This module decides which running nodes must be replaced.
 
-They are made of something older than the spec, are named by a person, are unhealthy, have a volume of another storage
-class, run on a machine that is being drained, or are about to be ended by Kubernetes.
+A node is replaced if it has an old revision, is listed in `spec.rollout.replace`, is unhealthy, uses another storage
+class, runs on a Kubernetes node that is being drained, or is about to be terminated by Kubernetes.
 """
 
 from __future__ import annotations
@@ -26,27 +26,26 @@ from ccf_operator.domain.spec_digests import pod_spec_digest, revision_settings
 
 
 def inferred_revision(context: ReadOnlyContext, record: NodeRecord) -> Revision | None:
-    """What a node is made of whose record does not say so: what the spec wants, while it is the one the node was
-    planned from. None of any other node."""
+    """Return the spec's revision for a node that has none recorded but was planned from this spec, or else None."""
     if None in (record.revision, record.image) and record.spec_digest == pod_spec_digest(context.spec):
         return wanted_revision(context)
     return None
 
 
 def wanted_revision(context: ReadOnlyContext) -> Revision:
-    """What the spec wants nodes to be made of."""
+    """Return the revision that the spec asks for."""
     return Revision(image=context.spec.image, command=context.spec.command, digest=context.revision)
 
 
 def revision_of(record: NodeRecord) -> Revision | None:
-    """What a node is made of; None where the operator that planned it did not note it."""
+    """Return a node's revision, or None if the operator release that planned the node did not record it."""
     if record.image is None:
         return None
     return Revision(image=record.image, command=record.entrypoint, digest=record.revision)
 
 
 def updated_current_revision(context: ReadOnlyContext) -> CurrentRevision | None:
-    """The spec's revision once all nodes that have joined are of it; until then the one before."""
+    """Return the spec's revision once all joined nodes have it. Until then, return the previous revision."""
     before = context.status.current_revision
     if before is not None and before.digest == context.revision:
         return before
@@ -56,17 +55,19 @@ def updated_current_revision(context: ReadOnlyContext) -> CurrentRevision | None
 
 
 def is_to_be_replaced(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Whether a node is made of something else than the spec wants, or must go whatever it is made of."""
-    made_of = revision_of(record)
-    return (made_of is not None and not made_of.is_same(wanted_revision(context))) or _must_go(context, record)
+    """Return whether a node's revision differs from the spec's, or the node must be replaced for another reason."""
+    revision = revision_of(record)
+    return (revision is not None and not revision.is_same(wanted_revision(context))) or _needs_replacement_anyway(
+        context, record
+    )
 
 
 def is_to_be_rolled_back(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """The same after nodes of the spec have failed: it is one of them, or must go whatever it is made of."""
-    return record.revision == context.revision or _must_go(context, record)
+    """Return whether a node has the revision of a failed rollout, or must be replaced for another reason."""
+    return record.revision == context.revision or _needs_replacement_anyway(context, record)
 
 
-def _must_go(context: ReadOnlyContext, record: NodeRecord) -> bool:
+def _needs_replacement_anyway(context: ReadOnlyContext, record: NodeRecord) -> bool:
     return (
         record.name in context.spec.rollout.replace
         or drained_machine(context.observation.machines, record) is not None
@@ -76,15 +77,15 @@ def _must_go(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 
 def volumes_to_set_aside(status: NetworkStatus, rollout_spec: Rollout) -> Iterator[tuple[VolumeRecord, str]]:
-    """Volumes that no new node gets, and why: their node was replaced for its disk, or at a person's word."""
+    """Yield the volumes that new nodes must not reuse, with the reason: a damaged ledger or a requested replacement."""
     for record in status.nodes:
         volume = status.volume(record.volume)
         if volume is None or volume.next_generation != record.generation + 1 or record.stop is None:
             continue
         if record.name in rollout_spec.replace:
-            yield volume, f"a person has had {record.name} replaced"
+            yield volume, f"Node {record.name}, which used this volume, was listed in spec.rollout.replace."
         elif record.unhealthy is not None and record.unhealthy.reason is UnhealthyReason.LEDGER_DAMAGED:
-            yield volume, f"the ledger of {record.name} has rotted on it"
+            yield volume, f"The ledger of node {record.name} on this volume is corrupted."
 
 
 def nodes_to_replace(
@@ -92,11 +93,13 @@ def nodes_to_replace(
     observed: ServiceView,
     goes: Callable[[ReadOnlyContext, NodeRecord], bool] = is_to_be_replaced,
 ) -> list[NodeRecord]:
-    """Those of the service's nodes that go, in this order: the unhealthy and the disrupted, for no other can be spared
-    before; those whose machines are being drained, for somebody waits for them; the primary last, so that it changes
-    once. A primary does not go for being disrupted: its successor would join through it, and ask no other.
+    """Return the trusted nodes to replace, in order.
 
-    One whose removal the operator's member has proposed stays the first, so that members' ballots are not lost.
+    Unhealthy and disrupted nodes come first, because no other node can be spared until they are replaced. Nodes that
+    block a drain come next. The primary comes last, so that leadership changes only once. A disruption alone does not
+    select the primary, because its replacement would join through it and never contact another node.
+
+    A node whose removal the operator member has proposed stays first, so that the members' ballots are not lost.
     """
     trusted = observed.trusted
     proposed = proposed_by_operator_member(context.observation)
@@ -110,8 +113,8 @@ def nodes_to_replace(
     def place(record: NodeRecord) -> tuple[bool, bool, bool, bool, str, str]:
         is_proposed = canonical(remove_node(record.node_id or "")) in proposed
         stays = drained_machine(context.observation.machines, record) is None
-        is_well = record.name not in disrupted and not is_unhealthy_for_long(context, record)
+        is_healthy = record.name not in disrupted and not is_unhealthy_for_long(context, record)
         leads = record.name == observed.primary
-        return not is_proposed, is_well, stays, leads, record.planned_at.isoformat(), record.name
+        return not is_proposed, is_healthy, stays, leads, record.planned_at.isoformat(), record.name
 
     return sorted(found, key=place)

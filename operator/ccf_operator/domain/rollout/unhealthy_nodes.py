@@ -1,4 +1,4 @@
-"""Nodes that run and answer, and that the service cannot count on: they are replaced if that lasts."""
+"""This module finds nodes that run and respond but are unreliable. The operator replaces them if that persists."""
 
 from __future__ import annotations
 
@@ -13,25 +13,28 @@ from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.domain.quorum.service import ServiceView
 
 REPLACED_AFTER = timedelta(minutes=10)
-"""For how long a node may be unhealthy: longer than a burst of writes, or than it takes to load a large snapshot."""
-AGAIN_AFTER = timedelta(days=1)
-"""For how long a node stays that has come for an unhealthy one, and is no better: the cause is not in the node."""
+"""How long a node may be unhealthy. This is longer than a burst of writes or the loading of a large snapshot."""
+REPLACE_AGAIN_AFTER = timedelta(days=1)
+"""How long an unhealthy node stays if it replaced another unhealthy node. The cause is then probably elsewhere."""
 
 
 def judge_health(context: ReadOnlyContext, observed: ServiceView) -> Iterator[tuple[NodeRecord, Unhealthy | None]]:
-    """Those that follow the primary, each with what is wrong with it; of others nothing new is known."""
+    """Yield each node that follows the primary, with its health problem or None.
+
+    Nothing new is known about other nodes.
+    """
     membership, leader = current_membership(context, observed), observed.leader
     if membership is None or leader is None or leader.consensus is None or leader.commit is None:
         return
     primary, damaged = context.status.by_node_id(membership.primary), damaged_volumes(context.status)
-    # A new node gets its ledger from the primary: where that has rotted, too, it is for a person to look.
-    has_whole_source = primary is not None and primary.volume not in damaged
+    # A new node gets its ledger from the primary. If that ledger is also corrupted, an administrator must step in.
+    has_intact_source = primary is not None and primary.volume not in damaged
     skewed = _with_wrong_clocks(context)
     for node in membership.following & membership.trusted:
         if (record := context.status.by_node_id(node)) is None:
             continue
         found = None
-        if has_whole_source and record.volume in damaged:
+        if has_intact_source and record.volume in damaged:
             found = Unhealthy(reason=UnhealthyReason.LEDGER_DAMAGED, since=context.now)
         elif node in membership.behind:
             lag = leader.commit.seqno - leader.consensus.acks[node].seqno
@@ -42,17 +45,17 @@ def judge_health(context: ReadOnlyContext, observed: ServiceView) -> Iterator[tu
 
 
 def is_unhealthy_for_long(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Whether a node that answers has been unhealthy for so long that it is waited for no more."""
+    """Return whether a responding node has been unhealthy for so long that the operator stops waiting for it."""
     found, answers = record.unhealthy, context.answers(record)
     if found is not None and found.reason is UnhealthyReason.CLOCK_SKEWED:
         check = present_check(context.status, record)
         if check is None or check.at <= found.since:
-            return False  # it may have been set since it was seen
+            return False  # The clock may have been corrected since it was measured.
     return found is not None and answers is not None and context.now - found.since >= REPLACED_AFTER
 
 
 def is_worth_replacing(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Whether it has been unhealthy for long, and another node may do better."""
+    """Return whether a node has been unhealthy for a long time and a replacement could do better."""
     last = context.status.rollout
     was_tried = (
         last is not None
@@ -60,11 +63,16 @@ def is_worth_replacing(context: ReadOnlyContext, record: NodeRecord) -> bool:
         and record.name not in last.unhealthy_nodes
         and record.planned_at >= last.started_at
     )
-    return is_unhealthy_for_long(context, record) and not (was_tried and context.now - record.planned_at < AGAIN_AFTER)
+    return is_unhealthy_for_long(context, record) and not (
+        was_tried and context.now - record.planned_at < REPLACE_AGAIN_AFTER
+    )
 
 
 def _with_wrong_clocks(context: ReadOnlyContext) -> list[NodeRecord]:
-    """Nobody, unless most clocks are known to be right: the one that is wrong may be the operator's."""
+    """Return the nodes with skewed clocks, but only if most clocks are correct.
+
+    Otherwise the operator's may be wrong.
+    """
     checks = [
         (record, check) for record in context.status.live_nodes() if (check := present_check(context.status, record))
     ]
@@ -73,7 +81,10 @@ def _with_wrong_clocks(context: ReadOnlyContext) -> list[NodeRecord]:
 
 
 def _continued(before: Unhealthy | None, found: Unhealthy | None, now: datetime) -> Unhealthy | None:
-    """One that has come nearer gets the whole time anew; not before half of it is over, for each time is a write."""
+    """Return the health problem to record. The timer restarts if a lagging node has reduced its lag.
+
+    It restarts only after half of the time has passed, because each restart is a status write.
+    """
     if before is None or found is None or before.reason is not found.reason:
         return found
     return found if found.lag < before.lag and now - before.since >= REPLACED_AFTER / 2 else before

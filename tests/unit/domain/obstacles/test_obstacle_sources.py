@@ -175,7 +175,7 @@ def test_the_last_words_of_a_joiner_stand_until_one_has_joined() -> None:
         last_at=given.START,
         message="a: it ended",
         node="a",
-        said="CCF gave up with exit code 134: no such key",
+        said="CCF exited with code 134: no such key",
     )
     assert said(given.status(join_failures=failed)) == [ABORT]
     assert message(given.status(join_failures=failed)) == failed.said

@@ -1,7 +1,7 @@
-"""Tracks the unexpected answers of nodes, so that waiting on a node is never a silent stall.
+"""Tracks the unexpected answers of nodes, so that the operator never waits on a node without reporting why.
 
 They are kept in `status.unexpectedAnswers`, so their age survives a restart of the operator. After a minute they become
-obstacles. They only inform people: no decision about nodes reads them.
+obstacles. They are only informational, and no decision about nodes reads them.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from ccf_operator.domain.nodes.unexpected_answers import as_unusable, is_expecte
 from ccf_operator.domain.observation import Observation
 
 KEPT_PER_NODE = 3
-"""A broken node fails on every endpoint, and the first few show the cause."""
+"""How many answers are kept for a node. A broken node fails on every endpoint, and the first few show the cause."""
 
 RETRY_SLACK = timedelta(seconds=20)
 """If a signed message is this late for its retry, the operator no longer needs to send it."""
@@ -30,10 +30,10 @@ RETRY_SLACK = timedelta(seconds=20)
 
 def updated_unexpected_answers(context: ReadOnlyContext) -> list[UnexpectedAnswer]:
     """Return `status.unexpectedAnswers` for this reconcile."""
-    return [one for node in sorted(context.observation.answers) for one in _of_node(context, node)]
+    return [one for node in sorted(context.observation.answers) for one in _answers_of_node(context, node)]
 
 
-def _of_node(context: ReadOnlyContext, node: str) -> list[UnexpectedAnswer]:
+def _answers_of_node(context: ReadOnlyContext, node: str) -> list[UnexpectedAnswer]:
     answers, record, pod = (
         context.observation.answers[node],
         context.status.node(node),
@@ -49,7 +49,7 @@ def _of_node(context: ReadOnlyContext, node: str) -> list[UnexpectedAnswer]:
     for known in before.values():
         if _is_unconfirmed(context, known, answers):
             found.setdefault(known.endpoint, as_unusable(known))
-    # One clock for each node: a node that fails on different endpoints in turn is a stall too.
+    # All answers of a node share one start time, because a node that fails on different endpoints in turn is stuck too.
     since = min((one.since for one in before.values()), default=context.now)
     recorded_first = sorted(found.values(), key=lambda one: [*before, one.endpoint].index(one.endpoint))
     return [
@@ -72,7 +72,7 @@ def _polled(context: ReadOnlyContext, node: str, answers: NodeAnswers) -> Iterat
     yield from (one for one in answers.unusable if not is_expected(context, node, one))
     yield from unknown_values(answers)
     governance = context.observation.governance
-    if governance is not None and governance.unusable and _is_asked_about_governance(context.observation, node):
+    if governance is not None and governance.unusable and _is_governance_target(context.observation, node):
         yield from governance.unusable
 
 
@@ -83,7 +83,7 @@ def _requested(context: ReadOnlyContext, node: str, answers: NodeAnswers) -> Ite
 
 
 def _is_unconfirmed(context: ReadOnlyContext, known: UnexpectedAnswer, answers: NodeAnswers) -> bool:
-    """Return whether this reconcile has no news of the endpoint, as after a restart or during a slow poll."""
+    """Return whether this reconcile has no result for the endpoint, for example after a restart or a slow poll."""
     if (request := request_of(known.endpoint)) is not None:
         is_tried = request in context.observation.request_failures
         return not is_tried and _is_still_needed(context, known.endpoint, answers)
@@ -93,7 +93,7 @@ def _is_unconfirmed(context: ReadOnlyContext, known: UnexpectedAnswer, answers: 
     return (
         is_governance
         and context.observation.governance is None
-        and _is_asked_about_governance(context.observation, known.node)
+        and _is_governance_target(context.observation, known.node)
     )
 
 
@@ -101,7 +101,7 @@ def _is_incomplete(answers: NodeAnswers) -> bool:
     return answers.awaited or not answers.reached
 
 
-def _is_asked_about_governance(observation: Observation, node: str) -> bool:
+def _is_governance_target(observation: Observation, node: str) -> bool:
     target = governance_target(observation)
     return target is not None and target.name == node
 

@@ -15,13 +15,13 @@ from ccf_operator.api.obstacle_status import ObstacleReason, ObstacleSource
 from ccf_operator.domain.nodes.pod_progress import pod_state
 from ccf_operator.domain.observation import ClaimView, EventView, PodView
 
-FORGOTTEN = timedelta(minutes=15)
+EVENT_EXPIRY = timedelta(minutes=15)
 """A failure that is not reported again within this time is resolved.
 
 Kubernetes retries at least every 2 minutes, and writes at least one Event for an object every 5 minutes.
 """
 
-PATIENCE = timedelta(seconds=30)
+REPORT_DELAY = timedelta(seconds=30)
 """How long provisioning, or the authorization of a kubelet, may take before it is reported."""
 
 _STUCK = frozenset({PodState.ATTACHING, PodState.STAGED})
@@ -33,38 +33,38 @@ class _Kind:
     """The source of the Events with one reason, and the reasons of the Events that resolve them."""
 
     source: ObstacleSource
-    healed_by: frozenset[str] = frozenset()
+    resolved_by: frozenset[str] = frozenset()
     once: bool = False
     """Whether Kubernetes writes the Event only once while the problem lasts."""
     after: timedelta = timedelta()
     """How long the problem must last before it is reported."""
 
 
-_IN_SANDBOX = frozenset({"Pulling", "Pulled", "Created", "Started"})
+_SANDBOX_CREATED = frozenset({"Pulling", "Pulled", "Created", "Started"})
 """Events that show that the sandbox exists. During an image pull, they come long before the pod has an IP."""
 
-_TOWARDS_SANDBOX = _IN_SANDBOX | {"FailedCreatePodSandBox"}
+_VOLUMES_MOUNTED = _SANDBOX_CREATED | {"FailedCreatePodSandBox"}
 """Events that show that all volumes are mounted."""
 
-_OF_PODS: Mapping[str, _Kind] = {
+_POD_EVENTS: Mapping[str, _Kind] = {
     ObstacleReason.FAILED_ATTACH_VOLUME: _Kind(
-        ObstacleSource.STORAGE, _TOWARDS_SANDBOX | {"SuccessfulAttachVolume"}, once=True
+        ObstacleSource.STORAGE, _VOLUMES_MOUNTED | {"SuccessfulAttachVolume"}, once=True
     ),
-    ObstacleReason.FAILED_MOUNT: _Kind(ObstacleSource.KUBELET, _TOWARDS_SANDBOX),
-    "FailedMapVolume": _Kind(ObstacleSource.KUBELET, _TOWARDS_SANDBOX),
-    ObstacleReason.NETWORK_NOT_READY: _Kind(ObstacleSource.KUBELET, _TOWARDS_SANDBOX),
-    "FailedPrepareDynamicResources": _Kind(ObstacleSource.KUBELET, _TOWARDS_SANDBOX),
-    ObstacleReason.FAILED_CREATE_POD_SANDBOX: _Kind(ObstacleSource.KUBELET, _IN_SANDBOX),
+    ObstacleReason.FAILED_MOUNT: _Kind(ObstacleSource.KUBELET, _VOLUMES_MOUNTED),
+    "FailedMapVolume": _Kind(ObstacleSource.KUBELET, _VOLUMES_MOUNTED),
+    ObstacleReason.NETWORK_NOT_READY: _Kind(ObstacleSource.KUBELET, _VOLUMES_MOUNTED),
+    "FailedPrepareDynamicResources": _Kind(ObstacleSource.KUBELET, _VOLUMES_MOUNTED),
+    ObstacleReason.FAILED_CREATE_POD_SANDBOX: _Kind(ObstacleSource.KUBELET, _SANDBOX_CREATED),
 }
 
-_OF_CLAIMS: Mapping[str, _Kind] = {
+_CLAIM_EVENTS: Mapping[str, _Kind] = {
     ObstacleReason.PROVISIONING_FAILED: _Kind(ObstacleSource.STORAGE, frozenset({"ProvisioningSucceeded"})),
     ObstacleReason.FAILED_BINDING: _Kind(
         ObstacleSource.STORAGE, frozenset({"ExternalProvisioning", "WaitForFirstConsumer"})
     ),
     "VolumeMismatch": _Kind(ObstacleSource.STORAGE),
     ObstacleReason.EXTERNAL_PROVISIONING: _Kind(
-        ObstacleSource.STORAGE, frozenset({"ProvisioningSucceeded"}), after=PATIENCE
+        ObstacleSource.STORAGE, frozenset({"ProvisioningSucceeded"}), after=REPORT_DELAY
     ),
 }
 
@@ -92,22 +92,24 @@ def pod_problems(pod: PodView, events: Iterable[EventView], now: datetime) -> It
     """Yield the problems that keep a pod from starting."""
     if is_stuck(pod):
         staged = pod.stage.terminated.finished_at if pod.stage.terminated is not None else None
-        events = (one for one in events if not one.awaits_authorizer or now - one.first_at >= PATIENCE)
-        yield from _standing_problems(_OF_PODS, [one for one in events if staged is None or one.last_at >= staged], now)
+        events = (one for one in events if not one.awaits_authorizer or now - one.first_at >= REPORT_DELAY)
+        yield from _unresolved_problems(
+            _POD_EVENTS, [one for one in events if staged is None or one.last_at >= staged], now
+        )
 
 
 def claim_problems(claim: ClaimView, events: Iterable[EventView], now: datetime) -> Iterator[EventProblem]:
     """Yield the problems that keep a PVC from being bound."""
     if is_unbound(claim):
-        yield from _standing_problems(_OF_CLAIMS, list(events), now)
+        yield from _unresolved_problems(_CLAIM_EVENTS, list(events), now)
 
 
-def _standing_problems(kinds: Mapping[str, _Kind], events: list[EventView], now: datetime) -> Iterator[EventProblem]:
+def _unresolved_problems(kinds: Mapping[str, _Kind], events: list[EventView], now: datetime) -> Iterator[EventProblem]:
     last = {one.reason: one for one in sorted(events, key=lambda one: one.last_at)}
     for reason, kind in kinds.items():
         found = last.get(reason)
         if found is None or now - found.first_at < kind.after:
             continue
-        is_over = any(other in last and last[other].last_at >= found.last_at for other in kind.healed_by)
-        if not is_over and (kind.once or now - found.last_at < FORGOTTEN):
+        is_resolved = any(other in last and last[other].last_at >= found.last_at for other in kind.resolved_by)
+        if not is_resolved and (kind.once or now - found.last_at < EVENT_EXPIRY):
             yield EventProblem(kind.source, reason, found.message)

@@ -31,20 +31,21 @@ from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.obstacles import kubernetes_events
 from ccf_operator.domain.pending_events import Event
 
-ON_ITS_WAY = frozenset({"PodInitializing", "ContainerCreating"})
+NORMAL_WAITING_REASONS = frozenset({"PodInitializing", "ContainerCreating"})
 """Waiting reasons of a container that is starting normally."""
 
-_SAME = {"ErrImagePull": ObstacleReason.IMAGE_PULL_BACK_OFF}
+_EQUIVALENT_REASONS = {"ErrImagePull": ObstacleReason.IMAGE_PULL_BACK_OFF}
 """Reasons that a kubelet alternates between for the same problem."""
 
 
-PASSES = timedelta(seconds=10)
+GRACE_PERIOD = timedelta(seconds=10)
 """How long a transient refusal or an unschedulable new pod may last before it is reported.
 
-A scheduler that has not yet seen a pod terminate finds no room for the next one, and retries within seconds.
+A scheduler that has not yet seen a pod terminate finds no capacity for the next one, and retries within seconds.
 """
 
-_TOO_FULL = "too little space left on it (ENOSPC)"
+_TOO_FULL = "The volume has too little free space (ENOSPC)"
+_NO_DETAILS = "The kubelet reports no details."
 
 
 def find_obstacles(context: ReadOnlyContext) -> list[Obstacle]:
@@ -73,7 +74,7 @@ def _obstacle(
 def _refusals(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Yield the requests of the operator that were refused."""
     for one in context.observation.refusals:
-        if not one.passing or context.now - one.since >= PASSES:
+        if not one.passing or context.now - one.since >= GRACE_PERIOD:
             yield _obstacle(context.now, one.source, one.about, one.reason, one.message)
 
 
@@ -83,32 +84,34 @@ def _namespace(context: ReadOnlyContext) -> Iterator[Obstacle]:
     There is no refusal to report, because the operator creates nothing in such a namespace.
     """
     if context.observation.namespace_terminating and not context.observation.deleting:
-        words = "it is being deleted, and nothing can be made in it any more"
+        message = "The namespace is being deleted, so nothing can be created in it."
         yield _obstacle(
             context.now,
             ObstacleSource.API_SERVER,
             f"Namespace {context.namespace}",
             ObstacleReason.NAMESPACE_TERMINATING,
-            words,
+            message,
         )
 
 
 def _scheduling(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Yield the pods that the scheduler cannot place."""
     for pod in _wanted_pods(context):
-        if pod.unschedulable is not None and context.now - pod.created_at >= PASSES:
-            yield _why_unplaced(context, pod, pod.unschedulable)
+        if pod.unschedulable is not None and context.now - pod.created_at >= GRACE_PERIOD:
+            yield _unschedulable(context, pod, pod.unschedulable)
 
 
-def _why_unplaced(context: ReadOnlyContext, pod: PodView, words: str) -> Obstacle:
+def _unschedulable(context: ReadOnlyContext, pod: PodView, message: str) -> Obstacle:
     """Name the volume's Kubernetes node if it is cordoned, because the scheduler only counts nodes."""
     volume = context.status.volume(pod.volume or "")
     machine = (context.observation.machines or {}).get((volume.machine if volume is not None else None) or "")
     if volume is None or machine is None or not machine.cordoned:
-        return _obstacle(context.now, ObstacleSource.SCHEDULER, f"Pod {pod.name}", ObstacleReason.UNSCHEDULABLE, words)
-    words = f"{volume.name} was last used on machine {machine.name}, which is cordoned: {words}"
+        return _obstacle(
+            context.now, ObstacleSource.SCHEDULER, f"Pod {pod.name}", ObstacleReason.UNSCHEDULABLE, message
+        )
+    message = f"Volume {volume.name} was last used on Kubernetes node {machine.name}, which is cordoned: {message}"
     return _obstacle(
-        context.now, ObstacleSource.SCHEDULER, f"Pod {pod.name}", ObstacleReason.CORDONED, words, machine.name
+        context.now, ObstacleSource.SCHEDULER, f"Pod {pod.name}", ObstacleReason.CORDONED, message, machine.name
     )
 
 
@@ -117,31 +120,31 @@ def _waiting_containers(context: ReadOnlyContext) -> Iterator[Obstacle]:
     for pod in _wanted_pods(context):
         for name, container in pod.every_container.items():
             reason = container.waiting_reason
-            if reason is None or reason in ON_ITS_WAY:
+            if reason is None or reason in NORMAL_WAITING_REASONS:
                 continue
-            words = container.waiting_message or "the kubelet says no more"
+            message = container.waiting_message or _NO_DETAILS
             yield _obstacle(
                 context.now,
                 ObstacleSource.KUBELET,
                 f"Pod {pod.name}",
-                _SAME.get(reason, reason),
-                f"container {name}: {words}",
+                _EQUIVALENT_REASONS.get(reason, reason),
+                f"Container {name} cannot start: {message}",
             )
 
 
-def _containers_of_others(context: ReadOnlyContext) -> Iterator[Obstacle]:
+def _injected_containers(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Yield the injected containers that keep the node's containers from starting."""
     for pod in _wanted_pods(context):
         for name, container in pod.others.items() if pod.is_held_by_others else ():
             waits = container.running and not container.ready
             if waits and context.now - (container.started_at or pod.created_at) >= REPORTED_AFTER:
-                words = f"container {name} was put before {STAGE}, and has neither ended nor become ready"
+                message = f"The injected container {name} runs before {STAGE} and has neither exited nor become ready."
                 yield _obstacle(
                     context.now,
                     ObstacleSource.KUBELET,
                     f"Pod {pod.name}",
                     ObstacleReason.CONTAINERS_NOT_INITIALIZED,
-                    words,
+                    message,
                     name,
                 )
 
@@ -150,12 +153,13 @@ def _not_ready(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Yield the nodes that are serving, but that Services exclude because their pods are not Ready."""
     for record in context.status.live_nodes():
         pod, answers = context.pod(record), context.answers(record)
-        said = pod.not_ready if pod is not None and not pod.deleting and pod.ccf.running else None
-        if said is None or answers is None or not record.serving or record.stop is not None:
+        condition = pod.not_ready if pod is not None and not pod.deleting and pod.ccf.running else None
+        if condition is None or answers is None or not record.serving or record.stop is not None:
             continue
-        if context.now - (said.since or context.now) >= REPORTED_AFTER:
-            words = f"no client is led to it: {said.message or 'the kubelet says no more'}"
-            yield _obstacle(context.now, ObstacleSource.KUBELET, f"Pod {record.name}", said.reason or "NotReady", words)
+        if context.now - (condition.since or context.now) >= REPORTED_AFTER:
+            message = f"The pod is not Ready, so Services send no clients to it: {condition.message or _NO_DETAILS}"
+            reason = condition.reason or "NotReady"
+            yield _obstacle(context.now, ObstacleSource.KUBELET, f"Pod {record.name}", reason, message)
 
 
 def _events(context: ReadOnlyContext) -> Iterator[Obstacle]:
@@ -175,7 +179,7 @@ def _events(context: ReadOnlyContext) -> Iterator[Obstacle]:
             )
 
 
-def _given_up_nodes(context: ReadOnlyContext) -> Iterator[Obstacle]:
+def _aborted_nodes(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Yield the last messages of CCF nodes that aborted, until a later node succeeds in their place."""
     status, attempt = context.status, context.status.attempt
     failures = status.join_failures
@@ -185,30 +189,30 @@ def _given_up_nodes(context: ReadOnlyContext) -> Iterator[Obstacle]:
     damaged = {c.node for c in attempt.candidates if c.result is CandidateResult.DAMAGED} if attempt is not None else ()
     for record in status.nodes:
         first = status.service.public_key is None and record.stop is None
-        said = describe_ccf_failure(record.ended) if record.ended is not None else None
-        if said is not None and (first or (choosing and record.name in damaged)):
-            yield _obstacle(context.now, ObstacleSource.CCF, f"Pod {record.name}", ObstacleReason.ABORTED, said)
+        failure = describe_ccf_failure(record.ended) if record.ended is not None else None
+        if failure is not None and (first or (choosing and record.name in damaged)):
+            yield _obstacle(context.now, ObstacleSource.CCF, f"Pod {record.name}", ObstacleReason.ABORTED, failure)
 
 
-def _short_of_memory(context: ReadOnlyContext) -> Iterator[Obstacle]:
+def _out_of_memory(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Yield the nodes that exceeded their memory limit, until a later node succeeds in their place."""
     status, attempt = context.status, context.status.attempt
     failures, choosing = status.join_failures, attempt is not None and attempt.winner is None
-    parts = set(status.configuration.nodes) if status.configuration is not None else set()
+    configured = set(status.configuration.nodes) if status.configuration is not None else set()
     killed = [f"Pod {failures.node}"] if failures is not None and failures.out_of_memory else []
     for record in status.nodes:
-        matters = status.service.public_key is None or record.node_id in parts
+        matters = status.service.public_key is None or record.node_id in configured
         if matters and record.ended is not None and record.ended.out_of_memory:
             killed.append(f"Pod {record.name}")
     for candidate in attempt.candidates if attempt is not None and choosing else ():
         if candidate.out_of_memory:
             killed.append(f"PersistentVolumeClaim {candidate.volume}")
     for about in killed:
-        words = "more memory was needed than the container's limit"
-        yield _obstacle(context.now, ObstacleSource.KUBELET, about, ObstacleReason.OOM_KILLED, words)
+        message = "The container exceeded its memory limit."
+        yield _obstacle(context.now, ObstacleSource.KUBELET, about, ObstacleReason.OOM_KILLED, message)
 
 
-def _unanswering_nodes(context: ReadOnlyContext) -> Iterator[Obstacle]:
+def _unresponsive_nodes(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Yield the running nodes that do not answer, and the joiners that have not reached their service."""
     for record in unresponsive.unresponsive_nodes(context.status.live_nodes(), context.now):
         if record.stop is None and record.silence is not None and record.silence.cause is not None:
@@ -217,13 +221,14 @@ def _unanswering_nodes(context: ReadOnlyContext) -> Iterator[Obstacle]:
                 context.now, ObstacleSource.NETWORK, f"Pod {record.name}", reason, unresponsive.describe_silence(record)
             )
     for record in unregistered_joiners(context.status.live_nodes(), context.now):
-        words = describe_unregistered(context.observation, record)
-        yield _obstacle(context.now, ObstacleSource.NETWORK, f"Pod {record.name}", ObstacleReason.NOT_HEARD_OF, words)
+        message = describe_unregistered(context.observation, record)
+        yield _obstacle(context.now, ObstacleSource.NETWORK, f"Pod {record.name}", ObstacleReason.NOT_HEARD_OF, message)
 
 
 def _unexpected_answers(context: ReadOnlyContext) -> Iterator[Obstacle]:
-    """Yield one obstacle for the polls of each node that has answered unexpectedly for a minute, and one for requests.
+    """Yield the nodes that have answered unexpectedly for a minute.
 
+    A node gets one obstacle for the operator's polls and one for its requests.
     A failed request has the same reason as in `_refusals`, so the status shows the two as one obstacle.
     """
     grouped: dict[tuple[str, ObstacleReason], list[UnexpectedAnswer]] = {}
@@ -242,8 +247,8 @@ def _full_candidates(context: ReadOnlyContext) -> Iterator[Obstacle]:
     attempt = context.status.attempt
     for candidate in attempt.candidates if attempt is not None and attempt.winner is None else ():
         if candidate.missing_bytes is not None:
-            words = f"{_TOO_FULL}: to recover its ledger, {candidate.missing_bytes:,} bytes more must be free"
-            yield _too_full(candidate.volume, words, candidate.missing_bytes, context.now)
+            message = f"{_TOO_FULL}. Recovering its ledger needs {candidate.missing_bytes:,} more bytes."
+            yield _too_full(candidate.volume, message, candidate.missing_bytes, context.now)
 
 
 def _full_volumes(context: ReadOnlyContext) -> Iterator[Obstacle]:
@@ -252,61 +257,65 @@ def _full_volumes(context: ReadOnlyContext) -> Iterator[Obstacle]:
         return
     failures = context.status.join_failures
     if failures is not None and failures.full_volume is not None:
-        words = f"no space left on it (ENOSPC): {failures.message}"
-        yield _too_full(failures.full_volume, words, failures.missing_bytes, context.now)
+        message = f"The volume has no space left (ENOSPC). {failures.message}"
+        yield _too_full(failures.full_volume, message, failures.missing_bytes, context.now)
     for volume in unused_volumes(context):
         if (missing := missing_room(context, volume)) > 0:
-            words = f"{_TOO_FULL}: a node on it would need {missing:,} bytes more than are free"
-            yield _too_full(volume.name, words, missing, context.now)
+            message = f"{_TOO_FULL}. A node on it would need {missing:,} more bytes."
+            yield _too_full(volume.name, message, missing, context.now)
 
 
 def _full_backfills(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Yield the volumes of running nodes that lack the disk space for a backfill."""
     for record in context.status.live_nodes():
         if (backfill := record.backfill) is not None and backfill.no_room and record.stop is None:
-            words = f"{_TOO_FULL} to backfill the ledger: {backfill.message}"
-            yield _too_full(record.volume, words, backfill.missing_bytes, context.now)
+            message = f"{_TOO_FULL} to backfill the ledger: {backfill.message}"
+            yield _too_full(record.volume, message, backfill.missing_bytes, context.now)
 
 
-def _too_full(volume: str, words: str, missing_bytes: int | None, now: datetime) -> Obstacle:
+def _too_full(volume: str, message: str, missing_bytes: int | None, now: datetime) -> Obstacle:
     about = f"PersistentVolumeClaim {volume}"
-    found = _obstacle(now, ObstacleSource.STORAGE, about, ObstacleReason.VOLUME_TOO_FULL, words)
+    found = _obstacle(now, ObstacleSource.STORAGE, about, ObstacleReason.VOLUME_TOO_FULL, message)
     return found.model_copy(update={"missing_bytes": missing_bytes})
 
 
-def _nodes_without_room(context: ReadOnlyContext) -> Iterator[Obstacle]:
+def _nodes_without_space(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Yield the full volumes of candidates and aborted nodes, and the nearly full ones of serving nodes."""
     status, attempt = context.status, context.status.attempt
     candidates = attempt.candidates if attempt is not None and attempt.winner is None else ()
     unmeasured = {one.node for one in candidates if one.missing_bytes is None}
-    parts = set(status.configuration.nodes) if status.configuration is not None else set()
+    configured = set(status.configuration.nodes) if status.configuration is not None else set()
     full: dict[str, str] = {}
     for record in status.nodes:
         volume = status.volume(record.volume)
         use = volume_use(context, volume) if volume is not None else None
         is_current = volume is not None and is_measured_without_node(volume)
         if record.ended is not None and record.name in unmeasured and found_no_room(record.ended):
-            full[record.volume] = f"{record.name} found no space left on it (ENOSPC)"
-        elif record.node_id in parts and not is_current and _has_failed_to_write(status.attempt, record):
-            full[record.volume] = f"{record.name} could not write its ledger: most likely no space is left (ENOSPC)"
+            full[record.volume] = f"Node {record.name} found no space left on the volume (ENOSPC)."
+        elif record.node_id in configured and not is_current and _has_failed_to_write(status.attempt, record):
+            full[record.volume] = (
+                f"Node {record.name} could not write its ledger. The volume is probably full (ENOSPC)."
+            )
         elif use is None or not use.is_nearly_full or has_started_since_measured(record, volume):
             continue
         elif record.ended is None and record.serving:
-            full[record.volume] = f"no space will be left on it soon (ENOSPC): {describe_use(use)}"
-        elif record.ended is not None and describe_ccf_failure(record.ended) is not None and record.node_id in parts:
-            words = "no space was left on it (ENOSPC), as it seems, when its node gave up: before that,"
+            full[record.volume] = f"The volume will soon be full (ENOSPC). {describe_use(use)}"
+        elif (
+            record.ended is not None and describe_ccf_failure(record.ended) is not None and record.node_id in configured
+        ):
+            message = f"Node {record.name} aborted, probably on a full volume (ENOSPC). The last measurement is from before that."
             if is_current:
-                words = f"{record.name} aborted, and the volume is out of disk space or inodes (ENOSPC):"
-            full[record.volume] = f"{words} {describe_use(use)}"
-    for name, words in sorted(full.items()):
+                message = f"Node {record.name} aborted, and the volume is out of disk space or inodes (ENOSPC)."
+            full[record.volume] = f"{message} {describe_use(use)}"
+    for name, message in sorted(full.items()):
         about = f"PersistentVolumeClaim {name}"
-        yield _obstacle(context.now, ObstacleSource.STORAGE, about, ObstacleReason.VOLUME_FULL, words)
+        yield _obstacle(context.now, ObstacleSource.STORAGE, about, ObstacleReason.VOLUME_FULL, message)
 
 
 def _has_failed_to_write(attempt: Attempt | None, record: NodeRecord) -> bool:
     """Return whether a node's log suggests a full disk. This only adds a hint while the volume is not measured.
 
-    In a recovery, `stage` measures it.
+    During a recovery, the `stage` container measures the volume, so no hint is needed.
     """
     ended = record.ended
     return attempt is None and ended is not None and suggests_full_disk(ended.message or "")
@@ -316,9 +325,9 @@ def _other_user(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Yield an obstacle if `spec.pods.runAsUser` names a user that cannot read the volumes."""
     requested, user = context.observation.requested_user, context.spec.pods.run_as_user
     if requested not in (None, user):
-        words = f"spec.pods.runAsUser is {requested}, and the files on the volumes belong to user {user}"
+        message = f"spec.pods.runAsUser is {requested}, but the files on the volumes belong to user {user}."
         yield _obstacle(
-            context.now, ObstacleSource.STORAGE, f"CCFNetwork {context.name}", ObstacleReason.OTHER_USER, words
+            context.now, ObstacleSource.STORAGE, f"CCFNetwork {context.name}", ObstacleReason.OTHER_USER, message
         )
 
 
@@ -331,10 +340,10 @@ def _newer_formats(context: ReadOnlyContext) -> Iterator[Obstacle]:
 
 def _wanted_pods(context: ReadOnlyContext) -> Iterator[PodView]:
     """Yield the network's pods that should start. Scrubbers are left out, because nothing waits for them."""
-    given_up = {record.name for record in context.status.nodes if record.stop is not None or record.ended is not None}
+    stopped = {record.name for record in context.status.nodes if record.stop is not None or record.ended is not None}
     for pod in context.observation.pods.values():
         is_scrubber = kind_of(pod) in (Kind.SCRUBBER, Kind.SPARE_SCRUBBER)
-        if pod.owner_uid == context.uid and not pod.deleting and pod.name not in given_up and not is_scrubber:
+        if pod.owner_uid == context.uid and not pod.deleting and pod.name not in stopped and not is_scrubber:
             yield pod
 
 
@@ -343,17 +352,17 @@ _SOURCES = (
     _refusals,
     _scheduling,
     _waiting_containers,
-    _containers_of_others,
+    _injected_containers,
     _not_ready,
     _events,
-    _given_up_nodes,
-    _short_of_memory,
-    _unanswering_nodes,
+    _aborted_nodes,
+    _out_of_memory,
+    _unresponsive_nodes,
     _unexpected_answers,
     _full_candidates,
     _full_volumes,
     _full_backfills,
-    _nodes_without_room,
+    _nodes_without_space,
     _other_user,
     _newer_formats,
 )

@@ -1,4 +1,4 @@
-"""The facts about a network that the phase rules test.
+"""Computes the facts about a network that the phase rules test.
 
 A fact is computed when a rule first needs it. The message for the chosen reason reads the same values, so it cannot
 disagree with the rule.
@@ -81,7 +81,10 @@ class Facts:
 
     @property
     def lacks_inputs(self) -> bool:
-        """Whether a first node still needs inputs that are unusable. A backup has its members and constitution."""
+        """Whether the first node still needs the spec's inputs, and they are unusable.
+
+        A restore does not need them, because the backup contains the members and the constitution.
+        """
         first = self.first_node
         needs_inputs = first is None or first.pod_uid is None or first.ended is not None
         return bool(self.context.observation.inputs.problems) and needs_inputs and not awaits_backup(self.context)

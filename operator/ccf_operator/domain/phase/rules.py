@@ -1,4 +1,4 @@
-"""The ordered table that decides the phase and the reason of a network.
+"""Decides the phase and the reason of a network from an ordered table of rules.
 
 Read `RULES` from top to bottom: the first rule that applies wins. Rules that share a precondition form a group. If no
 rule of a group applies, the next group is tried.
@@ -21,7 +21,7 @@ from ccf_operator.domain.restore.from_backup import awaits_backup
 Test = Callable[[Facts], bool]
 
 UNCHANGED = None
-"""In place of a phase: the network stays in the phase that it had before the service was opened."""
+"""Use this instead of a phase to keep the current phase of a network whose service is not open yet."""
 
 
 def _always(_: Facts) -> bool:
@@ -172,8 +172,8 @@ def decide_phase(facts: Facts) -> PhaseState:
 def keeps_last_phase(status: NetworkStatus) -> bool:
     """Return whether the quorum has been unseen for less than `spec.recovery.quorumLossWindow`.
 
-    The last phase and message stay in that time, so that an election does not change them. A phase and reason that no
-    rule produces were edited, and do not stay.
+    The status keeps its phase and message during that time, so that an election does not change them. The exception
+    is a phase and reason that no rule produces, which means that the status was edited.
     """
     return (
         status.phase is not Phase.CREATING

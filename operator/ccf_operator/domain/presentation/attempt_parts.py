@@ -1,4 +1,4 @@
-"""Where the time of a recovery goes: the parts of an attempt, from one step of its timeline to the next."""
+"""Splits the timeline of a recovery attempt into parts, so that users can see how long each step took."""
 
 from __future__ import annotations
 
@@ -18,15 +18,15 @@ TITLES = {
     AttemptStep.ACCEPTED: "Members accept the service",
     AttemptStep.OPEN: "Shares, and opening",
 }
-"""What is done in the part that ends with a step."""
+"""The title of the part that ends with each step. Traces use the titles as span names."""
 
 _STEPS = tuple(step for step in AttemptStep if step is not AttemptStep.LOSERS_GONE)
-"""One after the other. The losers end while the joiners come: no part begins with that."""
+"""The steps that happen in sequence. The losers terminate while nodes join, so no part begins with that step."""
 
 
 @dataclass(frozen=True)
 class Part:
-    """What led to a step, from the step before it that was reached; `ended` is None where it has not been reached."""
+    """The time from the previous step that was reached to `step`. `ended` is None if `step` has not been reached."""
 
     step: AttemptStep
     begun: datetime
@@ -34,7 +34,7 @@ class Part:
 
 
 def parts(timeline: Timeline) -> Iterator[Part]:
-    """The parts of an attempt in the order of their steps; the last is the one that it is in, or ended in."""
+    """Yield the parts of an attempt in order. The last part is the current one, or the one in which it stopped."""
     reached = dict(timeline.reached())
     done: list[AttemptStep] = [step for step in _STEPS if step in reached]
     if not done:

@@ -1,8 +1,8 @@
-"""The conditions of a network, derived from what has been decided.
+"""Derives the conditions of a network from the rest of its status.
 
-They are written so that whoever waits for them is right in every phase: kstatus (Flux, `kubectl apply --prune`) takes
-Reconciling for "in progress" and Stalled for "failed", `kubectl wait` takes Ready, and the health rule for Argo CD that
-the chart brings takes all three. At most one of Reconciling and Stalled is True.
+Tools that wait for a network must get the right answer in every phase. kstatus (used by Flux) reads Reconciling as "in
+progress" and Stalled as "failed". `kubectl wait` reads Ready. The chart's health check for Argo CD reads all three. At
+most one of Reconciling and Stalled is True.
 """
 
 from __future__ import annotations
@@ -38,6 +38,8 @@ from ccf_operator.domain.presentation.message import (
     Message,
     Step,
     commands_for,
+    join_sentences,
+    listed,
 )
 from ccf_operator.domain.presentation.obstacles import add_obstacles
 from ccf_operator.domain.presentation.reasons import Health, health_of
@@ -53,13 +55,14 @@ from ccf_operator.domain.presentation.volume_summary import (
 from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.domain.recovery.data_loss.assessment import incomplete_volumes
 from ccf_operator.model.command_lines import kubectl_command
+from ccf_operator.model.plurals import counted
 
 _ABOUT_SECRET = (MemberReason.SECRET_FORBIDDEN, MemberReason.SECRET_MISSING, MemberReason.SECRET_UNUSABLE)
-"""Reasons that are about the Secret of the operator's member."""
+"""The reasons that report a problem with the Secret of the operator member."""
 
 
 class ConditionType(StrEnum):
-    """The conditions of a network; OperatorMemberUsable is there only where the spec names such a member."""
+    """The conditions of a network. OperatorMemberUsable exists only if the spec configures an operator member."""
 
     READY = "Ready"
     RECONCILING = "Reconciling"
@@ -80,49 +83,50 @@ class ConditionType(StrEnum):
 
 @dataclass(frozen=True)
 class ConditionMeaning:
-    """What a condition says, for the reference page."""
+    """The description of a condition on the reference page."""
 
     type: ConditionType
     true_when: str
     reasons: str
 
 
-def _these(*reasons: str) -> str:
+def _code_list(*reasons: str) -> str:
     return ", ".join(f"`{reason}`" for reason in reasons)
 
 
 CONDITIONS: tuple[ConditionMeaning, ...] = (
     ConditionMeaning(
         ConditionType.READY,
-        "the service is open on every node that the spec wants",
+        "The service is open, and as many nodes serve clients as `spec.nodes` requests.",
         "the reasons above",
     ),
     ConditionMeaning(
         ConditionType.RECONCILING,
-        "something is on its way, by the operator or the members (kstatus: in progress)",
+        "The operator is working, or it is waiting for the members. kstatus reports this as in progress.",
         "the reasons above; `None`",
     ),
     ConditionMeaning(
         ConditionType.STALLED,
-        "nothing goes on until a person acts (kstatus: failed)",
+        "The operator cannot continue until an administrator acts. kstatus reports this as failed.",
         "the reasons above; `None`",
     ),
     ConditionMeaning(
         ConditionType.PROGRESSING,
-        "something is on its way without the members",
+        "The operator is working and does not need the members.",
         "the reasons above; `None`",
     ),
     ConditionMeaning(
         ConditionType.QUORUM_HEALTHY,
-        "a quorum is seen; False: it is lost for good; Unknown: it is not seen, and no loss is proven",
-        _these(*Verdict),
+        "The operator sees a quorum. False means that the quorum is permanently lost. Unknown means that the "
+        "operator sees no quorum but has no proof that it is lost.",
+        _code_list(*Verdict),
     ),
     ConditionMeaning(
         ConditionType.RECOVERABLE,
-        "every member of the committed configuration has its volume. `VolumesDieWithClaims` warns that their reclaim "
-        "policy is Delete; the other reasons tell of what [is being taken away](../recovery.md#claims-volumes-and-"
-        "namespaces-that-go)",
-        _these(
+        "Every node in the committed configuration has its volume. `VolumesDieWithClaims` warns that the reclaim "
+        "policy is Delete. The other reasons report damaged or incomplete ledgers, or "
+        "[objects that are being deleted](../recovery.md#claims-volumes-and-namespaces-that-go).",
+        _code_list(
             "VolumesPresent",
             "VolumesDieWithClaims",
             "LedgersDamaged",
@@ -133,59 +137,62 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
     ),
     ConditionMeaning(
         ConditionType.LEDGERS_INTACT,
-        "no ledger was found damaged when it was [read last](../explanation/ledgers-and-snapshots.md#what-rots); "
-        "Unknown: not all those of nodes have been read yet, one cannot be, or none ever is (`ReadWriteOncePod`, "
-        "`scrubInterval: 0s`). False: the message says what to do",
-        _these("Verified", "Damaged", "SpareVolumeDamaged", "NotVerifiedYet", "NotReadable", "NotScrubbed"),
+        "The [last verification](../explanation/ledgers-and-snapshots.md#what-rots) found no damaged ledger. Unknown "
+        "means that a node's ledger has not been verified yet or cannot be read, or that verification is off "
+        "(`ReadWriteOncePod` or `scrubInterval: 0s`). If the condition is False, its message explains what to do.",
+        _code_list("Verified", "Damaged", "SpareVolumeDamaged", "NotVerifiedYet", "NotReadable", "NotScrubbed"),
     ),
     ConditionMeaning(
         ConditionType.RECOVERY_IN_PROGRESS,
-        "an attempt to recover is under way; the reason is the step it is in ([recovery](../recovery.md))",
-        _these(Reason.ENDING_NODES, *AttemptPhase, "None"),
+        "A [recovery](../recovery.md) attempt is in progress. The reason is its current phase.",
+        _code_list(Reason.ENDING_NODES, *AttemptPhase, "None"),
     ),
     ConditionMeaning(
         ConditionType.GOVERNANCE_REQUIRED,
-        "the members are asked for something; the message says what",
+        "The members must act. The message explains what they must do.",
         "the reasons above; `None`",
     ),
     ConditionMeaning(
         ConditionType.SERVICE_IDENTITY_CHANGED,
-        "the service was recovered, so that clients need its new certificate ([where it is](../how-to/gitops.md))",
-        _these("Recovered", "Original"),
+        "The service was recovered, so clients need its [new certificate](../standing-to/gitops.md).",
+        _code_list("Recovered", "Original"),
     ),
     ConditionMeaning(
         ConditionType.CERTIFICATES_EXPIRING,
-        "certificates of the service or its nodes have run out or soon will; the message has the renewal's proposal",
-        _these("RunOutSoon", "Expired", "Valid"),
+        "The service certificate or a node certificate has expired or expires soon. The message contains the "
+        "proposal that renews it.",
+        _code_list("RunOutSoon", "Expired", "Valid"),
     ),
     ConditionMeaning(
         ConditionType.VOLUME_FILLING,
-        "less than a fifth is free of the volume of a node that serves; the message says what to do "
-        "([grow disks](../how-to/grow-disks.md)). Unknown: not all have been measured, which is done when their "
-        "ledgers are read",
-        _these(*FillingReason),
+        "The volume of a serving node has less than 20% free space. The message explains how to "
+        "[expand the volumes](../standing-to/grow-disks.md). Unknown means that a volume has not been measured yet. The "
+        "operator measures a volume when it verifies its ledger.",
+        _code_list(*FillingReason),
     ),
     ConditionMeaning(
         ConditionType.VOLUMES_EXPANDING,
-        "volumes are growing to `spec.storage.size`. `Refused`: they do not, for Kubernetes has refused it",
-        _these(*ExpansionReason),
+        "Volumes are expanding to `spec.storage.size`. If Kubernetes refuses the expansion, the condition is False "
+        "with the reason `Refused`.",
+        _code_list(*ExpansionReason),
     ),
     ConditionMeaning(
         ConditionType.VERSION_OUTDATED,
-        f"a node runs a [release of CCF](versions.md#which-release) that is out of support or older than "
-        f"{OLDEST_RECOMMENDED}. This is only a warning: it does not affect `Ready`, kstatus or Argo CD health",
-        _these(*Advisory, *VersionReason),
+        f"A node runs a [release of CCF](versions.md#which-release) that is out of support or older than "
+        f"{OLDEST_RECOMMENDED}. This is only a warning: it does not affect `Ready`, kstatus or Argo CD health.",
+        _code_list(*Advisory, *VersionReason),
     ),
     ConditionMeaning(
         ConditionType.OPERATOR_MEMBER_USABLE,
-        "the operator can propose in the name of `spec.governance.operatorMember`; Unknown: it is not known yet. Only "
-        "networks with such a member have it; what else it does goes on without",
-        _these(*MemberReason),
+        "The operator can submit proposals as `spec.governance.operatorMember`. Unknown means that it has not found "
+        "out yet. Only networks with an operator member have this condition. The operator's other work does not "
+        "depend on it.",
+        _code_list(*MemberReason),
     ),
 )
 
 _INACTIVE = ConditionState(False, "None")
-"""The state of a condition that is False because nothing of its kind is happening."""
+"""The state of a condition that is False because the activity that it reports is not happening."""
 
 
 def updated_conditions(context: ReadOnlyContext, deletion: Deletion | None) -> list[Condition]:
@@ -230,11 +237,11 @@ def _progress(context: ReadOnlyContext) -> dict[ConditionType, ConditionState]:
     running = status.phase is Phase.RUNNING
     missing = running and serving < wanted
     reason = Reason.NODES_MISSING.value if missing else status.reason or status.phase.value
-    message = add_obstacles(f"{serving} of {wanted} nodes serve clients", status.obstacles)
-    message = "; ".join(filter(None, (message, describe_backfills(status))))
+    message = add_obstacles(f"{serving} of {wanted} nodes serve clients.", status.obstacles)
+    message = join_sentences(message, describe_backfills(status))
     served = message if running else status.message
     health = _health(status, missing=missing)
-    waiting = ConditionState(True, reason, f"{served}; {status.next_step}" if status.next_step else served)
+    waiting = ConditionState(True, reason, join_sentences(served, status.next_step))
     return {
         ConditionType.READY: ConditionState(running and not missing, reason, served),
         ConditionType.RECONCILING: waiting if health in (Health.WORKS, Health.MEMBERS) else _INACTIVE,
@@ -266,15 +273,23 @@ def _governance(status: NetworkStatus) -> ConditionState:
 def _identity(service: ServiceStatus) -> ConditionState:
     if service.previous_certificate is None:
         return ConditionState(False, "Original")
-    return ConditionState(True, "Recovered", "clients need the certificate in the service identity ConfigMap")
+    return ConditionState(
+        True,
+        "Recovered",
+        "The service was recovered. Clients need the new certificate from the service identity ConfigMap.",
+    )
 
 
 def _recovery(status: NetworkStatus) -> ConditionState:
     attempt, start = status.attempt, status.start
     if attempt is not None:
-        return ConditionState(True, attempt.phase.value, f"attempt {attempt.number}")
+        return ConditionState(True, attempt.phase.value, f"Recovery attempt {attempt.number} is in progress.")
     if start is not None:
-        return ConditionState(True, Reason.ENDING_NODES.value, f"attempt {start.attempt}")
+        return ConditionState(
+            True,
+            Reason.ENDING_NODES.value,
+            f"The operator is terminating the nodes for recovery attempt {start.attempt}.",
+        )
     return _INACTIVE
 
 
@@ -283,23 +298,24 @@ def _certificates(context: ReadOnlyContext) -> ConditionState:
     if not found:
         return ConditionState(False, "Valid", "")
     expired = any(one.at <= context.now for one in found)
-    command = "" if operator_renews(context.status) else f", each with {commands_for(context).plugin('renew')}"
-    return ConditionState(
-        True,
-        "Expired" if expired else "RunOutSoon",
-        describe_expiry(context, found) + command,
-    )
+    message = describe_expiry(context, found)
+    if not operator_renews(context.status):
+        renew = Step(
+            "To renew the certificates with the plugin, each member runs:", commands_for(context).plugin("renew")
+        )
+        message = f"{message}\n{renew}"
+    return ConditionState(True, "Expired" if expired else "RunOutSoon", message)
 
 
 def _operator_member(context: ReadOnlyContext, before: Condition | None) -> Condition | None:
-    """Whether the operator's member can be used; what was found out stays while the service is not asked."""
-    how = member_standing(context)
-    if how is None:
+    """Return the OperatorMemberUsable condition. It keeps its last value while the service cannot be queried."""
+    standing = member_standing(context)
+    if standing is None:
         return None
-    if how.reason is MemberReason.NOT_ASKED and before is not None and before.reason not in _ABOUT_SECRET:
+    if standing.reason is MemberReason.NOT_ASKED and before is not None and before.reason not in _ABOUT_SECRET:
         return before
-    usable = {MemberReason.USABLE: True, MemberReason.NOT_ASKED: None}.get(how.reason, False)
-    wanted = ConditionState(usable, how.reason.value, how.message)
+    usable = {MemberReason.USABLE: True, MemberReason.NOT_ASKED: None}.get(standing.reason, False)
+    wanted = ConditionState(usable, standing.reason.value, standing.message)
     return _condition(context.observation, ConditionType.OPERATOR_MEMBER_USABLE, before, wanted)
 
 
@@ -313,13 +329,12 @@ def _ledgers(context: ReadOnlyContext) -> ConditionState:
     if damaged:
         volume, what = min(damaged.items())
         node = next(record for record in context.status.live_nodes() if record.volume == volume)
-        others = f" (and {len(damaged) - 1} more)" if len(damaged) > 1 else ""
-        message = Message(f"{volume}{others}: {what}", (_replace(context, node),))
+        message = Message(_describe_damage(volume, what, len(damaged)), (_replace(context, node),))
         return ConditionState(False, "Damaged", str(message))
     if spare := damaged_spare_volumes(context):
         volume, what = min(spare.items())
-        others = f" (and {len(spare) - 1} more)" if len(spare) > 1 else ""
-        message = Message(f"{volume}{others}: {what}. No node runs on it", (_discard(context, volume),))
+        problem = join_sentences(_describe_damage(volume, what, len(spare)), f"No node uses volume {volume}.")
+        message = Message(problem, (_discard(context, volume),))
         return ConditionState(False, "SpareVolumeDamaged", str(message))
     if not is_scrubbed(context.spec.storage):
         return ConditionState(None, "NotScrubbed", describe_no_scrubbing(context.spec.storage))
@@ -328,41 +343,49 @@ def _ledgers(context: ReadOnlyContext) -> ConditionState:
     }
     for volume, check in sorted(checks.items()):
         if check is not None and check.problem is not None:
-            return ConditionState(None, "NotReadable", f"{volume}: {check.problem}")
+            unreadable = join_sentences(f"The ledger on volume {volume} could not be verified.", check.problem)
+            return ConditionState(None, "NotReadable", unreadable)
     if not checks or any(check is None or check.up_to is None for check in checks.values()):
         return ConditionState(None, "NotVerifiedYet")
     unread = sorted(volume for volume, check in spare_checks(context).items() if check.problem is not None)
-    said = f"no node runs on {', '.join(unread)}, which could not be read" if unread else ""
-    return ConditionState(True, "Verified", said)
+    note = f"The operator could not read {listed('volume', unread)}, which no node uses." if unread else ""
+    return ConditionState(True, "Verified", note)
+
+
+def _describe_damage(volume: str, damage: str, total: int) -> str:
+    others = f"In total, {total} volumes are damaged." if total > 1 else None
+    return join_sentences(f"The ledger on volume {volume} is damaged.", damage, others)
 
 
 def _discard(context: ReadOnlyContext, volume: str) -> Step:
-    """What to do about a spare volume with a damaged ledger: it goes only where the nodes' ledgers do without it."""
+    """Advise on a spare volume with a damaged ledger. It may be deleted only if the nodes have intact ledgers."""
     checks = [present_check(context.status, record) for record in context.status.live_nodes()]
     known, claim = context.status.configuration, context.claim(volume)
     counts = known is None or any(record.node_id in known.nodes for record in context.status.nodes_on_volume(volume))
-    are_whole = checks and all(it is not None and it.up_to is not None and it.problem is None for it in checks)
-    if claim is None or counts or not are_whole or not is_at_rest(context.status):
-        return Step("Keep it until the network is well, and the ledgers of all nodes are verified")
+    are_intact = checks and all(it is not None and it.up_to is not None and it.problem is None for it in checks)
+    if claim is None or counts or not are_intact or not is_at_rest(context.status):
+        return Step("Keep the volume until the network is healthy and the ledgers of all nodes are verified.")
     command = commands_for(context).kubectl("delete", "pvc", volume)
-    if claim.reclaim_policy != "Delete":  # the claim of a volume that stays would be made again
+    if claim.reclaim_policy != "Delete":  # The operator would recreate the PVC of a retained volume.
         command = f"{kubectl_command('delete', 'pv', str(claim.volume_name), '--wait=false')} && {command}"
-    return Step("The nodes have whole ledgers, so remove it", command)
+    return Step("The nodes have intact ledgers, so you can delete the volume:", command)
 
 
 def _replace(context: ReadOnlyContext, node: NodeRecord) -> Step:
-    """What to do about a node with a damaged ledger: it is ended only where the others can do without."""
+    """Advise on a node with a damaged ledger. It may be replaced only if the service does not depend on it."""
     others = [record for record in context.status.live_nodes() if record.serving and record is not node]
-    whole = [
+    intact = [
         r for r in others if (it := present_check(context.status, r)) is not None and it.damage is None and it.up_to
     ]
     known, ids = context.status.configuration, {record.node_id for record in others}
     configurations = [known.nodes, *known.pending] if known is not None else []
     enough = configurations and all(len(ids & set(nodes)) >= majority(len(nodes)) for nodes in configurations)
-    if enough and whole:
-        return Step("Have it replaced by a node with a whole copy", commands_for(context).delete_pods([node.name]))
+    if enough and intact:
+        text = f"To replace node {node.name} with a node that has an intact copy of the ledger, run:"
+        return Step(text, commands_for(context).delete_pods([node.name]))
     return Step(
-        "Do not end its node: the others cannot do without it, or are not known to have whole ledgers; add nodes first"
+        f"Do not terminate node {node.name}. The other nodes need it for a quorum, or are not known to have intact "
+        "ledgers. Add nodes first."
     )
 
 
@@ -371,7 +394,7 @@ def _recoverable(context: ReadOnlyContext, deletion: Deletion | None) -> Conditi
     if deletion is not None:
         return ConditionState(False, deletion.reason.value, deletion.message)
     if status.service.opened_at is None:
-        return ConditionState(False, "NotOpenYet", "the service has never been open")
+        return ConditionState(False, "NotOpenYet", "The service has never been opened.")
     nodes = status.configuration.nodes if status.configuration is not None else []
     volumes = [r.volume for node in nodes if (r := status.by_node_id(node)) is not None]
     claims = {volume: context.claim(volume) for volume in volumes}
@@ -380,18 +403,19 @@ def _recoverable(context: ReadOnlyContext, deletion: Deletion | None) -> Conditi
         return ConditionState(
             False,
             DeletionReason.VOLUMES_MISSING.value,
-            f"no claim for {', '.join(lost) or 'unknown nodes'}",
+            f"The operator cannot find {listed('PVC', lost) if lost else 'the PVCs of some nodes'}.",
         )
     if damaged := sorted(set(volumes) & damaged_volumes(status).keys()):
-        return ConditionState(False, "LedgersDamaged", f"damaged, see LedgersIntact: {', '.join(damaged)}")
+        message = f"The ledger is damaged on {listed('volume', damaged)}. See the LedgersIntact condition."
+        return ConditionState(False, "LedgersDamaged", message)
     if incomplete := sorted(set(volumes) & incomplete_volumes(status)):
-        said = describe_backfills(status) or f"{', '.join(incomplete)} lacks the beginning of the ledger"
-        return ConditionState(False, "LedgersIncomplete", said)
-    dying = sorted(volume for volume, claim in claims.items() if claim and claim.reclaim_policy == "Delete")
-    if dying:
+        message = f"The start of the ledger is missing on {listed('volume', incomplete)}."
+        return ConditionState(False, "LedgersIncomplete", describe_backfills(status) or message)
+    not_retained = sorted(volume for volume, claim in claims.items() if claim and claim.reclaim_policy == "Delete")
+    if not_retained:
         return ConditionState(
             True,
             "VolumesDieWithClaims",
-            f"the reclaim policy of {', '.join(dying)} is Delete: a deleted claim takes its ledger along",
+            f"The reclaim policy of {listed('volume', not_retained)} is Delete. If you delete such a PVC, its ledger is deleted too.",
         )
-    return ConditionState(True, "VolumesPresent", f"{len(volumes)} volumes hold the ledger")
+    return ConditionState(True, "VolumesPresent", f"The ledger is stored on {counted(len(volumes), 'volume')}.")

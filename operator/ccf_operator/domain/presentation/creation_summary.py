@@ -1,4 +1,4 @@
-"""The messages for a new network, until its members open the service."""
+"""Builds the messages for a new network, until its members open the service."""
 
 from __future__ import annotations
 
@@ -13,7 +13,14 @@ from ccf_operator.domain.nodes.unreported import unreported_end
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.presentation.machine_advice import release_machines
 from ccf_operator.domain.presentation.member_instructions import how_to_open, proposals_so_far
-from ccf_operator.domain.presentation.message import Message, Step, commands_for, for_members, for_person
+from ccf_operator.domain.presentation.message import (
+    Message,
+    Step,
+    commands_for,
+    for_members,
+    for_person,
+    join_sentences,
+)
 from ccf_operator.domain.presentation.network_advice import check_node_network
 from ccf_operator.domain.presentation.silent_nodes_advice import (
     advise_on_silent_nodes,
@@ -30,48 +37,54 @@ from ccf_operator.model.command_lines import kubectl_command
 
 
 def name_taken(observation: Observation) -> Message:
-    """Offer to hand the objects over, because those of an earlier network without a UID look like anyone else's."""
+    """Report objects that have the names that the network needs, and offer to hand them over.
+
+    Objects of an earlier network that carry no UID cannot be told apart from unrelated objects.
+    """
     objects = observation.name_taken
     taken = ", ".join(objects)
     paths = (one.lower().replace(" ", "/") for one in objects)
     owner = f"{labels.NETWORK_UID}={observation.uid}"
     hand_over = kubectl_command("annotate", *paths, owner, "--overwrite", "--namespace", observation.namespace)
-    step = Step(
-        f"delete or rename {taken}, or give the network another name; what the operator has made for an earlier "
-        "network of this name can be handed over",
-        hand_over,
+    advice = for_person(
+        ActionKind.FREE_NAMES,
+        Step(f"Delete or rename {taken}, or give the network another name."),
+        Step("If the operator created the objects for an earlier network with this name, hand them over:", hand_over),
+        targets=objects,
+        command=hand_over,
     )
-    advice = for_person(ActionKind.FREE_NAMES, step, targets=objects, command=hand_over)
-    return Message(f"objects of these names exist and belong to someone else: {taken}").with_advice(advice)
+    problem = f"The network needs the names of these objects, which already exist and do not belong to it: {taken}."
+    return Message(problem).with_advice(advice)
 
 
 def inputs_missing(problems: Iterable[str]) -> Message:
-    step = Step("create or correct what the spec refers to; the operator checks again by itself")
-    return Message("; ".join(problems)).with_advice(for_person(ActionKind.FIX_INPUTS, step))
+    step = Step("Create or correct the objects that the spec refers to. The operator checks again automatically.")
+    return Message(join_sentences(*problems)).with_advice(for_person(ActionKind.FIX_INPUTS, step))
 
 
 def restoring(observation: Observation) -> Message:
     progress, has_failed = describe_restore(observation)
-    step = Step("correct what the message names; it is tried again by itself")
+    step = Step("Fix the problem that status.message reports. The operator retries the restore automatically.")
     return Message(progress).with_advice(for_person(ActionKind.FIX_INPUTS, step) if has_failed else None)
 
 
 def first_node_retried(first: NodeRecord) -> Message:
-    message = Message(f"{first.name} never started{_describe_exit(first)}; another takes its place")
-    step = Step("if it keeps failing, correct the spec or what it refers to")
-    return message.with_advice(for_person(ActionKind.FIX_INPUTS, step))
+    message = Message(f"The first node, {first.name}, never started, so the operator replaces it.")
+    step = Step("If the first node keeps failing, correct the spec or the objects that it refers to.")
+    return message.with_details(_describe_exit(first)).with_advice(for_person(ActionKind.FIX_INPUTS, step))
 
 
 def first_node_ended(context: ReadOnlyContext, first: NodeRecord) -> Message:
-    message = Message(f"{first.name} ended before it had made a service{_describe_exit(first)}")
+    problem = f"The first node, {first.name}, terminated before it created a service."
+    message = Message(problem).with_details(_describe_exit(first))
     if may_have_served(first):
         out_of_memory = first.ended is not None and first.ended.out_of_memory
         return message.with_advice(_recreate_network(context, out_of_memory=out_of_memory))
     return message.with_advice(
         for_person(
             ActionKind.FIX_INPUTS,
-            Step("correct the spec or what it refers to: the operator then starts anew"),
-            Step(f"If nothing is wrong with it: {_recreate_network(context).next_step}"),
+            Step("Correct the spec or the objects that it refers to. The operator then starts a new first node."),
+            *_recreate_network(context, "If they are correct, delete the CCFNetwork:").steps,
         )
     )
 
@@ -89,8 +102,8 @@ def starting(context: ReadOnlyContext, service: ServiceView, first: NodeRecord |
 
 def lost_before_open(context: ReadOnlyContext) -> Message:
     return Message(
-        "the majority ended, and the operator has not seen the members open the service: if they have not, there "
-        "are no recovery shares and nothing to recover"
+        "A majority of the nodes terminated before the operator saw the members open the service. If the service was "
+        "never opened, there are no recovery shares and there is nothing to recover."
     ).with_advice(_recreate_network(context))
 
 
@@ -98,10 +111,11 @@ def quorum_suspected(context: ReadOnlyContext, service: ServiceView) -> Message:
     running = [record for record in silent_nodes(context, service) if is_reported_running(context, record)]
     advice = _recreate_network(context)
     if running:
+        last_resort = "Only if these checks do not help and the service was never opened, delete the CCFNetwork:"
         advice = for_person(
             ActionKind.FIX_NETWORK,
-            Step(check_network_before_ending(context, running)),
-            Step(f"Only if that is of no use, and the service was never opened: {advice.next_step}"),
+            *check_network_before_ending(context, running),
+            *_recreate_network(context, last_resort).steps,
             targets=[record.name for record in running],
         )
     return Message(context.status.quorum.message).with_advice(advice)
@@ -110,7 +124,7 @@ def quorum_suspected(context: ReadOnlyContext, service: ServiceView) -> Message:
 def joining(context: ReadOnlyContext, service: ServiceView, joined: int) -> Message:
     waiting = next((r for r in context.status.live_nodes() if r.joined_at is None and r.stop is None), None)
     return (
-        Message(f"{joined} of {context.spec.nodes} nodes have joined")
+        Message(f"{joined} of {context.spec.nodes} nodes have joined.")
         .with_details(_describe_wait(context, service, waiting), describe_join_failures(context.status))
         .with_advice(advise_on_silent_nodes(context) or _advise_on_unheard(context, service))
     )
@@ -118,52 +132,64 @@ def joining(context: ReadOnlyContext, service: ServiceView, joined: int) -> Mess
 
 def members_must_open(context: ReadOnlyContext) -> Message:
     commands, governance = commands_for(context), context.status.governance
-    identity = f"next_service_identity = service_cert.pem of ConfigMap {names.identity_config_map(context.name)}"
-    step = Step(f"members: {how_to_open(commands, governance, identity)}")
-    message = Message(f"the service runs and waits for its members to open it{proposals_so_far(governance)}")
-    return message.with_advice(for_members(ActionKind.OPEN_SERVICE, step, command=commands.plugin("open")))
+    identity = f"next_service_identity set to service_cert.pem from ConfigMap {names.identity_config_map(context.name)}"
+    steps = how_to_open(commands, governance, identity)
+    return (
+        Message("The service is running and waits for its members to open it.")
+        .with_details(proposals_so_far(governance))
+        .with_advice(for_members(ActionKind.OPEN_SERVICE, *steps, command=commands.plugin("open")))
+    )
 
 
 def _advise_on_unheard(context: ReadOnlyContext, service: ServiceView) -> Message | None:
-    """Advise on nodes that answer the operator, but that the primary does not hear."""
+    """Advise on nodes that answer the operator but do not answer the primary."""
     unheard = [record.name for record in nodes_unheard_by_primary(context, service, context.status.live_nodes())]
     return (
-        for_person(ActionKind.FIX_NETWORK, Step(check_node_network(context.observation)), targets=unheard)
+        for_person(ActionKind.FIX_NETWORK, *check_node_network(context.observation), targets=unheard)
         if unheard
         else None
     )
 
 
-def _recreate_network(context: ReadOnlyContext, *, out_of_memory: bool = False) -> Message:
-    """Keep the volumes: members may have opened the service, and clients used it, while no operator observed it."""
+def _recreate_network(
+    context: ReadOnlyContext, instruction: str = "Delete the CCFNetwork:", *, out_of_memory: bool = False
+) -> Message:
+    """Advise recreating the network without deleting its volumes.
+
+    The members may have opened the service, and clients may have used it, while the operator was not running.
+    """
     delete = commands_for(context).kubectl("delete", "ccf", context.name)
-    corrected = " with more in spec.pods.resources.limits.memory" if out_of_memory else ""
-    step = Step(
-        f"{delete}; then create it again{corrected}: it reads what the volumes hold, recovers them if the service had "
-        "been opened after all, and else starts anew, as you decide then"
+    corrected = " with a higher spec.pods.resources.limits.memory" if out_of_memory else ""
+    create = Step(
+        f"Then create it again{corrected}. The volumes are kept, and the operator reads them. You then decide whether "
+        "to recover the service, if it had been opened, or to start a new one."
     )
-    return for_person(ActionKind.RECREATE_NETWORK, step, command=delete)
+    return for_person(ActionKind.RECREATE_NETWORK, Step(instruction, delete), create, command=delete)
 
 
 def _describe_wait(context: ReadOnlyContext, service: ServiceView, record: NodeRecord | None) -> str:
     if record is None:
-        return "the next node is planned"
+        return "The operator is preparing the next node."
     pod = context.pod(record)
     if pod is None:
-        return f"{record.name} is being created"
+        return f"Node {record.name} is being created."
     if pod.unschedulable:
-        return f"{record.name} cannot be placed: {pod.unschedulable}"
+        return f"Pod {record.name} cannot be scheduled: {pod.unschedulable}"
     container = pod.ccf if pod.stage.terminated is not None else pod.stage
     if container.waiting_reason not in (None, "PodInitializing", "ContainerCreating"):
-        return f"{record.name} waits: {container.waiting_reason} {container.waiting_message or ''}".rstrip()
-    return describe_problems(context, [record], service) or f"{record.name} is starting"
+        detail = f": {container.waiting_message}" if container.waiting_message else "."
+        return f"Pod {record.name} cannot start ({container.waiting_reason}){detail}"
+    return describe_problems(context, [record], service) or f"Node {record.name} is starting."
 
 
 def _describe_exit(record: NodeRecord) -> str:
     ended = record.ended
     if ended is None:
         return ""
-    why = f" ({ended.reason})" if ended.reason else ""
     if ended.exit_code is not None:
-        why = f" with exit code {ended.exit_code}"
-    return why + (f": {ended.message}" if ended.message else "")
+        cause = f"The node stopped with exit code {ended.exit_code}"
+    elif ended.reason:
+        cause = f"The node stopped with reason {ended.reason}"
+    else:
+        return f"The node's last message was: {ended.message}" if ended.message else ""
+    return f"{cause}: {ended.message}" if ended.message else f"{cause}."

@@ -1,4 +1,4 @@
-"""The messages about CCF versions: which version runs, and why the operator refuses an image."""
+"""Builds the messages about CCF versions: which version runs, and why the operator refuses an image."""
 
 from __future__ import annotations
 
@@ -23,13 +23,14 @@ from ccf_operator.domain.presentation.message import (
 )
 from ccf_operator.domain.rollout.fallback import describe_fallback
 
-_WORDS = {
-    Refusal.UNSUPPORTED_VERSION: "this operator does not run nodes of that version",
-    Refusal.OLDER_THAN_LEDGER: "a newer version, of which it knows nothing, has written the ledger or runs beside it",
-    Refusal.DOWNGRADE: "a newer release has written the ledger",
-    Refusal.SKIPS_MAJOR: "a major version lies between that and the nodes of the network",
-    Refusal.TOO_OLD_TO_UPGRADE: "it does not take over from versions as old as those of the network",
-    Refusal.NEEDS_SNAPSHOT: "it needs a snapshot that nodes of the last version before have made",
+_REFUSALS = {
+    Refusal.UNSUPPORTED_VERSION: "This operator does not support that version.",
+    Refusal.OLDER_THAN_LEDGER: "That version is incompatible with a newer one that wrote the ledger or runs in the "
+    "network.",
+    Refusal.DOWNGRADE: "That is a downgrade, because a newer release wrote the ledger.",
+    Refusal.SKIPS_MAJOR: "An upgrade to that version would skip a major version.",
+    Refusal.TOO_OLD_TO_UPGRADE: "The version that the network runs is too old for a direct upgrade to that version.",
+    Refusal.NEEDS_SNAPSHOT: "That version needs a snapshot written by nodes of the previous version.",
 }
 
 
@@ -42,76 +43,76 @@ def oldest_version(context: ReadOnlyContext) -> CCFVersion | None:
 
 
 def summarize_ccf(context: ReadOnlyContext) -> CCFStatus | None:
-    """The CCF that the network runs; None if nobody knows its version."""
+    """Return `status.ccf`, or None if the CCF version of the network is unknown."""
     version = oldest_version(context)
     return CCFStatus(version=str(version)) if version is not None else None
 
 
 def probing_image(observation: Observation) -> Message:
-    return Message(
-        f"which version of CCF {observation.spec.image} holds is being found out: {describe_probe(observation)}"
-    )
+    message = Message(f"The operator is detecting the CCF version of image {observation.spec.image}.")
+    return message.with_details(describe_probe(observation))
 
 
 def image_refused(context: ReadOnlyContext, refused: Refused) -> Message:
-    message = Message(f"no node is started: {describe_refusal(context, refused)}")
+    message = Message("The operator cannot start nodes.").with_details(describe_refusal(context, refused))
     return message.with_advice(for_person(ActionKind.FIX_INPUTS, _step(context, refused.next)))
 
 
 def add_image_refusal(context: ReadOnlyContext, message: Message) -> Message:
-    """Add why no node of `spec.image` can join the service, if that is so."""
+    """If nodes with `spec.image` cannot join the service, add the reason to the message."""
     status = context.status
     can_join = status.service.public_key is not None and (status.attempt is None or status.attempt.winner is not None)
     refused = joiner_refusal(context) if can_join else None
     if refused is None:
         return message
-    who = (
-        f"only nodes of {status.active_fallback.image} join" if status.active_fallback is not None else "no node joins"
-    )
+    fallback = status.active_fallback
+    effect = f"Only nodes with image {fallback.image} can join." if fallback is not None else "No new node can join."
     advice = for_person(ActionKind.FIX_INPUTS, _step(context, refused.next))
-    return message.with_details(f"{who}: {describe_refusal(context, refused)}").with_advice(advice)
+    return message.with_details(effect, describe_refusal(context, refused)).with_advice(advice)
 
 
 def add_fallback(status: NetworkStatus, message: Message) -> Message:
-    """Add which image a recovery uses, if it is not the one in the spec."""
+    """If a recovery uses an image other than `spec.image`, add that to the message."""
     if status.attempt is None or status.active_fallback is None:
         return message
     return message.with_details(describe_fallback(status.active_fallback))
 
 
 def describe_refusal(context: ReadOnlyContext, refused: Refused) -> str:
-    """Why nodes of the spec's image are not started, in words."""
+    """Explain why the operator does not start nodes with `spec.image`."""
     image, version = context.spec.image, context.version_of(context.spec)
     if refused.why is Refusal.UNKNOWN_VERSION:
         known = record_of(context.status.images, image)
-        why = f" ({known.problem}: {known.detail})" if known is not None and known.problem is not None else ""
-        return f"{image} does not tell which version of CCF it holds{why}"
-    by_word = " (says spec.ccfVersion)" if _goes_by_spec(context) else ""
-    return f"{image} holds CCF {version}{by_word}, and {_WORDS[refused.why]}"
+        cause = f" ({known.problem}): {known.detail}" if known is not None and known.problem is not None else "."
+        return f"The operator could not detect the CCF version of image {image}{cause}"
+    source = ", according to spec.ccfVersion" if _is_version_from_spec(context) else ""
+    return f"Image {image} contains CCF {version}{source}. {_REFUSALS[refused.why]}"
 
 
-def _goes_by_spec(context: ReadOnlyContext) -> bool:
-    """Whether the image is judged by `spec.ccfVersion`, which may have been left there from an earlier one."""
+def _is_version_from_spec(context: ReadOnlyContext) -> bool:
+    """Return whether the version comes from `spec.ccfVersion`, which may be left over from an earlier image."""
     return context.spec.ccf_version is not None and context.spec.image not in context.newest_with_version()
 
 
 def _step(context: ReadOnlyContext, step: UpgradeStep | None) -> Step:
     if step is None:
-        return Step("use another image in spec.image")
+        return Step("Set spec.image to another image.")
     if step.action is Action.NAME_VERSION:
         return Step(
-            f"set spec.ccfVersion to the version of CCF in the image; if that is {NEWEST}",
+            f"Set spec.ccfVersion to the CCF version in the image. For example, for CCF {NEWEST}, run:",
             commands_for(context).patch(f'{{"spec":{{"ccfVersion":"{NEWEST}"}}}}'),
         )
     if step.action is Action.MAKE_SNAPSHOT:
         return Step(
-            "wait for the next snapshot, or have members propose trigger_snapshot twice, one after the other (the "
-            "second closes the file that proves the first; a member of the operator proposes them by itself); until "
-            "then, nodes of the image before can join"
+            "Wait for the next snapshot, or ask the members to propose trigger_snapshot twice, one after the other. "
+            "The second proposal closes the ledger file that proves the first snapshot. An operator member submits "
+            "both automatically. Until then, nodes with the previous image can still join."
         )
-    words = f"use an image of CCF {step.version}, or a later one of its major version"
+    may_be_stale = _is_version_from_spec(context)
+    use = (
+        "If spec.ccfVersion does not match spec.image, correct or remove it. Otherwise, use" if may_be_stale else "Use"
+    )
+    text = f"{use} an image with CCF {step.version}, or with a later release of the same major version."
     if step.action is Action.ALLOW_DOWNGRADE:
-        words += "; to go back on purpose, set spec.rollout.allowDowngrade"
-    if _goes_by_spec(context):
-        words = f"if spec.ccfVersion is not the version in spec.image, correct or remove it; else {words}"
-    return Step(words)
+        text += " To downgrade on purpose, set spec.rollout.allowDowngrade."
+    return Step(text)

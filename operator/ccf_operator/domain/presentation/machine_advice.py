@@ -1,4 +1,4 @@
-"""Advice for nodes whose termination is not proven: how to check their Kubernetes nodes, and when to taint them."""
+"""Advises on nodes whose termination is not proven: how to check their Kubernetes nodes, and when to taint them."""
 
 from __future__ import annotations
 
@@ -12,58 +12,78 @@ from ccf_operator.domain.nodes.liveness import is_reported_running
 from ccf_operator.domain.nodes.termination import may_be_running
 from ccf_operator.domain.nodes.unreported import nodes_without_pods, unreported_nodes
 from ccf_operator.domain.obstacles.tracking import obstacles_of
-from ccf_operator.domain.presentation.message import Message, Step, commands_for, for_person
+from ccf_operator.domain.presentation.message import (
+    Message,
+    Step,
+    commands_for,
+    for_person,
+    listed,
+)
 from ccf_operator.domain.presentation.obstacles import advise_on_obstacles
 from ccf_operator.model.command_lines import kubectl_command
+
+LIST_CONTAINERS = "crictl ps --name ccf"
+"""The command that lists the running CCF containers on a Kubernetes node."""
 
 
 def _taint(effect: str) -> str:
     return kubectl_command("taint", "node", "NAME", f"node.kubernetes.io/out-of-service=nodeshutdown:{effect}")
 
 
-_GIVE_UP = f"{_taint('NoExecute')}, or delete the Kubernetes Node"
-_DECLARE_ENDED = f"{_taint('NoSchedule')}, and take the taint off again later"
+def _declare_lost(condition: str) -> Step:
+    return Step(f"{condition}, delete its Node object or taint it. Replace NAME with its name:", _taint("NoExecute"))
+
+
+def _declare_terminated(condition: str) -> Step:
+    return Step(
+        f"{condition}, taint the Kubernetes node to declare that the containers have terminated. Remove the taint "
+        "afterwards. Replace NAME with the name of the Kubernetes node:",
+        _taint("NoSchedule"),
+    )
 
 
 def release_machines(context: ReadOnlyContext, records: Iterable[NodeRecord]) -> Message:
-    """Advise on nodes whose termination is awaited. If the API server refuses to delete them, that comes first."""
+    """Advise on nodes that must terminate. If the API server refuses to delete their pods, advise on that instead."""
     nodes = [record for record in records if may_be_running(record)]
     refused = {
         r.name for r in nodes if r.stop is not None and context.observation.refusal(DeletePod, of=r.name) is not None
     }
     return advise_on_obstacles(obstacles_of(context.status.obstacles, refused), context.namespace) or for_person(
-        ActionKind.RELEASE_MACHINES, Step(advise_on_machines(context, nodes)), targets=[one.name for one in nodes]
+        ActionKind.RELEASE_MACHINES, *advise_on_machines(context, nodes), targets=[one.name for one in nodes]
     )
 
 
-def advise_on_machines(context: ReadOnlyContext, records: Iterable[NodeRecord]) -> str:
-    """Explain how to prove that these nodes have terminated."""
+def advise_on_machines(context: ReadOnlyContext, records: Iterable[NodeRecord]) -> list[Step]:
+    """Return the steps that prove that these nodes have terminated."""
     nodes = [record for record in records if may_be_running(record)]
     unclear, gone = unreported_nodes(context, nodes), nodes_without_pods(context, nodes)
     others = [record for record in nodes if record not in unclear and record not in gone]
-    sentences = (
-        advise_on_unreported(context, unclear) if unclear else "",
-        advise_on_gone_pods(gone) if gone else "",
-        _advise_on_giving_up(context, others) if others or not nodes else "",
-    )
-    return ". ".join(filter(None, sentences))
+    return [
+        *(advise_on_unreported(context, unclear) if unclear else ()),
+        *(advise_on_gone_pods(gone) if gone else ()),
+        *(_advise_on_lost_machines(context, others) if others or not nodes else ()),
+    ]
 
 
-def advise_on_unreported(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> str:
+def advise_on_unreported(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> list[Step]:
     """Advise on one or more nodes whose pods no longer report whether they run."""
     delete = commands_for(context).delete_pods(record.name for record in nodes)
-    return (
-        f"{_where_to_look(nodes)}. A kubelet that works ends and reports them: {delete} . "
-        f"Only where nothing of them runs, and no report comes: {_DECLARE_ENDED}"
-    )
+    return [
+        _check_containers(nodes),
+        Step("Delete the pods. A working kubelet then terminates the containers and reports that it did:", delete),
+        _declare_terminated("Only if none of these containers is running and the kubelet still reports nothing"),
+    ]
 
 
-def advise_on_gone_pods(nodes: Sequence[NodeRecord]) -> str:
+def advise_on_gone_pods(nodes: Sequence[NodeRecord]) -> list[Step]:
     """Advise on nodes whose pods were removed from healthy Kubernetes nodes before their termination was seen."""
-    return (
-        f"{_where_to_look(nodes)}. Their pods are gone, so no report comes. "
-        f"Only where nothing of them runs: {_DECLARE_ENDED}"
-    )
+    return [
+        _check_containers(nodes),
+        _declare_terminated(
+            "The pods no longer exist, so the kubelet will not report on them. Only if none of their containers is "
+            "running"
+        ),
+    ]
 
 
 def advise_replacement(context: ReadOnlyContext, excluded: Sequence[NodeRecord], primary: str | None) -> Message | None:
@@ -72,35 +92,43 @@ def advise_replacement(context: ReadOnlyContext, excluded: Sequence[NodeRecord],
         return None
     first = min(excluded, key=lambda record: record.name == primary)
     configuration = context.status.configuration
-    text = (
-        f"to have {first.name} replaced, if its kubelet does not end it by itself: "
-        f"{commands_for(context).delete_pods([first.name])} ; another takes its place"
-    )
+    text = f"If the kubelet does not terminate node {first.name}, delete its pod. The operator then replaces the node:"
     if configuration is not None and len(configuration.nodes) < 3:
-        text += "; the service has no quorum without it, so that a recovery follows"
-    return for_person(ActionKind.END_NODES, Step(text), targets=[record.name for record in excluded])
+        text = (
+            f"The service has no quorum without node {first.name}, so a disaster recovery follows if it stops. {text}"
+        )
+    step = Step(text, commands_for(context).delete_pods([first.name]))
+    return for_person(ActionKind.END_NODES, step, targets=[record.name for record in excluded])
 
 
-def _where_to_look(nodes: Sequence[NodeRecord]) -> str:
-    names = ", ".join(record.name for record in nodes)
-    machines = ", ".join(sorted({record.machine.name for record in nodes if record.machine is not None}))
-    return f"{names} may still run: look on {machines or 'their machines'} (crictl ps --name ccf)"
+def _check_containers(nodes: Sequence[NodeRecord]) -> Step:
+    names = [record.name for record in nodes]
+    machines = sorted({record.machine.name for record in nodes if record.machine is not None})
+    where = listed("Kubernetes node", machines) if machines else "the Kubernetes node that hosted each pod"
+    return Step(f"{listed('Node', names)} may still be running. To check, run this on {where}:", LIST_CONTAINERS)
 
 
-def _advise_on_giving_up(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> str:
-    """Warn against tainting a Kubernetes node that is Ready."""
+def _advise_on_lost_machines(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> list[Step]:
+    """Explain how to declare a Kubernetes node lost, after a warning about those that are Ready."""
     running = [record for record in nodes if is_reported_running(context, record)]
-    give_up = f"find out whether the silent nodes' machines still run; for one that is down for good: {_GIVE_UP}"
+    find_out = _declare_lost(
+        "Find out whether the Kubernetes nodes that host the unresponsive CCF nodes are still running. Only if one is "
+        "permanently down"
+    )
     if not running:
-        return give_up
-    where = "; ".join(f"{r.name} is reported running on {_machine(context, r)}, which is Ready" for r in running)
-    describe = commands_for(context).kubectl("describe", "pod", *(r.name for r in running))
-    warning = f"{where}: see what the kubelet says ({describe}), and do not give up a machine while that is so"
+        return [find_out]
+    where = " ".join(
+        f"Node {r.name} is reported as running on {_machine(context, r)}, which is Ready." for r in running
+    )
+    warning = Step(
+        f"{where} Do not taint or delete a Kubernetes node in that state. Check what the kubelet reports:",
+        commands_for(context).kubectl("describe", "pod", *(r.name for r in running)),
+    )
     if len(running) == len(nodes):
-        return f"{warning}. Only of one that has been switched off since: {_GIVE_UP}"
-    return f"{give_up}. But {warning}"
+        return [warning, _declare_lost("Only if a Kubernetes node has been powered off since that report")]
+    return [warning, find_out]
 
 
 def _machine(context: ReadOnlyContext, record: NodeRecord) -> str:
     pod = context.pod(record)
-    return pod.machine if pod is not None and pod.machine is not None else "its machine"
+    return f"Kubernetes node {pod.machine}" if pod is not None and pod.machine is not None else "its Kubernetes node"

@@ -1,7 +1,7 @@
-"""What is measured of a network in each pass: the values of its metrics.
+"""Computes the values of a network's metrics in each reconcile.
 
-Names and labels follow Prometheus' conventions. States are sets: one sample for each state, 1 for the present one, so
-that an alert can wait for a state to last.
+Names and labels follow the Prometheus conventions. A metric for a state has one sample for each possible state, and
+the sample for the current state is 1. An alert can therefore wait until a state has lasted for some time.
 """
 
 from __future__ import annotations
@@ -21,36 +21,38 @@ from ccf_operator.domain.presentation.conditions import ConditionType
 from ccf_operator.domain.recovery.data_loss.assessment import tolerated_volume_losses
 
 METRICS: Mapping[str, str] = {
-    "ccf_network_phase": "Where the network is in its life: 1 for the present phase",
-    "ccf_network_quorum": "What is proven about the quorum: 1 for the present verdict",
-    "ccf_network_condition": "Conditions of the network: 1 for the present status",
-    "ccf_network_required_action": "Whether somebody must do something before the network goes on, by who: 1 if so",
-    "ccf_network_nodes_wanted": "Nodes that the spec asks for",
-    "ccf_network_nodes_serving": "Nodes that serve clients",
-    "ccf_network_recoveries": "Recoveries that the network has come through",
-    "ccf_network_tolerated_volume_losses": "How many more machines may be lost with their volumes before a recovery "
-    "needs a person's approval; below 0: it would need it now",
-    "ccf_network_committed_view": "View of the greatest TxID that was seen committed",
-    "ccf_network_committed_seqno": "Seqno of the greatest TxID that was seen committed",
-    "ccf_network_committed_timestamp_seconds": "When that was seen, in seconds since 1970",
-    "ccf_network_commit_lag": "Transactions that the serving node farthest behind had yet to commit, as of the "
-    "last pass over the network; at rest passes are rare",
-    "ccf_network_members_awaited_since_timestamp_seconds": "Since when something is awaited of the members, in seconds "
-    "since 1970; absent where nothing is",
-    "ccf_volume_capacity_bytes": "Size of a node's volume, when its ledger was last read",
-    "ccf_volume_available_bytes": "Room that was left on it then",
-    "ccf_volume_ledger_bytes": "Size of the committed files of the ledger on it",
-    "ccf_network_certificate_expiry_timestamp_seconds": "When a certificate runs out, in seconds since 1970; of the "
-    "nodes' the first",
-    "ccf_recovery_phase": "Step of the recovery in progress: 1 for the present one; absent where there is none",
-    "ccf_recovery_candidates": "Candidates of the recovery in progress, by result",
+    "ccf_network_phase": "Phase of the network. The sample for the current phase is 1",
+    "ccf_network_quorum": "The operator's verdict on the quorum. The sample for the current verdict is 1",
+    "ccf_network_condition": "Conditions of the network. The sample for the current status of each condition is 1",
+    "ccf_network_required_action": "Whether the network waits for an action. The sample for the actor who must act "
+    "is 1",
+    "ccf_network_nodes_wanted": "Number of nodes in spec.nodes",
+    "ccf_network_nodes_serving": "Number of nodes that serve clients",
+    "ccf_network_recoveries": "Number of disaster recoveries that the network has completed",
+    "ccf_network_tolerated_volume_losses": "Number of additional Kubernetes nodes that can be lost with their volumes "
+    "before a recovery requires approval. A negative value means that a recovery would already require approval",
+    "ccf_network_committed_view": "View of the highest TxID that the operator has seen committed",
+    "ccf_network_committed_seqno": "Sequence number of the highest TxID that the operator has seen committed",
+    "ccf_network_committed_timestamp_seconds": "Unix time at which the operator saw the highest committed TxID",
+    "ccf_network_commit_lag": "Number of transactions that the slowest serving node had not yet committed at the last "
+    "reconcile. The operator rarely reconciles an idle network",
+    "ccf_network_members_awaited_since_timestamp_seconds": "Unix time since which the network has waited for its "
+    "members to act. Absent if it is not waiting for them",
+    "ccf_volume_capacity_bytes": "Size of a node's volume when its ledger was last verified",
+    "ccf_volume_available_bytes": "Free disk space on a node's volume when its ledger was last verified",
+    "ccf_volume_ledger_bytes": "Size of the committed ledger files on a node's volume",
+    "ccf_network_certificate_expiry_timestamp_seconds": "Unix time at which a certificate expires. For node "
+    "certificates, this is the earliest expiry",
+    "ccf_recovery_phase": "Phase of the current recovery attempt. The sample for the current phase is 1. Absent if no "
+    "recovery is in progress",
+    "ccf_recovery_candidates": "Number of candidates in the current recovery attempt, by result",
 }
-"""Metrics of a network, all gauges, with their help texts."""
+"""The help text of each metric of a network. All of them are gauges."""
 
 
 @dataclass(frozen=True, slots=True)
 class Sample:
-    """One value of a metric of `METRICS`; `labels` are those beside the network's own."""
+    """One value of a metric in `METRICS`. `labels` does not include the labels that identify the network."""
 
     metric: str
     value: float
@@ -58,7 +60,7 @@ class Sample:
 
 
 def measure(context: ReadOnlyContext) -> Iterator[Sample]:
-    """The samples of one network, from what has been decided in this pass."""
+    """Yield the samples of one network, based on the results of this reconcile."""
     status = context.status
     yield from _states("ccf_network_phase", "phase", Phase, status.phase)
     yield from _states("ccf_network_quorum", "verdict", Verdict, status.quorum.verdict)
@@ -98,7 +100,7 @@ def _states(metric: str, label: str, states: type[StrEnum], present: StrEnum | N
 
 @lru_cache(maxsize=512)
 def _state(metric: str, value: float, /, **labels: str) -> Sample:
-    """Most samples are of states, and the same for all networks: these share them."""
+    """Return a cached sample. Most samples describe states and are identical across networks, which share them."""
     return Sample(metric, value, labels)
 
 
@@ -109,12 +111,12 @@ def _commit_lag(context: ReadOnlyContext) -> int | None:
 
 
 def _volumes(status: NetworkStatus) -> Iterator[Sample]:
-    """Room on the volumes of the nodes there are; a network may keep any number of others."""
+    """Yield the disk usage of the volumes of live nodes only, because the number of other volumes is unbounded."""
     for name in sorted({record.volume for record in status.live_nodes()}):
         volume = status.volume(name)
         if volume is None or volume.check is None:
             continue
-        labels = {"persistentvolumeclaim": name}  # as the kubelet's own metrics call it
+        labels = {"persistentvolumeclaim": name}  # The kubelet's own metrics use the same label.
         for metric, size in (
             ("ccf_volume_capacity_bytes", volume.check.size_bytes),
             ("ccf_volume_available_bytes", volume.check.free_bytes),

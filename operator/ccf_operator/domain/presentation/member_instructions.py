@@ -1,78 +1,99 @@
-"""What the members have done and what each of them does next, in sentences: with `kubectl ccf`, and in CCF's words."""
+"""Describes what the members have done, and what each of them must do next.
+
+The instructions give the `kubectl ccf` commands. They also name the CCF actions, for members who use other tools.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 
 from ccf_operator.api.governance_status import GovernanceStatus, ProposalStatus, SharesStatus
+from ccf_operator.domain.presentation.message import Step, join_sentences
 from ccf_operator.model.command_lines import NetworkCommands
 
 _SHORT = 8
-"""Digits of a proposal's id that people are given to type; the plugin takes the beginning of an id for it."""
+"""How many digits of a proposal ID appear in commands. The plugin accepts a prefix of the ID."""
 
 
 def opening(governance: GovernanceStatus) -> ProposalStatus | None:
-    """The proposal that opens the service, of several the one with the most ballots."""
+    """Return the proposal that opens the service. If there are several, return the one with the most ballots."""
     return next((one for one in governance.proposals if one.opens), None)
 
 
 def proposals_so_far(governance: GovernanceStatus | None) -> str:
-    """Who has acknowledged and voted and who has not, to be added to a message; empty where nothing is known."""
+    """Describe which members are active and which have voted. The result is empty if that is unknown."""
     if governance is None:
         return ""
-    members, one = governance.members, opening(governance)
-    said = [f"{members.active} of {members.total} members are active, not yet {_listed(members.not_active)}"]
-    said = said if members.not_active else []
-    if one is not None:
-        ballots = f"voted {_listed(one.ballots) or 'nobody'}, not yet {_listed(one.missing) or 'nobody'}"
-        said.append(f"proposal {one.id[:_SHORT]} of {one.proposer} to open it is open: {ballots}")
-    else:
-        said.append("nobody has proposed that yet")
-    return "".join(f"; {sentence}" for sentence in said)
+    members, proposal = governance.members, opening(governance)
+    active = f"{members.active} of {members.total} members are active (not yet active: {_listed(members.not_active)})."
+    votes = "No member has proposed to open the service yet."
+    if proposal is not None:
+        votes = (
+            f"Member {proposal.proposer} has proposed to open the service in proposal {proposal.id[:_SHORT]} "
+            f"(voted: {_listed(proposal.ballots) or 'none'}; not yet voted: {_listed(proposal.missing) or 'none'})."
+        )
+    return join_sentences(active if members.not_active else None, votes)
 
 
 def shares_so_far(shares: SharesStatus | None) -> str:
-    """How many shares are in, to be added to a message."""
+    """Describe how many recovery shares have been submitted. The result is empty if that is unknown."""
     if shares is None or shares.threshold is None:
         return ""
     if not shares.reported_by:
-        return f"; {shares.threshold} are needed, and nobody has reported one"
+        return f"The recovery threshold is {shares.threshold}, and no member has reported a submitted share yet."
     return (
-        f"; {shares.submitted} of {shares.threshold} are in, as members' plugins reported "
-        f"({_listed(shares.reported_by)})"
+        f"The members' plugins report {shares.submitted} of {shares.threshold} required shares as submitted "
+        f"({_listed(shares.reported_by)})."
     )
 
 
-def how_to_open(commands: NetworkCommands, governance: GovernanceStatus | None, identities: str) -> str:
-    """What members do next for the service to be opened. `identities`: the arguments of the proposal, in words."""
+def how_to_open(commands: NetworkCommands, governance: GovernanceStatus | None, identities: str) -> list[Step]:
+    """Return the steps that the members take next to open the service.
+
+    `identities` is a noun phrase that describes the arguments of `transition_service_to_open`.
+    """
+    ack, open_service = commands.plugin("ack"), commands.plugin("open")
     action = f"transition_service_to_open with {identities}"
+    propose = [
+        Step("To open the service, the members run this command one after another:", open_service),
+        Step(f"Members who do not use the plugin propose and vote for {action}."),
+    ]
     if governance is None:
-        return (
-            f"each acknowledges the state digest, unless it is active already ({commands.plugin('ack')}); then "
-            f"propose and vote {action} ({commands.plugin('open')})"
+        return [Step("Each member who is not active yet must first acknowledge the state digest:", ack), *propose]
+    inactive, proposal = _listed(governance.members.not_active), opening(governance)
+    steps = (
+        [Step(f"Each inactive member ({inactive}) must first acknowledge the state digest:", ack)] if inactive else []
+    )
+    if proposal is None:
+        return [*steps, *propose]
+    if not proposal.missing:
+        text = (
+            "All active members have voted, but the proposal did not pass. "
+            f"Its proposer, {proposal.proposer}, must withdraw it:"
         )
-    late, one = governance.members.not_active, opening(governance)
-    steps = [f"{_listed(late)}: {commands.plugin('ack')} (acknowledge the state digest)"] if late else []
-    if one is None:
-        steps.append(f"one after the other: {commands.plugin('open')} (propose and vote {action})")
-    elif one.missing:
-        vote = commands.plugin("vote", one.id[:_SHORT], "yes")
-        ballot = f"{vote}, or {commands.plugin('open')}, which checks the service"
-        steps.append(f"{_listed(one.missing)}: {ballot} (a ballot on proposal {one.id}: {action})")
-    else:
-        withdraw = commands.plugin("withdraw", one.id[:_SHORT])
-        steps.append(f"all active members have voted, and it was not enough: {one.proposer}: {withdraw}")
-    return "; ".join(steps)
+        return [*steps, Step(text, commands.plugin("withdraw", proposal.id[:_SHORT]))]
+    return [
+        *steps,
+        Step(
+            f"Each member who has not voted ({_listed(proposal.missing)}) can check the service and vote with:",
+            open_service,
+        ),
+        Step(
+            f"Proposal {proposal.id} must contain {action}. To vote for it directly, run:",
+            commands.plugin("vote", proposal.id[:_SHORT], "yes"),
+        ),
+    ]
 
 
-def how_to_submit_shares(commands: NetworkCommands, governance: GovernanceStatus | None) -> str:
-    """Who submits a share next, and how."""
-    command, missing = commands.plugin("submit-share"), yet_to_submit(governance)
-    return f"{_listed(missing)}: {command}" if missing else command
+def how_to_submit_shares(commands: NetworkCommands, governance: GovernanceStatus | None) -> Step:
+    """Return the step that names the members who can submit a recovery share next."""
+    missing = yet_to_submit(governance)
+    who = f" (not yet submitted: {_listed(missing)})" if missing else ""
+    return Step(f"The recovery members must submit their recovery shares{who}:", commands.plugin("submit-share"))
 
 
 def yet_to_submit(governance: GovernanceStatus | None) -> list[str]:
-    """Recovery members of whose shares nobody has reported that they are in; empty where nothing is known."""
+    """Return the recovery members who have not reported a submitted share, or an empty list if that is unknown."""
     if governance is None or governance.shares is None:
         return []
     return [name for name in governance.members.recovery if name not in governance.shares.reported_by]

@@ -1,12 +1,12 @@
-"""The one type for everything that the status tells users: what is wrong, what to do, and the commands for it.
+"""Defines the one type for everything that the status tells users: what is wrong, what to do, and the commands for it.
 
-A message also carries the `RequiredAction`, which is the same advice as data for programs. This module is the only
-place that joins the parts of a message into text.
+A message also carries the `RequiredAction`, which is the same advice as data for programs. This module decides the
+layout: sentences are joined by a space, each step starts a new line, and each command stands alone on its own line.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
@@ -18,13 +18,19 @@ from ccf_operator.model.command_lines import NetworkCommands
 
 @dataclass(frozen=True)
 class Step:
-    """One instruction, and the command that carries it out."""
+    """One instruction in complete sentences, and the command that carries it out.
+
+    If there is a command, the text ends with a colon. `command` may hold several commands, one on each line.
+    """
 
     text: str
     command: str | None = None
+    without_plugin: str | None = None
+    """The plain kubectl command that creates the same CCFRecoveryDecision as the `kubectl ccf` command."""
 
     def __str__(self) -> str:
-        return f"{self.text}: {self.command}" if self.command else self.text
+        alternative = f"Without the plugin, run:\n{self.without_plugin}" if self.without_plugin else None
+        return "\n".join(filter(None, (self.text, self.command, alternative)))
 
 
 @dataclass(frozen=True)
@@ -37,34 +43,27 @@ class Message:
 
     @property
     def next_step(self) -> str:
-        """The steps as one line. A space keeps a period from becoming part of the command before it."""
-        text, separator = "", ""
-        for step in self.steps:
-            text += f"{separator}{step}"
-            separator = " . " if step.command else ". "
-        return text
+        """The text of `status.nextStep`."""
+        return "\n".join(map(str, self.steps))
 
     def __str__(self) -> str:
-        return ". ".join(filter(None, (self.problem, self.next_step)))
+        return join_sentences(self.problem, self.next_step)
 
     def with_details(self, *details: str | None) -> Message:
         """Append the details that are not empty to the problem."""
-        return replace(self, problem="; ".join([self.problem, *filter(None, details)]))
+        return replace(self, problem=join_sentences(self.problem, *details))
 
     def with_advice(self, advice: Message | None) -> Message:
         """Take the steps and the required action of `advice`, unless this message already has steps."""
         return self if self.steps or advice is None else replace(advice, problem=self.problem)
 
-    def with_preface(self, text: str) -> Message:
-        """Put text directly before the first step."""
-        first, *others = self.steps
-        return replace(self, steps=(Step(text + first.text, first.command), *others))
+    def preceded_by(self, *steps: Step) -> Message:
+        """Put more steps before those of this message. The required action stays the same."""
+        return replace(self, steps=(*steps, *self.steps))
 
-    def followed_by(self, conjunction: str, advice: Message) -> Message:
+    def followed_by(self, advice: Message) -> Message:
         """Append more advice. The required action of this message keeps its priority."""
-        if self.steps:
-            advice = advice.with_preface(f"{self.next_step} . {conjunction} ")
-        return Message(self.problem, advice.steps, self.required or advice.required)
+        return Message(self.problem, (*self.steps, *advice.steps), self.required or advice.required)
 
 
 class ConditionState(NamedTuple):
@@ -75,9 +74,36 @@ class ConditionState(NamedTuple):
     message: str = ""
 
 
+def join_sentences(*parts: str | None) -> str:
+    """Join the parts that are not empty with a space.
+
+    A part may end with quoted text from Kubernetes or CCF that has no period. It gets one if another part follows.
+    """
+    text = ""
+    for part in filter(None, parts):
+        if text:
+            text += " " if text.endswith((".", "?", "!", "…")) else ". "
+        text += part
+    return text
+
+
+def listed(noun: str, names: Sequence[str]) -> str:
+    """Return a noun phrase such as `node a` or `nodes a, b`."""
+    return f"{noun}{'' if len(names) == 1 else 's'} {', '.join(names)}"
+
+
 def commands_for(context: ReadOnlyContext) -> NetworkCommands:
     """Return the command builder for the network."""
     return NetworkCommands(context.name, context.namespace)
+
+
+def decision_step(
+    context: ReadOnlyContext, text: str, action: Action, token: str, *, volume: str | None = None
+) -> Step:
+    """Return a step that creates a CCFRecoveryDecision, with the plugin or without it."""
+    commands = commands_for(context)
+    plugin = commands.plugin(f"recovery {action.lower()}", *(("--volume", volume) if volume is not None else ()))
+    return Step(text, plugin, commands.decide(action, token, volume=volume))
 
 
 def optional(*steps: Step) -> Message:
@@ -98,7 +124,7 @@ def for_person(kind: ActionKind, *steps: Step, targets: Iterable[str] = (), comm
 
 
 def for_decision(action: Action, *steps: Step) -> Message:
-    """Return advice to create a CCFRecoveryDecision. The first command in the steps must be the one for `action`."""
-    command = next(step.command for step in steps if step.command)
+    """Return advice to create a CCFRecoveryDecision. The first `decision_step` must be the one for `action`."""
+    command = next(step.without_plugin for step in steps if step.without_plugin)
     required = RequiredAction(actor=Actor.PERSON, kind=ActionKind.DECIDE, decision=action, command=command)
     return Message(steps=steps, required=required)

@@ -1,4 +1,4 @@
-"""The advice for each kind of obstacle. The conditions reference page is generated from the same table."""
+"""Lists the advice for each kind of obstacle. The conditions reference page is generated from the same table."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from ccf_operator.domain.presentation.message import (
 )
 from ccf_operator.model.command_lines import kubectl_command
 
-_NAMED = {
+_NAME_PATTERNS = {
     "webhook": re.compile(r"""webhook ["'`]([^"'`\s]+)["'`]"""),
     "policy": re.compile(r"""ValidatingAdmissionPolicy ["'`]([^"'`\s]+)["'`]"""),
     "quota": re.compile(r"""exceeded quota: ([^,\s]+)"""),
@@ -28,8 +28,9 @@ _NAMED = {
 class Advice:
     """What an obstacle means, what to do, and the command for it.
 
-    `{object}`, `{namespace}`, `{kind}` and `{name}` stand for its object, `{machine}` and `{container}` for its
-    culprit, and the keys of `_NAMED` for names in its message.
+    The text and the command are templates. `{object}`, `{namespace}`, `{kind}` and `{name}` refer to the obstacle's
+    object. `{machine}` and `{container}` refer to its culprit. The keys of `_NAME_PATTERNS` refer to names in its
+    message.
     """
 
     source: ObstacleSource
@@ -58,8 +59,8 @@ _in_namespace = partial(kubectl_command, namespace="{namespace}")
 _POLICIES = kubectl_command("get", "networkpolicy", "-n", "{namespace}")
 _LOGS = _in_namespace("logs", "{name}", "-c", "ccf")
 _GROW = (
-    "make room on {name} (ENOSPC): raise spec.storage.size, which has volumes grow where their storage class allows "
-    "it; new volumes have that size in any case"
+    "Volume {name} needs more disk space (ENOSPC). Raise spec.storage.size. Existing volumes expand if their storage "
+    "class allows it, and new volumes always get the new size."
 )
 _DESCRIBE = _in_namespace("describe", "{kind}", "{name}")
 
@@ -67,263 +68,274 @@ ADVICE: tuple[Advice, ...] = (
     Advice(
         _API,
         ObstacleReason.WEBHOOK_FAILED,
-        "An admission webhook could not be asked, and its `failurePolicy` is Fail.",
-        "bring admission webhook {webhook} back, or delete its configuration",
+        "The API server could not call an admission webhook whose `failurePolicy` is `Fail`.",
+        "Repair the admission webhook {webhook}, or delete its configuration. To list the configurations, run:",
         kubectl_command("get", "validatingwebhookconfigurations,mutatingwebhookconfigurations", "-o", "wide"),
     ),
     Advice(
         _API,
         ObstacleReason.ADMISSION_DENIED,
-        "An admission webhook has refused the object.",
-        "let admission webhook {webhook} accept {object}, or correct what it objects to",
+        "An admission webhook rejected the object.",
+        "Configure the admission webhook {webhook} to accept {object}, or correct what it rejects.",
     ),
     Advice(
         _API,
         ObstacleReason.POLICY_DENIED,
-        "A ValidatingAdmissionPolicy has refused the object.",
-        "let the policy accept {object}",
+        "A ValidatingAdmissionPolicy rejected the object.",
+        "Change the policy so that it accepts {object}. To see the policy, run:",
         kubectl_command("get", "validatingadmissionpolicy", "{policy}", "-o", "yaml"),
     ),
     Advice(
         _API,
         ObstacleReason.POD_SECURITY,
-        "The namespace enforces a Pod Security level that the pod does not keep.",
-        "correct spec.pods, or the namespace's label",
+        "The pod violates the Pod Security level that the namespace enforces.",
+        "Correct spec.pods, or change the Pod Security label of the namespace. To see the labels, run:",
         kubectl_command("get", "namespace", "{namespace}", "--show-labels"),
     ),
     Advice(
         _API,
         ObstacleReason.QUOTA_EXCEEDED,
-        "A ResourceQuota leaves no room.",
-        "raise the quota or free what counts in it",
+        "The object would exceed a ResourceQuota.",
+        "Raise the quota, or free resources that count against it. To see its usage, run:",
         _in_namespace("describe", "resourcequota", "{quota}"),
     ),
     Advice(
         _API,
         ObstacleReason.EXPANSION_NOT_ALLOWED,
-        "The storage class of a claim does not let it grow to `spec.storage.size`.",
-        "if the storage driver can do it, set allowVolumeExpansion: true in the storage class of {name} "
-        f"({kubectl_command('get', 'storageclass')}); else replace the nodes one after the other: new volumes have "
-        "the new size",
+        "The storage class of a PVC does not allow expansion to `spec.storage.size`.",
+        "If the storage driver supports expansion, set allowVolumeExpansion: true in the storage class of {name}. "
+        "Otherwise, replace the nodes one at a time, because new volumes get the new size. To list the storage "
+        "classes, run:",
+        kubectl_command("get", "storageclass"),
     ),
     Advice(
         _API,
         ObstacleReason.NAMESPACE_TERMINATING,
-        "The namespace is being deleted: nothing can be created in it.",
-        "see what holds it",
+        "The namespace is being deleted, so nothing can be created in it.",
+        "Check what keeps the namespace in the Terminating phase:",
         kubectl_command("get", "namespace", "{namespace}", "-o", "yaml"),
     ),
     Advice(
         _API,
         ObstacleReason.FORBIDDEN,
-        "The operator has no right to do it, or an admission plugin forbids it.",
-        "give the operator the right that is missing (helm upgrade of its chart), or correct what is forbidden",
+        "The operator lacks an RBAC permission, or an admission plugin forbids the request.",
+        "Grant the missing permission by upgrading the operator's Helm release, or correct what the admission plugin "
+        "forbids.",
     ),
     Advice(
-        _API, ObstacleReason.UNAUTHORIZED, "The API server does not know the operator.", "restart the operator's pod"
+        _API,
+        ObstacleReason.UNAUTHORIZED,
+        "The API server does not accept the operator's credentials.",
+        "Restart the operator's pod.",
     ),
     Advice(
         _API,
         ObstacleReason.TOO_LARGE,
-        "The object is larger than the API server takes.",
-        "make the constitution and the members' files and data smaller: they go into one ConfigMap of at most 1 MiB",
+        "The object exceeds the size limit of the API server.",
+        "Reduce the size of the constitution and of the members' files and data. They must fit into one ConfigMap of "
+        "at most 1 MiB.",
     ),
     Advice(
         _API,
         ObstacleReason.THROTTLED,
-        "The API server has too much to do.",
-        "nothing, if it passes: it is tried again; else find out who keeps the API server busy",
+        "The API server is overloaded.",
+        "The operator retries automatically. If the problem lasts, find out which clients overload the API server.",
     ),
     Advice(
         _API,
         ObstacleReason.DATABASE_FULL,
-        "The API server's database (etcd) takes no more.",
-        "free or raise etcd's space quota, and disarm its alarm",
+        "The database of the API server (etcd) is full.",
+        "Free space in etcd or raise its space quota. Then disarm its alarm.",
     ),
     Advice(
         _API,
         ObstacleReason.CONFLICT,
-        "Something else changes the object all the time.",
-        "find out who does",
+        "Another client keeps changing the object.",
+        "Find out which client changes {object}:",
         _in_namespace("get", "{kind}", "{name}", "-o", "yaml", "--show-managed-fields"),
     ),
     Advice(
         _API,
         ObstacleReason.INVALID,
-        "The API server does not accept the object.",
-        "correct the field of the spec that the message names",
+        "The API server rejects the object as invalid.",
+        "Correct the spec field that the obstacle names.",
     ),
     Advice(
         _API,
         ObstacleReason.NOT_FOUND,
-        "Something that the object needs does not exist.",
-        "create what the message names",
+        "The object depends on another object that does not exist.",
+        "Create the missing object that the obstacle names.",
     ),
     Advice(
         _API,
         ObstacleReason.NOT_RENDERABLE,
-        "The object cannot be made from what is known.",
-        "correct the spec or what it refers to",
+        "The operator cannot build the object from the spec and its inputs.",
+        "Correct the spec or the objects that it refers to.",
     ),
     Advice(
         _API,
         ObstacleReason.UNAVAILABLE,
-        "The API server, or what it asks, fails.",
-        "nothing, if it passes: it is tried again; else see the API server's log",
+        "The API server, or a service that it depends on, is failing.",
+        "The operator retries automatically. If the problem lasts, check the log of the API server.",
     ),
     Advice(
         _SCHEDULER,
         ObstacleReason.UNSCHEDULABLE,
-        "No Kubernetes Node can take the pod.",
-        "make room for {name}, as the scheduler's words say, or bring back the machine its volume is on",
+        "No Kubernetes node can run the pod.",
+        "Provide what the scheduler reports as missing for pod {name}, or bring back the Kubernetes node that has its "
+        "volume.",
     ),
     Advice(
         _SCHEDULER,
         ObstacleReason.CORDONED,
-        "The machine that has the pod's volume takes no new pods: somebody has cordoned it.",
-        f"let it take pods again: {kubectl_command('uncordon', '{machine}')}; or wait until whoever drains it has "
-        "done so",
+        "The Kubernetes node that has the pod's volume is cordoned.",
+        "If the Kubernetes node is being drained, wait until that maintenance is over. Otherwise, uncordon it:",
+        kubectl_command("uncordon", "{machine}"),
     ),
     Advice(
         _KUBELET,
         ObstacleReason.IMAGE_PULL_BACK_OFF,
-        "The image cannot be pulled.",
-        "correct spec.image or spec.imagePullSecrets, or make image {image} available",
+        "The kubelet cannot pull the image.",
+        "Correct spec.image or spec.imagePullSecrets, or publish the image {image}.",
     ),
     Advice(
         _KUBELET,
         ObstacleReason.ERR_IMAGE_NEVER_PULL,
-        "The image is not on the machine, and the pull policy is Never.",
-        "load image {image} onto the machine, or correct spec.imagePullPolicy",
+        "The image is not on the Kubernetes node, and the pull policy is `Never`.",
+        "Load the image {image} onto the Kubernetes node, or correct spec.imagePullPolicy.",
     ),
     Advice(
         _KUBELET,
         ObstacleReason.INVALID_IMAGE_NAME,
-        "The image's name cannot be one.",
-        "correct spec.image",
+        "The image name is invalid.",
+        "Correct spec.image.",
     ),
     Advice(
         _KUBELET,
         ObstacleReason.CREATE_CONTAINER_CONFIG_ERROR,
-        "The container cannot be made: something that it refers to is not there, or not allowed.",
-        "create or correct {missing}, which the message names",
+        "The kubelet cannot create the container, because something that it refers to is missing or not allowed.",
+        "Create or correct {missing}.",
     ),
     Advice(
         _KUBELET,
         ObstacleReason.CREATE_CONTAINER_ERROR,
-        "The container runtime cannot make the container.",
-        "see the pod's events",
+        "The container runtime cannot create the container.",
+        "Check the pod's events:",
         _DESCRIBE,
     ),
     Advice(
         _KUBELET,
         ObstacleReason.RUN_CONTAINER_ERROR,
         "The container runtime cannot start the container.",
-        "correct spec.command or spec.image, if the message says that there is no such file; else see the pod's events",
+        "If the obstacle reports a missing file, correct spec.command or spec.image. Otherwise, check the pod's "
+        "events:",
         _DESCRIBE,
     ),
     Advice(
         _KUBELET,
         ObstacleReason.CRASH_LOOP_BACK_OFF,
-        "A container that was put into the pod ends again and again.",
-        "see what it says",
+        "A container that was injected into the pod keeps crashing.",
+        "Check the logs of the containers in the pod:",
         _in_namespace("logs", "{name}", "--all-containers", "--previous"),
     ),
     Advice(
         _KUBELET,
         ObstacleReason.CONTAINERS_NOT_INITIALIZED,
-        "A container that somebody has put into the pod, as service meshes do, runs before those of the node, and they "
-        "wait for it.",
-        f"see what it waits for: {_in_namespace('logs', '{name}', '-c', '{container}')}; or keep it out of the pods",
+        "An injected container, such as a service mesh proxy, runs first and keeps the node's containers from "
+        "starting.",
+        "Disable the injection for these pods, or check what the injected container is waiting for:",
+        _in_namespace("logs", "{name}", "-c", "{container}"),
     ),
     Advice(
         _KUBELET,
         ObstacleReason.CONTAINERS_NOT_READY,
-        "A node answers, and its pod is not Ready, so that no client is led to it: mostly for a container that "
-        "somebody has put into it.",
-        "see which container is not ready, and why",
+        "A node answers, but its pod is not Ready, so Services send no clients to it. The usual cause is an injected "
+        "container.",
+        "Check which container is not ready, and why:",
         _DESCRIBE,
     ),
     Advice(
         _KUBELET,
         ObstacleReason.READINESS_GATES_NOT_READY,
-        "A node answers, and its pod is not Ready, so that no client is led to it: somebody has given it a readiness "
-        "gate, and has not opened that.",
-        "see who is to set the condition that the message names, as a load balancer's controller",
+        "A node answers, but a readiness gate that was added to its pod is not satisfied, so Services send no clients "
+        "to it.",
+        "Check the controller that must set the condition of the readiness gate, for example a load balancer "
+        "controller. To see the condition, run:",
         _DESCRIBE,
     ),
     Advice(
         _KUBELET,
         ObstacleReason.OOM_KILLED,
-        "A node, or the init container that reads its ledger, was killed, for it needed more memory than its limit.",
-        "raise spec.pods.resources.limits.memory",
+        "A node, or the init container that reads its ledger, was killed because it exceeded its memory limit.",
+        "Raise spec.pods.resources.limits.memory.",
     ),
     Advice(
         _KUBELET,
         ObstacleReason.FAILED_MOUNT,
         "The kubelet cannot mount a volume of the pod.",
-        "see which volume, and why",
+        "Check which volume fails to mount, and why:",
         _DESCRIBE,
     ),
     Advice(
         _STORAGE,
         ObstacleReason.FAILED_ATTACH_VOLUME,
-        "The volume cannot be attached to the machine.",
-        f"find out where it is attached: {kubectl_command('get', 'volumeattachments')}; a machine that is down for "
-        "good keeps its volumes until it is tainted node.kubernetes.io/out-of-service",
+        "The volume cannot be attached to the Kubernetes node.",
+        "A Kubernetes node that is permanently down keeps its volumes until it has the taint "
+        "node.kubernetes.io/out-of-service. Find out where the volume is attached:",
+        kubectl_command("get", "volumeattachments"),
     ),
     Advice(
         _KUBELET,
         ObstacleReason.FAILED_CREATE_POD_SANDBOX,
-        "The machine cannot make the pod's sandbox: its pod network or its container runtime fails.",
-        "see the pod's events, and the machine's network plugin",
+        "The kubelet cannot create the pod's sandbox, because the pod network or the container runtime is failing.",
+        "Check the network plugin on the Kubernetes node, and the pod's events:",
         _DESCRIBE,
     ),
     Advice(
         _KUBELET,
         ObstacleReason.NETWORK_NOT_READY,
-        "The machine's pod network is not ready.",
-        "see the machine's network plugin, and",
+        "The pod network of the Kubernetes node is not ready.",
+        "Check the network plugin and the conditions of the Kubernetes node:",
         kubectl_command("describe", "node"),
     ),
     Advice(
         _STORAGE,
         ObstacleReason.PROVISIONING_FAILED,
         "The volume cannot be provisioned.",
-        "correct the storage class or its provisioner",
+        "Correct the storage class or repair its provisioner. To see the storage class, run:",
         kubectl_command("describe", "storageclass", "{storageclass}"),
     ),
     Advice(
         _STORAGE,
         ObstacleReason.FAILED_BINDING,
-        "No volume is there for the claim, and no storage class makes one.",
-        "make a volume for it, or name a storage class",
+        "No PersistentVolume matches the PVC, and no storage class provisions one.",
+        "Create a PersistentVolume for the PVC, or set a storage class in the spec. To see what exists, run:",
         kubectl_command("get", "storageclasses,persistentvolumes"),
     ),
     Advice(
         _STORAGE,
         ObstacleReason.EXTERNAL_PROVISIONING,
-        "The storage class's provisioner has not made the volume yet.",
-        "see that the provisioner runs, which the message names",
+        "The provisioner of the storage class has not created the volume yet.",
+        "Check that the provisioner that the obstacle names is running.",
     ),
     Advice(
         _STORAGE,
         ObstacleReason.VOLUME_TOO_FULL,
-        "A volume that a new node could use has no room for what it would write.",
+        "A volume has too little free space for the files that a new node would write.",
         _GROW,
     ),
     Advice(
         _STORAGE,
         ObstacleReason.VOLUME_FULL,
-        "A volume is full or nearly so (ENOSPC): its node has ended for that, or will.",
+        "A volume is full or nearly full (ENOSPC). Its node has terminated for that reason, or soon will.",
         _GROW,
     ),
     Advice(
         _STORAGE,
         ObstacleReason.OTHER_USER,
-        "`spec.pods.runAsUser` was changed, and only the former user can read what the nodes have written: pods go on "
-        "running as that.",
-        "set spec.pods.runAsUser to the user that status.runAsUser names",
+        "`spec.pods.runAsUser` was changed, but only the previous user can read the files on the volumes. Pods keep "
+        "running as the previous user.",
+        "Set spec.pods.runAsUser to the value of status.runAsUser:",
         _in_namespace("edit", "{kind}", "{name}"),
     ),
     Advice(
@@ -331,116 +343,128 @@ ADVICE: tuple[Advice, ...] = (
         ObstacleReason.NEWER_FORMAT,
         "A later release of the operator wrote the volume, or the annotation of its PVC. The operator does not "
         "overwrite it or give the volume to a joiner, and a recovery requires approval.",
-        "upgrade the operator to the release that wrote {name}, or to a later one",
+        "Upgrade the operator to the release that wrote {name}, or to a later one.",
     ),
     Advice(
         _CCF,
         ObstacleReason.ABORTED,
-        "A CCF node gave up by itself; the message has its last words.",
-        "correct the spec, the image or the constitution, if the words speak of them; it is tried again",
+        "A CCF node exited with an error. The obstacle quotes its last log message.",
+        "If the node's message points to the spec, the image or the constitution, correct that. The operator retries "
+        "automatically.",
     ),
     Advice(
         _CCF,
         ObstacleReason.REFUSED,
-        "A CCF node has refused what the operator asked of it.",
-        "nothing, if it passes: it is tried again",
+        "A CCF node refused a request from the operator.",
+        "No action is needed if the problem is temporary. The operator retries automatically.",
     ),
     Advice(
         _CCF,
         ObstacleReason.UNEXPECTED_ANSWER,
         "For more than a minute, a CCF node has returned an error, an unreadable response or an unknown value. "
         "`status.unexpectedAnswers` has the endpoint and CCF's status code and message.",
-        "check that this operator supports the node's CCF version, and read the node's log",
+        "Check that this operator supports the node's CCF version, and read the node's log:",
         _LOGS,
     ),
     Advice(
         _NETWORK,
         ObstacleReason.TIMED_OUT,
-        "A node runs, and packets to it are lost: a network policy or the pod network drops them.",
-        "see which policies apply to {name} and to the operator's pod",
+        "A node is running, but connections to it time out. A NetworkPolicy or the pod network drops the packets.",
+        "Check the NetworkPolicies that apply to pod {name} and to the operator's pod:",
         _POLICIES,
     ),
     Advice(
         _NETWORK,
         ObstacleReason.REFUSED,
-        "A node's container runs, and nothing listens at its address: it is not so far yet, listens on IPv4 only, or "
-        "a policy refuses.",
-        "see what it says and which policies apply",
-        f"{_LOGS}; {_POLICIES}",
+        "A node's container is running, but connections to it are refused. The node is still starting, it listens on "
+        "IPv4 only, or a NetworkPolicy rejects the connection.",
+        "Check the node's log and the NetworkPolicies that apply to it:",
+        f"{_LOGS}\n{_POLICIES}",
     ),
     Advice(
         _NETWORK,
         ObstacleReason.NO_REPLY,
-        "A node takes connections and says nothing: its process hangs, is frozen, or has too much to do.",
-        "see what it does",
-        f"{_LOGS}; {_in_namespace('top', 'pod', '{name}')}",
+        "A node accepts connections but does not reply. Its process hangs, is frozen, or is overloaded.",
+        "Check the node's log and its resource usage:",
+        "\n".join((_LOGS, _in_namespace("top", "pod", "{name}"))),
     ),
     Advice(
         _NETWORK,
         ObstacleReason.UNREACHABLE,
-        "There is no way from the operator to a node that runs: a route is missing, or a firewall rejects.",
-        "see the pod network of both machines",
-        f"{_in_namespace('get', 'pod', '{name}', '-o', 'wide')}; {_POLICIES}",
+        "The operator has no route to a running node, or a firewall rejects the connection.",
+        "Check the pod network on the Kubernetes nodes of the operator and of pod {name}:",
+        "\n".join((_in_namespace("get", "pod", "{name}", "-o", "wide"), _POLICIES)),
     ),
     Advice(
         _NETWORK,
         ObstacleReason.NAME_DOES_NOT_RESOLVE,
-        "The name of a node does not resolve.",
-        "see that the cluster's DNS works, and that the chart value clusterDomain is the cluster's",
+        "The DNS name of a node does not resolve.",
+        "Check that cluster DNS works, and that the chart value clusterDomain matches the cluster domain.",
     ),
     Advice(
         _NETWORK,
         ObstacleReason.TLS,
-        "What answers at a node's address does not agree on TLS: a proxy or a service mesh may be between.",
-        "see whether something was put into the pods or between them",
+        "The TLS handshake with a node's address fails. A proxy or a service mesh may be intercepting the connection.",
+        "Check whether a proxy was injected into the pods or runs between them:",
         _in_namespace("describe", "pod", "{name}"),
     ),
     Advice(
         _NETWORK,
         ObstacleReason.PROTOCOL,
-        "What answers at a node's address does not speak as a node does: a proxy or a service mesh may be between.",
-        "see whether something was put into the pods or between them",
+        "The server at a node's address does not respond like a CCF node. A proxy or a service mesh may be "
+        "intercepting the connection.",
+        "Check whether a proxy was injected into the pods or runs between them:",
         _in_namespace("describe", "pod", "{name}"),
     ),
     Advice(
         _NETWORK,
         ObstacleReason.NOT_HEARD_OF,
-        "A joiner runs, and the service it is to join has heard nothing of it: the name or the address at which it is "
-        "to ask leads nowhere.",
-        "see that the chart value clusterDomain is the cluster's, that DNS works, and that policies let nodes reach "
-        "one another, ports 8081 and 8444",
+        "A joiner is running, but the service has not received its join request. The joiner cannot reach the DNS name "
+        "or the address of its join target.",
+        "Check that the chart value clusterDomain matches the cluster domain and that DNS works. Then check that "
+        "NetworkPolicies let the nodes reach one another on ports 8081 and 8444:",
         _POLICIES,
     ),
 )
-"""Every kind of obstacle with a line of its own."""
+"""The obstacles that have specific advice. All others get the default advice for their source."""
 
 _BY_KIND: Mapping[tuple[ObstacleSource, str], Step] = {(one.source, one.reason): one.step for one in ADVICE}
 
-_OTHERWISE = {
-    _API: Step("the API server refuses it: correct what its words name"),
-    _STORAGE: Step("see the events", _DESCRIBE),
-    _SCHEDULER: Step("make room for {name}, as the scheduler's words say"),
-    _KUBELET: Step("see the kubelet's words", _DESCRIBE),
-    _CCF: Step("see what the node says", _in_namespace("logs", "{name}", "--all-containers")),
-    _NETWORK: Step("see that the operator's pod can reach {object}: network policies, DNS, the pod network"),
+_DEFAULT_ADVICE = {
+    _API: Step("The API server refuses a request for {object}. Fix the problem that its message reports."),
+    _STORAGE: Step("Check the events of {object}:", _DESCRIBE),
+    _SCHEDULER: Step("Provide what the scheduler reports as missing for pod {name}."),
+    _KUBELET: Step("Check what the kubelet reports:", _DESCRIBE),
+    _CCF: Step("Check the node's logs:", _in_namespace("logs", "{name}", "--all-containers")),
+    _NETWORK: Step("Check that NetworkPolicies, DNS and the pod network let the operator's pod reach {object}."),
 }
 
-_WHERE_TO_LOOK = {"quota": "", "image": "(see the message)", "storageclass": "", "policy": "", "machine": "NAME"}
+_IF_UNKNOWN = {
+    "webhook": "that the obstacle names",
+    "image": "that the obstacle names",
+    "missing": "the object that the obstacle names",
+    "policy": "",
+    "quota": "",
+    "storageclass": "",
+    "machine": "NAME",
+    "container": "CONTAINER",
+}
+"""The text for each placeholder whose value is unknown. With an empty name, a command lists all objects of the kind."""
 
 
 def step_for(obstacle: Obstacle, namespace: str) -> Step:
     """Return what to do about an obstacle."""
-    template = _BY_KIND.get((obstacle.source, obstacle.reason)) or _OTHERWISE[obstacle.source]
-    words = _words(obstacle, namespace)
-    return Step(template.text.format(**words), template.command and template.command.format(**words).rstrip())
+    template = _BY_KIND.get((obstacle.source, obstacle.reason)) or _DEFAULT_ADVICE[obstacle.source]
+    values = _placeholder_values(obstacle, namespace)
+    return Step(template.text.format(**values), template.command and template.command.format(**values).rstrip())
 
 
-def _words(one: Obstacle, namespace: str) -> dict[str, str]:
+def _placeholder_values(one: Obstacle, namespace: str) -> dict[str, str]:
     found = {
-        word: match.group(1) if (match := pattern.search(one.message)) else _WHERE_TO_LOOK.get(word, "it")
-        for word, pattern in _NAMED.items()
+        key: match.group(1) if (match := pattern.search(one.message)) else _IF_UNKNOWN[key]
+        for key, pattern in _NAME_PATTERNS.items()
     }
-    found |= {word: one.culprit or _WHERE_TO_LOOK.get(word, "it") for word in ("machine", "container")}
+    found |= {key: one.culprit or _IF_UNKNOWN[key] for key in ("machine", "container")}
     return {
         **found,
         "object": one.object,

@@ -10,6 +10,7 @@ from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
 from ccf_operator.domain.obstacles.tracking import obstacles_of
 from ccf_operator.domain.presentation.message import (
     Message,
+    join_sentences,
 )
 from ccf_operator.domain.presentation.obstacle_advice import step_for
 
@@ -21,24 +22,24 @@ _NO_SPACE = frozenset({ObstacleReason.VOLUME_FULL, ObstacleReason.VOLUME_TOO_FUL
 
 def describe_obstacles(obstacles: Collection[Obstacle]) -> str:
     """Describe the obstacles. The result is empty if there are none."""
-    shown: dict[tuple[str, str, str], list[str]] = {}
+    grouped: dict[tuple[str, str, str], list[str]] = {}
     for one in obstacles:
-        shown.setdefault((one.source.value, one.reason, one.message), []).append(one.object)
-    said = [f"{_objects(them)}: {reason} ({source}): {words}" for (source, reason, words), them in shown.items()]
-    more = f"; and {len(said) - SHOWN} more in status.obstacles" if len(said) > SHOWN else ""
-    return "; ".join(said[:SHOWN]) + more
+        grouped.setdefault((one.source.value, one.reason, one.message), []).append(one.object)
+    sentences = [
+        f"Obstacle {reason} ({source}) affects {_objects(objects)}: {message}"
+        for (source, reason, message), objects in grouped.items()
+    ]
+    more = f"See status.obstacles for {len(sentences) - SHOWN} more." if len(sentences) > SHOWN else None
+    return join_sentences(*sentences[:SHOWN], more)
 
 
-def _objects(them: list[str]) -> str:
-    return them[0] if len(them) == 1 else f"{them[0]} and {len(them) - 1} more"
+def _objects(objects: list[str]) -> str:
+    return objects[0] if len(objects) == 1 else f"{objects[0]} and {len(objects) - 1} more"
 
 
 def add_obstacles(message: str, obstacles: Collection[Obstacle]) -> str:
     """Append the obstacles that the message does not already quote. Only the text depends on this comparison."""
-    not_quoted = [one for one in obstacles if one.message not in message]
-    if not not_quoted:
-        return message
-    return f"{message}{'. ' if message else ''}In the way: {describe_obstacles(not_quoted)}"
+    return join_sentences(message, describe_obstacles([one for one in obstacles if one.message not in message]))
 
 
 def attempt_with_obstacles(attempt: Attempt, obstacles: Collection[Obstacle]) -> Attempt:

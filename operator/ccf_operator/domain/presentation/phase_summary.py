@@ -26,11 +26,16 @@ from ccf_operator.domain.presentation import (
     restore_summary,
     service_summary,
 )
-from ccf_operator.domain.presentation.message import Message, Step, commands_for, for_person
+from ccf_operator.domain.presentation.message import (
+    Message,
+    Step,
+    commands_for,
+    for_person,
+)
 from ccf_operator.domain.presentation.network_advice import check_isolated_operator
 from ccf_operator.domain.presentation.obstacles import add_obstacles, advise_on_obstacles
 
-DELETING = "ending the nodes; the volumes stay"
+DELETING = "The operator is terminating the nodes. The volumes are kept."
 
 
 def describe_phase(state: PhaseState) -> Message:
@@ -150,23 +155,24 @@ def _describe_reason(state: PhaseState) -> Message:
 def _operator_isolated(context: ReadOnlyContext) -> Message:
     operator, status = context.observation.operator, context.status
     known = status.quorum.message if status.attempt is None else recovered_summary.no_primary(context).problem
-    message = Message(f"{describe_isolation(operator)}, so that it cannot tell how this one is; {known}")
-    return message.with_advice(for_person(ActionKind.FIX_NETWORK, Step(check_isolated_operator(operator))))
+    message = Message(describe_isolation(operator)).with_details(
+        "The operator therefore cannot tell whether this network is healthy.", known
+    )
+    return message.with_advice(for_person(ActionKind.FIX_NETWORK, *check_isolated_operator(operator)))
 
 
 def _deleted(context: ReadOnlyContext, deletion: Deletion | None) -> Message:
     """Explain how to keep, or how to release, the ledgers that would be deleted with the last pods."""
     if deletion is None:
         return Message(DELETING)
-    message = Message(f"ending the nodes; {deletion.message}")
+    message = Message("The operator is terminating the nodes.").with_details(deletion.message)
     held = sorted(pods_holding_claims(context.observation))
     if not held:
         return add_deletion_advice(message, deletion)
     patch = '{"metadata":{"finalizers":null}}'
     release = commands_for(context).kubectl("patch", "pod", *held, "--type", "merge", "-p", patch)
-    return message.with_advice(
-        for_person(ActionKind.KEEP_VOLUMES, Step(deletion.remedy), Step("To let them go", release))
-    )
+    discard = Step("To delete the pods without keeping the ledgers, which cannot be undone, run:", release)
+    return message.with_advice(for_person(ActionKind.KEEP_VOLUMES, Step(deletion.remedy), discard))
 
 
 def add_deletion_advice(message: Message, deletion: Deletion | None) -> Message:
@@ -174,13 +180,13 @@ def add_deletion_advice(message: Message, deletion: Deletion | None) -> Message:
     is_advised = message.required is not None and message.required.kind is ActionKind.KEEP_VOLUMES
     if deletion is None or not deletion.remedy or is_advised:
         return message
-    return message.followed_by("Also", for_person(ActionKind.KEEP_VOLUMES, Step(deletion.remedy)))
+    return message.followed_by(for_person(ActionKind.KEEP_VOLUMES, Step(deletion.remedy)))
 
 
 def _advise_on_answers(context: ReadOnlyContext, message: Message) -> Message | None:
-    """Replace advice to fix the network if all of its nodes are reachable and answer with errors.
+    """Replace the advice to check the network if all the nodes that it names are reachable and return errors.
 
-    A 404 does not rule out the network: a trusted joiner answers so while the primary cannot reach it.
+    A 404 does not rule out a network problem, because a trusted joiner returns 404 while the primary cannot reach it.
     """
     required = message.required
     if required is None or required.kind is not ActionKind.FIX_NETWORK:

@@ -1,7 +1,7 @@
-"""Every reason a network can give for its phase, how it is to be judged, what it means and what to do about it.
+"""Lists every reason that a network can report, with its health, its meaning and what to do about it.
 
-`docs/reference/conditions.md` is made from this. A reason is part of the API: people write alerts for it; it is never
-renamed.
+`docs/reference/conditions.md` is generated from these tables. Reasons are part of the API and users write alerts for
+them, so never rename one.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from ccf_operator.api.status import Phase
 
 @dataclass(frozen=True)
 class MemberMeaning:
-    """What such a reason stands for."""
+    """The meaning of a reason of the OperatorMemberUsable condition, and what to do about it."""
 
     reason: MemberReason
     means: str
@@ -23,7 +23,7 @@ class MemberMeaning:
 
 
 class Health(StrEnum):
-    """How a network is judged by whoever waits for it."""
+    """Whether a network is serving, is making progress, waits for its members, or waits for an administrator."""
 
     SERVES = "serves"
     WORKS = "works"
@@ -33,9 +33,9 @@ class Health(StrEnum):
 
 @dataclass(frozen=True)
 class Meaning:
-    """What a reason stands for in the phases in which it is given.
+    """The meaning of a reason in the given phases, and what to do about it.
 
-    `health` is MEMBERS also for other reasons, as long as the members are asked for something.
+    While the members must act, the conditions use MEMBERS instead of `health`, unless `health` is PERSON.
     """
 
     reason: Reason
@@ -45,399 +45,427 @@ class Meaning:
     do: str = ""
 
 
-_BY_ITSELF = "nothing: it goes on by itself"
+_NO_ACTION = "No action is needed."
 
 MEANINGS: tuple[Meaning, ...] = (
     Meaning(
         Reason.INPUTS_MISSING,
         (Phase.CREATING,),
         Health.WORKS,
-        "The spec refers to something that does not exist or cannot be used; the message says what.",
-        "create or correct it; the operator checks again by itself",
+        "The spec refers to an object that does not exist or cannot be used. The message names it.",
+        "Create or correct the object. The operator checks again automatically.",
     ),
     Meaning(
         Reason.PROBING_IMAGE,
         (Phase.CREATING, Phase.RECOVERING),
         Health.WORKS,
-        "No node has run `spec.image` yet: a short-lived pod asks it which version of CCF it holds, for nodes are "
-        "configured for their version.",
-        "nothing, unless the message names an image that cannot be had; `spec.ccfVersion` spares the question",
+        "No node has run `spec.image` yet, so a short-lived pod detects its CCF version. The operator needs the "
+        "version to configure the nodes.",
+        "No action is needed, unless the message reports that the image cannot be pulled. To skip the detection, set "
+        "`spec.ccfVersion`.",
     ),
     Meaning(
         Reason.IMAGE_REFUSED,
         (Phase.BLOCKED,),
         Health.PERSON,
-        "No node of `spec.image` is started: nobody knows which version of CCF it holds, or that version cannot go on "
-        "with the ledger.",
-        "set `spec.ccfVersion` where the image does not tell it; else use the version that `nextStep` names, or set "
-        "`spec.rollout.allowDowngrade` to go back to an older release on purpose",
+        "The operator does not start nodes with `spec.image`. Its CCF version is unknown, or that version cannot use "
+        "the existing ledger.",
+        "If the version is unknown, set `spec.ccfVersion`. Otherwise, use the version that `nextStep` names. To "
+        "downgrade on purpose, set `spec.rollout.allowDowngrade`.",
     ),
     Meaning(
         Reason.RESTORING,
         (Phase.CREATING,),
         Health.WORKS,
-        "The backup that the spec names is being put on a volume; the message says how far that is.",
-        "nothing, unless the message names what fails: then correct it; it is tried again by itself",
+        "The operator is restoring the backup that the spec names to a volume. The message shows the progress.",
+        "If the message reports a failure, fix its cause. The operator retries automatically.",
     ),
     Meaning(
         Reason.STARTING,
         (Phase.CREATING,),
         Health.WORKS,
-        "The first node is being started; the message says what it waits for.",
-        "nothing, unless the message names an image or a place that cannot be had",
+        "The first node is starting. The message shows what it is waiting for.",
+        "No action is needed, unless the message reports that the image cannot be pulled or the pod cannot be "
+        "scheduled.",
     ),
     Meaning(
         Reason.START_FAILED,
         (Phase.CREATING,),
         Health.WORKS,
-        "The first node never started; another takes its place.",
-        "nothing, unless it keeps failing: then correct the spec or what it refers to",
+        "The first node never started, so the operator replaces it.",
+        "If it keeps failing, correct the spec or the objects that it refers to.",
     ),
     Meaning(
         Reason.JOINING,
         (Phase.CREATING, Phase.RECOVERING),
         Health.WORKS,
-        "Nodes join the new or the recovered service; the message says how many, and how failed ones ended.",
-        _BY_ITSELF,
+        "Nodes are joining the new or recovered service. The message shows the progress and any failures.",
+        _NO_ACTION,
     ),
     Meaning(
         Reason.MEMBERS_MUST_OPEN,
         (Phase.AWAITING_OPEN,),
         Health.MEMBERS,
-        "The service runs and has never been open.",
-        "the members acknowledge the state and open it (`kubectl ccf ack`, `kubectl ccf open`)",
+        "The service is running but has never been opened.",
+        "The members acknowledge the state digest with `kubectl ccf ack`, and then open the service with `kubectl ccf "
+        "open`.",
     ),
-    Meaning(Reason.RUNNING, (Phase.RUNNING,), Health.SERVES, "The service is open on every node that the spec wants."),
+    Meaning(
+        Reason.RUNNING,
+        (Phase.RUNNING,),
+        Health.SERVES,
+        "The service is open, and as many nodes serve clients as `spec.nodes` requests.",
+    ),
     Meaning(
         Reason.ROLLING_OUT,
         (Phase.RUNNING,),
         Health.WORKS,
-        "The service is open, and its nodes are being replaced, one at a time: `status.rollout` says how far that is.",
-        "nothing, unless `nextStep` asks the members to trust a node and to remove another (`kubectl ccf trust`)",
+        "The service is open, and the operator is replacing its nodes one at a time. `status.rollout` shows the "
+        "progress.",
+        "If `nextStep` asks for it, the members trust the new node and remove the old one with `kubectl ccf trust`.",
     ),
     Meaning(
         Reason.ROLLOUT_STOPPED,
         (Phase.RUNNING,),
         Health.PERSON,
-        "The service is open. The nodes that were to replace others fail, so no more are replaced; one that ends is "
-        "replaced by one with the image of before.",
-        "correct the spec, or go back (`kubectl ccf rollout abort`); `kubectl ccf rollout resume` tries again",
+        "The service is open, but the rollout has stopped because its new nodes fail. If a node terminates, its "
+        "replacement uses the previous image.",
+        "Correct the spec, roll back with `kubectl ccf rollout abort`, or retry with `kubectl ccf rollout resume`.",
     ),
     Meaning(
         Reason.NODES_MISSING,
         (Phase.RUNNING,),
         Health.WORKS,
-        "The service is open; fewer nodes serve clients than the spec wants. Given by conditions only: "
-        "`status.reason` stays Running.",
-        "nothing, unless `nextStep` asks the members to trust a node",
+        "The service is open, but fewer nodes serve clients than `spec.nodes` requests. Only conditions use this "
+        "reason. `status.reason` stays `Running`.",
+        "No action is needed, unless `nextStep` asks the members to trust a node.",
     ),
     Meaning(
         Reason.NODES_ENDED,
         (Phase.DEGRADED,),
         Health.WORKS,
-        "Nodes have provably ended; the quorum holds and the service goes on. Others are started in their place.",
-        "the members trust the new nodes and remove the ended ones in one proposal, once `nextStep` lists them "
-        "(`kubectl ccf trust`); with an operator's member (how-to/governance.md) nobody has to",
+        "Some nodes have terminated, but the service still has a quorum. The operator starts replacements.",
+        "When `nextStep` lists the nodes, the members run `kubectl ccf trust`. It trusts the new nodes and removes "
+        "the terminated ones in one proposal. An [operator member](../how-to/governance.md) does this automatically.",
     ),
     Meaning(
         Reason.NODES_SILENT,
         (Phase.DEGRADED,),
         Health.WORKS,
-        "A minority of the nodes does not answer; the quorum holds and the service goes on. Nothing is done to them: "
-        "silence proves nothing.",
-        "look at the network where they run by the word of their kubelets, else at their machines, as `nextStep` shows",
+        "A minority of the nodes does not answer, but the service still has a quorum. The operator does not replace "
+        "them, because they may still be running.",
+        "If the kubelets report the nodes as running, check the network. Otherwise, check their Kubernetes nodes. "
+        "`nextStep` has the commands.",
     ),
     Meaning(
         Reason.QUORUM_SUSPECTED,
         (Phase.CREATING, Phase.AWAITING_OPEN, Phase.DEGRADED),
         Health.PERSON,
-        "No quorum has been seen for `spec.recovery.quorumLossWindow`, and no loss is proven.",
-        "where nodes run by the word of their kubelets, look at the network first; else find out whether the silent "
-        "machines still run, and say it of those that are gone for good; or have all nodes ended and the service "
-        "recovered, as `nextStep` shows",
+        "The operator has seen no quorum for `spec.recovery.quorumLossWindow`, but it has no proof that the quorum is "
+        "lost.",
+        "If the kubelets report the nodes as running, check the network first. Otherwise, check their Kubernetes "
+        "nodes and taint those that are permanently down. You can also start a recovery, which terminates all nodes. "
+        "`nextStep` has the commands.",
     ),
     Meaning(
         Reason.OPERATOR_ISOLATED,
         (Phase.CREATING, Phase.AWAITING_OPEN, Phase.DEGRADED, Phase.RECOVERING),
         Health.PERSON,
-        "The operator reaches no node of any network that it watches: it is cut off itself, and services may be well.",
-        "find out what keeps the operator's pod from the nodes: network policies, its machine. Nothing is to be done "
-        "about the nodes",
+        "The operator cannot reach any node of any network that it watches. The operator itself is cut off, and the "
+        "services may be healthy.",
+        "Check the NetworkPolicies and the Kubernetes node of the operator's pod. Leave the CCF nodes alone.",
     ),
     Meaning(
         Reason.ENDING_NODES,
         (Phase.RECOVERING,),
         Health.WORKS,
-        "A person has started a recovery of a service whose quorum is not lost for good: its nodes are ended, and the "
-        "attempt begins once their ends are proven.",
-        "nothing; if a node does not end, say of machines that are gone for good that they are, as `nextStep` shows",
+        "An administrator started a recovery although the quorum is not permanently lost. The operator terminates the "
+        "nodes, and begins the attempt when it has proof that they have stopped.",
+        "If a node does not terminate because its Kubernetes node is permanently down, taint that Kubernetes node as "
+        "`nextStep` shows.",
     ),
     Meaning(
         Reason.BETWEEN_ATTEMPTS,
         (Phase.RECOVERING,),
         Health.WORKS,
-        "The quorum is lost for good; an attempt to recover begins shortly.",
-        _BY_ITSELF,
+        "The quorum is permanently lost. A recovery attempt begins shortly.",
+        _NO_ACTION,
     ),
     Meaning(
         Reason.FENCING,
         (Phase.RECOVERING,),
         Health.WORKS,
-        "Before a candidate starts on a volume, whatever wrote to it must have ended provably.",
-        _BY_ITSELF,
+        "Before a candidate starts on a volume, the operator needs proof that every node that wrote to the volume has "
+        "terminated.",
+        _NO_ACTION,
     ),
     Meaning(
         Reason.TAKING_VOLUME_SNAPSHOTS,
         (Phase.RECOVERING,),
         Health.WORKS,
-        "Candidates wait for the VolumeSnapshots that `spec.recovery.snapshotBefore` wants of their volumes.",
-        _BY_ITSELF,
+        "The candidates are waiting for the VolumeSnapshots that `spec.recovery.snapshotBefore` requests.",
+        _NO_ACTION,
     ),
     Meaning(
         Reason.VOLUME_SNAPSHOT_REQUIRED,
         (Phase.BLOCKED,),
         Health.PERSON,
         "A VolumeSnapshot that `spec.recovery.snapshotBefore` requires is not ready after its deadline.",
-        "Correct what the message names, or set the policy to `BestEffort`: the recovery goes on at once.",
+        "Fix the problem that the message reports, or set the policy to `BestEffort`. The recovery then continues "
+        "immediately.",
     ),
     Meaning(
         Reason.CANDIDATES,
         (Phase.RECOVERING,),
         Health.WORKS,
-        "Candidates recover what the surviving volumes hold.",
-        _BY_ITSELF,
+        "The candidates are recovering the ledgers on the surviving volumes.",
+        _NO_ACTION,
     ),
     Meaning(
         Reason.TRYING_AGAIN,
         (Phase.RECOVERING,),
         Health.WORKS,
-        "A candidate was ended by something else than its ledger; another is started on its volume before a choice "
-        "is made.",
-        _BY_ITSELF,
+        "A candidate terminated for a reason unrelated to its ledger. The operator starts another candidate on that "
+        "volume before it chooses a winner.",
+        _NO_ACTION,
     ),
     Meaning(
         Reason.BEST_IS_SILENT,
         (Phase.RECOVERING,),
         Health.WORKS,
-        "The candidate with the greatest TxID has not answered of late; it must, before it is chosen.",
-        _BY_ITSELF,
+        "The candidate with the highest TxID has not answered recently. It must answer before the operator can choose "
+        "it.",
+        _NO_ACTION,
     ),
     Meaning(
         Reason.LOSS_DOUBTED,
         (Phase.RECOVERING,),
         Health.WORKS,
-        "What is seen now speaks against the proof of the loss; nothing is destroyed or offered while that is so.",
-        "if it stays so, decide: abort, by the command in `nextStep`",
+        "New observations contradict the proof that the quorum is lost. While they do, the operator destroys nothing "
+        "and offers no service to the members.",
+        "If this state lasts, abort the attempt with `kubectl ccf recovery abort`. Read `nextStep` first.",
     ),
     Meaning(
         Reason.TWO_SERVICES,
         (Phase.BLOCKED,),
         Health.PERSON,
-        "The service being recovered has come back, although machines were said to be gone for good, and the members "
-        "may have accepted the recovered one by then.",
-        "decide which of the two goes on: approve for the recovered one, abort for the other, by the commands in "
-        "`nextStep`",
+        "The old service has come back, although its Kubernetes nodes were declared permanently lost. The members may "
+        "already have accepted the recovered service.",
+        "Decide which service to keep. `kubectl ccf recovery approve` keeps the recovered service, and `kubectl ccf "
+        "recovery abort` keeps the old one.",
     ),
     Meaning(
         Reason.LOSERS_REMAIN,
         (Phase.RECOVERING,),
         Health.WORKS,
-        "The winner is chosen; the members are asked only when every other candidate has provably ended.",
-        "if it stays so, say of machines that are gone for good that they are, as `nextStep` shows",
+        "The winner is chosen. The operator asks the members to accept it only when it has proof that all other "
+        "candidates have terminated.",
+        "If a candidate does not terminate because its Kubernetes node is permanently down, taint that Kubernetes "
+        "node as `nextStep` shows.",
     ),
     Meaning(
         Reason.NO_PRIMARY,
         (Phase.RECOVERING,),
         Health.PERSON,
-        "The recovered network has shown no primary for `spec.recovery.quorumLossWindow`.",
-        "end the nodes that hang, as `nextStep` shows; a new attempt follows",
+        "The recovered service has had no primary for `spec.recovery.quorumLossWindow`.",
+        "Terminate the nodes that hang, as `nextStep` shows. The operator then starts a new attempt.",
     ),
     Meaning(
         Reason.ELECTING,
         (Phase.AWAITING_MEMBERS,),
         Health.WORKS,
-        "The nodes of the recovered network elect a primary; then the members go on with it.",
-        _BY_ITSELF,
+        "The nodes of the recovered service are electing a primary. The members can continue after the election.",
+        _NO_ACTION,
     ),
     Meaning(
         Reason.ACCEPT_SERVICE,
         (Phase.AWAITING_MEMBERS,),
         Health.MEMBERS,
-        "The ledger is recovered; the members must accept the new service. Nothing times out.",
-        "the members compare and accept it (`kubectl ccf open`), then submit shares",
+        "The ledger is recovered, and the members must accept the recovered service. There is no time limit.",
+        "The members check and accept the service with `kubectl ccf open`. Then they submit their recovery shares.",
     ),
     Meaning(
         Reason.RECOVERY_SHARES,
         (Phase.AWAITING_MEMBERS,),
         Health.MEMBERS,
-        "The members have accepted the service; recovery shares are needed to decrypt its ledger.",
-        "recovery members submit their shares (`kubectl ccf submit-share`), again if the primary has changed since",
+        "The members have accepted the service. It needs recovery shares to decrypt its ledger.",
+        "The recovery members submit their shares with `kubectl ccf submit-share`. If the primary changes, they must "
+        "submit them again.",
     ),
     Meaning(
         Reason.DECRYPTING,
         (Phase.AWAITING_MEMBERS,),
         Health.WORKS,
-        "Enough shares were submitted; the ledger is being decrypted.",
-        _BY_ITSELF,
+        "The members have submitted enough recovery shares, and CCF is decrypting the ledger.",
+        _NO_ACTION,
     ),
     Meaning(
         Reason.OPENING,
         (Phase.AWAITING_MEMBERS,),
         Health.WORKS,
-        "The ledger is decrypted; the service is open once that has committed and a quorum says so.",
-        _BY_ITSELF,
+        "The ledger is decrypted. The service is open when the transaction that opens it has committed and a quorum "
+        "reports that.",
+        _NO_ACTION,
     ),
     Meaning(
         Reason.DEAD_END_SUSPECTED,
         (Phase.AWAITING_MEMBERS,),
         Health.WORKS,
-        "Whoever was to open the service ended in the one moment from which CCF cannot go on.",
-        "nothing: if it stays so a new attempt follows, for which the members act once more",
+        "The node that had to open the service terminated at a point from which CCF cannot continue.",
+        "No action is needed yet. If this state lasts, the operator starts a new attempt, and the members must vote "
+        "and submit their shares again.",
     ),
     Meaning(
         Reason.NAME_TAKEN,
         (Phase.BLOCKED,),
         Health.PERSON,
-        "Objects that the network needs exist under their names and belong to someone else.",
-        "delete or rename them, or give the network another name",
+        "The network needs the names of objects that already exist and do not belong to it.",
+        "Delete or rename those objects, or give the network another name.",
     ),
     Meaning(
         Reason.VOLUMES_FOUND,
         (Phase.BLOCKED,),
         Health.PERSON,
-        "Volumes of an earlier network of this name exist, or clients know of a service whose volumes are gone; none "
-        "is started beside ledgers that may be needed.",
-        "decide: adopt or ignore them, by the command in `nextStep`",
+        "Volumes of an earlier network with this name exist, or clients still know a service whose volumes are gone. "
+        "The operator does not start a new service, because you may need the old ledgers.",
+        "Recover from the volumes with `kubectl ccf recovery adopt`, or start a new service with `kubectl ccf "
+        "recovery ignore`.",
     ),
     Meaning(
         Reason.STATUS_OUTDATED,
         (Phase.BLOCKED,),
         Health.PERSON,
-        "Volumes, claims or running pods show that the status is not the newest there was: an older one was put back, "
-        "or it was edited. Nothing is decided from it; the message says what was found where.",
-        "put the newest status back that there is; it is rebuilt from nodes that serve; else decide: adopt "
-        "what the volumes hold, by the command in `nextStep`",
+        "Volumes, PVCs or running pods show that the status is out of date. An older copy was restored, or the status "
+        "was edited. The operator does not act on it. The message lists the evidence.",
+        "Restore the newest copy of the status. If nodes still serve, the operator rebuilds the status from them. "
+        "Otherwise, recover from the volumes with `kubectl ccf recovery adopt`.",
     ),
     Meaning(
         Reason.START_FAILED,
         (Phase.BLOCKED,),
         Health.PERSON,
-        "The first node ended before it had made a service; the message says how.",
-        "correct the spec or what it refers to; the operator then starts anew, unless the node may have served unseen: "
-        "then `nextStep` says how its volume is read",
+        "The first node terminated before it created a service. The message gives the cause.",
+        "Correct the spec or the objects that it refers to. The operator then starts a new first node. If the node "
+        "may have served clients without the operator seeing it, recreate the CCFNetwork as `nextStep` shows, so that "
+        "the operator reads its volume.",
     ),
     Meaning(
         Reason.LOST_BEFORE_OPEN,
         (Phase.BLOCKED,),
         Health.PERSON,
-        "The majority ended before the operator saw the service open: if it never was, there is nothing to recover.",
-        "delete the network and create it again: what its volumes hold is read then, and you decide about them",
+        "A majority of the nodes terminated before the operator saw the service open. If the service was never "
+        "opened, there is nothing to recover.",
+        "Delete the CCFNetwork and create it again. The operator then reads the volumes, and you decide whether to "
+        "recover from them.",
     ),
     Meaning(
         Reason.RECOVERY_DISABLED,
         (Phase.BLOCKED,),
         Health.PERSON,
-        "The quorum is lost for good and `spec.recovery.mode` is Disabled.",
-        "set the mode to Automatic or Manual; or decide: start one recovery, by the command in `nextStep`",
+        "The quorum is permanently lost, and `spec.recovery.mode` is `Disabled`.",
+        "Set the mode to `Automatic` or `Manual`, or start one recovery with `kubectl ccf recovery start`.",
     ),
     Meaning(
         Reason.RECOVERY_PAUSED,
         (Phase.BLOCKED,),
         Health.PERSON,
-        "A person has ended the attempt; none follows by itself.",
-        "decide: resume, by the command in `nextStep`",
+        "An administrator aborted the last attempt, so the operator does not start another.",
+        "Resume recovery with `kubectl ccf recovery resume`.",
     ),
     Meaning(
         Reason.VOLUMES_TAKEN,
         (Phase.BLOCKED,),
         Health.PERSON,
-        "The majority is lost, and every claim that could be recovered from is being deleted, is gone, or waits for "
-        "its volume. No recovery is begun that could start nothing.",
-        "what `nextStep` says: keep the volumes (`Retain`), and give the claims theirs again",
+        "The quorum is lost, and no PVC can be used for a recovery. Each one is being deleted, is gone, or is waiting "
+        "for its volume. The operator does not begin an attempt that could start no candidate.",
+        "Follow `nextStep` to set the reclaim policy of the volumes to `Retain` and to bind them to their PVCs again.",
     ),
     Meaning(
         Reason.NOTHING_RECOVERED,
         (Phase.BLOCKED,),
         Health.PERSON,
-        "No candidate has recovered anything that could be chosen.",
-        "bring back a volume or a machine; or decide: abort",
+        "No candidate has recovered a ledger that the operator can choose.",
+        "Bring back a volume or a Kubernetes node, or abort the attempt with `kubectl ccf recovery abort`.",
     ),
     Meaning(
         Reason.APPROVAL_REQUIRED,
         (Phase.BLOCKED,),
         Health.PERSON,
-        "Committed transactions may be missing from what was recovered, or the mode is Manual; "
-        "`status.attempt.possibleLoss` says what may be missing.",
-        "bring back what is missing, or decide: approve, by the command in `nextStep`",
+        "Committed transactions may be missing from the recovered ledger, or `spec.recovery.mode` is `Manual`. "
+        "`status.attempt.possibleLoss` lists what may be missing.",
+        "Bring back the missing volumes, or approve the recovery with `kubectl ccf recovery approve`.",
     ),
     Meaning(
         Reason.MAY_HAVE_OPENED,
         (Phase.BLOCKED,),
         Health.PERSON,
-        "A service recovered by an earlier attempt may have been opened and used, and its ledger cannot be had.",
-        "bring back its volumes, or decide: approve that it is given up",
+        "A service that an earlier attempt recovered may have been opened and used, and its ledger is unavailable.",
+        "Bring back its volumes, or accept the loss of that service with `kubectl ccf recovery approve`.",
     ),
     Meaning(
         Reason.DELETED,
         (Phase.DELETING,),
         Health.WORKS,
-        "The network is being deleted: its nodes end, its volumes stay.",
-        _BY_ITSELF,
+        "The network is being deleted. The operator terminates its nodes and keeps its volumes.",
+        _NO_ACTION,
     ),
 )
 
 
 MEMBER_MEANINGS: tuple[MemberMeaning, ...] = (
     MemberMeaning(
-        MemberReason.USABLE, "The operator proposes what is due; members vote where the constitution says so."
+        MemberReason.USABLE,
+        "The operator submits proposals when they are needed. The members vote if the constitution requires it.",
     ),
     MemberMeaning(
         MemberReason.NOT_ASKED,
-        "The service has not said yet whether it knows the member: no primary is seen, or a recovery is under way.",
-        _BY_ITSELF,
+        "The service has not confirmed yet that it knows the member. The operator sees no primary, or a recovery is "
+        "in progress.",
+        _NO_ACTION,
     ),
     MemberMeaning(
         MemberReason.NOT_ACTIVE,
-        "The member is in the consortium and has not acknowledged the service's state; the operator does that for it.",
-        _BY_ITSELF,
+        "The member belongs to the consortium but has not acknowledged the state digest yet. The operator does that "
+        "for it.",
+        _NO_ACTION,
     ),
     MemberMeaning(
         MemberReason.SECRET_FORBIDDEN,
-        "The operator may not read the Secret.",
-        "add its namespace and name to the chart value `operatorMembers`",
+        "The operator has no RBAC permission to read the Secret.",
+        "Add the namespace and name of the Secret to the chart value `operatorMembers`.",
     ),
     MemberMeaning(
         MemberReason.SECRET_MISSING,
         "The Secret does not exist.",
-        "create it: `kubectl create secret tls NAME --cert FILE --key FILE`",
+        "Create it with `kubectl create secret tls NAME --cert FILE --key FILE`.",
     ),
     MemberMeaning(
         MemberReason.SECRET_UNUSABLE,
-        "The Secret holds no certificate with its key; the message says what is wrong.",
-        "correct it, as the message says",
+        "The Secret does not contain a certificate with a matching key. The message gives the details.",
+        "Correct the Secret.",
     ),
     MemberMeaning(
         MemberReason.NOT_A_MEMBER,
-        "The service knows no member with this certificate.",
-        "the members add it: propose and vote `set_member` without an encryption key",
+        "The service has no member with this certificate.",
+        "The members propose and vote for `set_member` with this certificate and no encryption key.",
     ),
     MemberMeaning(
         MemberReason.RECOVERY_MEMBER,
-        "The member has an encryption key, so that it takes part in recoveries. The operator signs nothing in the name "
-        "of one who holds a recovery share.",
-        "give the operator a member of its own, without an encryption key",
+        "The member has an encryption key, so it takes part in recoveries. The operator never signs as a member that "
+        "holds a recovery share.",
+        "Give the operator its own member, without an encryption key.",
     ),
     MemberMeaning(
         MemberReason.REFUSED,
-        "CCF has refused what the operator signed, in most cases because of the constitution; the message has CCF's "
-        "words. It is tried again, later each time, and the members are asked meanwhile.",
-        "change the constitution (how-to/governance.md), or take `operatorMember` out of the spec",
+        "CCF refused a message that the operator signed, usually because of the constitution. The condition's message "
+        "quotes CCF. The operator retries with a growing delay, and asks the members to act in the meantime.",
+        "[Change the constitution](../how-to/governance.md), or remove `operatorMember` from the spec.",
     ),
 )
 
 
 def health_of(phase: Phase, reason: str) -> Health:
-    """How a network with this phase and reason is judged; what is not in the table, by its phase alone."""
+    """Return the health for a phase and a reason. If the table lacks the pair, the phase alone decides."""
     for meaning in MEANINGS:
         if meaning.reason.value == reason and phase in meaning.phases:
             return meaning.health

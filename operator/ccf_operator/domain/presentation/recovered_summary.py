@@ -1,4 +1,4 @@
-"""The messages for a disaster recovery after the winner is chosen, until the recovered service is open."""
+"""Builds the messages for a disaster recovery from the choice of the winner until the service is open."""
 
 from __future__ import annotations
 
@@ -20,7 +20,16 @@ from ccf_operator.domain.presentation.member_instructions import (
     proposals_so_far,
     shares_so_far,
 )
-from ccf_operator.domain.presentation.message import Message, Step, commands_for, for_members, for_person, optional
+from ccf_operator.domain.presentation.message import (
+    Message,
+    Step,
+    commands_for,
+    decision_step,
+    for_members,
+    for_person,
+    listed,
+    optional,
+)
 from ccf_operator.domain.presentation.network_advice import check_operator_network
 from ccf_operator.domain.presentation.obstacles import advise_on_obstacles
 from ccf_operator.domain.presentation.recovery_summary import advise_on_doubt, advise_on_two_services
@@ -41,36 +50,38 @@ from ccf_operator.model import names
 
 
 def loss_doubted(context: ReadOnlyContext) -> Message:
-    return Message(f"{_describe_winner(context)}; {context.attempt.message}").with_advice(advise_on_doubt(context))
+    return _about_winner(context, context.attempt.message).with_advice(advise_on_doubt(context))
 
 
 def two_services(context: ReadOnlyContext) -> Message:
-    message = Message(f"{_describe_winner(context)}; {context.attempt.message}")
-    return message.with_advice(advise_on_two_services(context))
+    return _about_winner(context, context.attempt.message).with_advice(advise_on_two_services(context))
 
 
 def no_primary(context: ReadOnlyContext) -> Message:
-    since = _moment(context.attempt.leaderless_since)
-    message = Message(f"{_describe_winner(context)}, but its network shows no primary since {since}")
+    message = _about_winner(
+        context, f"The recovered service has had no primary{_since(context.attempt.leaderless_since)}."
+    )
     return message.with_advice(_advise_on_hung_nodes(context))
 
 
 def joining(context: ReadOnlyContext, awaited: Sequence[str]) -> Message:
-    winner, failures = _describe_winner(context), describe_join_failures(context.status)
+    failures = describe_join_failures(context.status)
     if not awaited:
-        return _offer_replay(context, Message(f"{winner}; nodes are joining it").with_details(failures))
-    message = (
-        Message(f"{winner}; {', '.join(awaited)} join it")
-        .with_details(failures, describe_problems(context, joiners(context.status.nodes, context.attempt)))
-        .with_advice(advise_on_silent_nodes(context))
+        return _offer_replay(context, _about_winner(context, "Nodes are joining the recovered service.", failures))
+    message = _about_winner(
+        context,
+        f"The operator is waiting for {listed('node', awaited)} to join the recovered service.",
+        failures,
+        describe_problems(context, joiners(context.status.nodes, context.attempt)),
     )
-    return _offer_replay(context, message)
+    return _offer_replay(context, message.with_advice(advise_on_silent_nodes(context)))
 
 
 def losers_remain(context: ReadOnlyContext, remaining: Sequence[str]) -> Message:
-    message = Message(
-        f"{_describe_winner(context)}; {', '.join(remaining)} must have ended before the members are asked, so that "
-        "no two are offered"
+    message = _about_winner(
+        context,
+        f"{listed('Candidate', remaining)} must terminate before the members are asked to accept the service, so that "
+        "they are never offered two services.",
     )
     return _offer_replay(
         context, message.with_advice(release_machines(context, losers(context.status, context.attempt, context.winner)))
@@ -78,7 +89,7 @@ def losers_remain(context: ReadOnlyContext, remaining: Sequence[str]) -> Message
 
 
 def electing(context: ReadOnlyContext) -> Message:
-    return Message(f"{_describe_winner(context)}; its nodes elect a primary; then the members go on with it")
+    return _about_winner(context, "The nodes are electing a primary. The members can continue after the election.")
 
 
 def awaiting_members(context: ReadOnlyContext, service: ServiceView, awaited: AwaitedStep) -> Message:
@@ -86,8 +97,11 @@ def awaiting_members(context: ReadOnlyContext, service: ServiceView, awaited: Aw
     return _offer_replay(context, message.with_details(*_describe_missing_nodes(context, awaited)))
 
 
-def _describe_winner(context: ReadOnlyContext) -> str:
-    return f"attempt {context.attempt.number}: {context.winner.volume} with {context.winner.tx_id} was chosen"
+def _about_winner(context: ReadOnlyContext, *details: str) -> Message:
+    """Return a message that names the winner and continues with the details."""
+    number, winner = context.attempt.number, context.winner
+    chosen = f"Recovery attempt {number} chose the ledger on volume {winner.volume} (TxID {winner.tx_id})."
+    return Message(chosen).with_details(*details)
 
 
 def _advise_on_hung_nodes(context: ReadOnlyContext) -> Message:
@@ -101,13 +115,18 @@ def _advise_on_hung_nodes(context: ReadOnlyContext) -> Message:
     gone = [record for record in living if context.pod(record) is None]
     pods = [record.name for record in living if record not in gone]
     delete = commands_for(context).delete_pods(pods) if pods else None
-    ways = filter(None, (delete, advise_on_machines(context, gone) if gone else None))
-    stop = f"end the nodes that hang, and a new attempt follows: {' ; '.join(ways)}"
-    if unheard := [record for record in living if is_running_unheard(context, record)]:
-        steps = Step(check_operator_network(context, unheard)), Step(f"Only if they hang: {stop}")
-        return for_person(ActionKind.FIX_NETWORK, *steps, targets=[record.name for record in unheard])
-    targets = [record.name for record in living]
-    return for_person(ActionKind.END_NODES, Step(f"if it stays so, {stop}"), targets=targets, command=delete)
+    unheard = [record for record in living if is_running_unheard(context, record)]
+    condition = "Only if the network works and the nodes hang" if unheard else "If no primary is elected"
+    stop = [
+        Step(
+            f"{condition}, terminate the nodes. The operator then starts a new attempt{':' if delete else '.'}", delete
+        ),
+        *(advise_on_machines(context, gone) if gone else ()),
+    ]
+    if unheard:
+        checks = check_operator_network(context, unheard)
+        return for_person(ActionKind.FIX_NETWORK, *checks, *stop, targets=[record.name for record in unheard])
+    return for_person(ActionKind.END_NODES, *stop, targets=[record.name for record in living], command=delete)
 
 
 def _offer_replay(context: ReadOnlyContext, message: Message) -> Message:
@@ -115,18 +134,21 @@ def _offer_replay(context: ReadOnlyContext, message: Message) -> Message:
     seqno = snapshot_that_joiners_lack(context.status.join_failures, context.attempt)
     if seqno is None or may_have_been_accepted(context):
         return message
-    step = Step(
-        "if the pod <joiner>-history cannot be made to run, or sends what proves nothing, abort this attempt before "
-        "the members vote, and then resume: the next one starts from no snapshot, so that joiners need none",
-        commands_for(context).decide(Action.ABORT, context.attempt.token),
+    abort = decision_step(
+        context,
+        "If the joiner's history pod (<joiner>-history) cannot run, or the files that it sends cannot be verified, "
+        "abort this attempt before the members vote. Then resume recovery. The next attempt starts without a "
+        "snapshot, so joiners do not need one. To abort, run:",
+        Action.ABORT,
+        context.attempt.token,
     )
     return (
         message.with_details(
-            f"the winner admits nobody who starts before its snapshot at {seqno}, and a joiner got none: opened so, "
-            "the service may stay short of nodes"
+            f"The winner rejects joiners that start from before its snapshot at seqno {seqno}, and a joiner received "
+            "no snapshot. If the members open the service now, it may be left with too few nodes."
         )
         .with_advice(advise_on_obstacles(context.status.obstacles, context.namespace))
-        .followed_by("But", optional(step))
+        .followed_by(optional(abort))
     )
 
 
@@ -134,12 +156,12 @@ def _describe_missing_nodes(context: ReadOnlyContext, awaited: AwaitedStep) -> I
     nodes = [r for r in context.status.live_nodes() if r.attempt == context.attempt.number and r.stop is None]
     joined = sum(r.joined_at is not None for r in nodes)
     if joined < context.spec.nodes:
-        yield f"{joined} of {context.spec.nodes} nodes have joined"
+        yield f"{joined} of {context.spec.nodes} nodes have joined."
     late = [r.name for r in nodes if r.command is Command.JOIN and r.joined_at is None]
     if late and awaited is not AwaitedStep.ACCEPT_SERVICE:
-        yield f"{', '.join(late)} came too late: members trust such nodes once the service is open"
+        yield f"{listed('Node', late)} did not join in time. The members trust late nodes after the service opens."
     if any(one.at <= context.now for one in expiring_certificates(context)):
-        yield "nobody can join for certificates have run out: condition CertificatesExpiring says how to renew them"
+        yield "Nodes cannot join because certificates have expired. See the CertificatesExpiring condition."
 
 
 def _describe_awaited_step(context: ReadOnlyContext, service: ServiceView, awaited: AwaitedStep) -> Message:
@@ -149,39 +171,50 @@ def _describe_awaited_step(context: ReadOnlyContext, service: ServiceView, await
     match awaited:
         case AwaitedStep.ACCEPT_SERVICE:
             identities = (
-                "next_service_identity = the certificate in /node/network and previous_service_identity = the one in "
-                f"/node/service/previous_identity, at {primary}"
+                "next_service_identity set to the certificate from /node/network and previous_service_identity set to "
+                f"the certificate from /node/service/previous_identity, both read from {primary}"
             )
-            step = Step(f"members: {how_to_open(commands, governance, identities)}; then recovery members", submit)
-            return Message(
-                f"recovered {context.winner.tx_id}; the members must accept the new service"
-                f"{proposals_so_far(governance)}; nothing times out"
-            ).with_advice(for_members(ActionKind.ACCEPT_SERVICE, step, command=commands.plugin("open")))
+            steps = [
+                *how_to_open(commands, governance, identities),
+                Step("After the proposal passes, the recovery members must submit their recovery shares:", submit),
+            ]
+            return (
+                Message(
+                    f"The ledger is recovered up to TxID {context.winner.tx_id}. The members must accept the recovered "
+                    "service. There is no time limit."
+                )
+                .with_details(proposals_so_far(governance))
+                .with_advice(for_members(ActionKind.ACCEPT_SERVICE, *steps, command=commands.plugin("open")))
+            )
         case AwaitedStep.RECOVERY_SHARES:
-            step = Step(
-                f"recovery members: {how_to_submit_shares(commands, governance)} (submit recovery shares at "
-                f"{primary}), again if the primary has changed since"
+            steps = [
+                how_to_submit_shares(commands, governance),
+                Step(f"The shares go to the primary, {primary}. If the primary changes, submit them again."),
+            ]
+            return (
+                Message(
+                    "The members have accepted the recovered service. It needs recovery shares to decrypt its ledger."
+                )
+                .with_details(shares_so_far(governance.shares if governance is not None else None))
+                .with_advice(for_members(ActionKind.SUBMIT_SHARES, *steps, command=submit))
             )
-            return Message(
-                "the members have accepted the recovered service; recovery shares are needed to decrypt its ledger"
-                f"{shares_so_far(governance.shares if governance is not None else None)}"
-            ).with_advice(for_members(ActionKind.SUBMIT_SHARES, step, command=submit))
         case AwaitedStep.DECRYPTING:
             progress = decryption_progress(service)
             position = f" (seqno {progress.done} of {progress.target})" if progress is not None else ""
             return Message(
-                f"enough recovery shares were submitted; the ledger is being decrypted{position} and the service "
-                "opens by itself"
+                f"The members have submitted enough recovery shares. CCF is decrypting the ledger{position}. The "
+                "service then opens automatically."
             )
         case AwaitedStep.OPENING:
-            return Message("the ledger is decrypted; the service opens once that has committed")
+            return Message("The ledger is decrypted. The service opens when the transaction that opens it commits.")
         case AwaitedStep.DEAD_END:
             return Message(
-                "the shares were submitted, but whoever was to open the service has ended: it awaits shares that it "
-                f"cannot take any more, since {_moment(context.attempt.stuck_since)}; if it stays so, a new attempt "
-                "follows, for which the members vote and submit shares once more"
+                "The members submitted their recovery shares, but the node that had to open the service terminated. "
+                f"The service has been stuck{_since(context.attempt.stuck_since)}, waiting for shares that it can no "
+                "longer accept. If it stays stuck, the operator starts a new attempt, and the members must vote and "
+                "submit their shares again."
             )
 
 
-def _moment(when: datetime | None) -> str:
-    return f"{when:%H:%M:%S} UTC" if when is not None else "now"
+def _since(when: datetime | None) -> str:
+    return f" since {when:%H:%M:%S} UTC" if when is not None else ""

@@ -1,4 +1,4 @@
-"""The messages for a disaster recovery until the winner is chosen. `recovered_summary` has those that follow."""
+"""Builds the messages for a disaster recovery until the winner is chosen. `recovered_summary` builds the later ones."""
 
 from __future__ import annotations
 
@@ -21,7 +21,17 @@ from ccf_operator.domain.presentation.machine_advice import (
     advise_on_unreported,
     release_machines,
 )
-from ccf_operator.domain.presentation.message import Message, Step, commands_for, for_decision, for_person, optional
+from ccf_operator.domain.presentation.message import (
+    Message,
+    Step,
+    commands_for,
+    decision_step,
+    for_decision,
+    for_person,
+    join_sentences,
+    listed,
+    optional,
+)
 from ccf_operator.domain.presentation.network_advice import check_isolated_operator, check_operator_network
 from ccf_operator.domain.presentation.obstacle_advice import step_for
 from ccf_operator.domain.presentation.silent_nodes_advice import advise_on_silent_nodes, describe_problems
@@ -36,30 +46,35 @@ from ccf_operator.domain.recovery.volume_snapshots import awaited_volume_snapsho
 def ending_nodes(context: ReadOnlyContext) -> Message:
     start = context.status.start
     assert start is not None
-    title = f"attempt {start.attempt}, started by {start.decision}"
+    message = Message(f"Decision {start.decision} requested recovery attempt {start.attempt}.")
     if start.ending_since is None:
-        abort = commands_for(context).decide(Action.ABORT, start.token)
-        message = Message(f"{title}: the service gets no new clients; then its nodes are ended")
-        return message.with_advice(optional(Step("to call it off", abort)))
+        abort = decision_step(context, "To cancel the recovery, run:", Action.ABORT, start.token)
+        detail = "The operator stops routing new clients to the service, and then terminates its nodes."
+        return message.with_details(detail).with_advice(optional(abort))
     left = [record for record in context.status.nodes if may_be_running(record)]
     is_slow = context.now - start.ending_since > STOPPING
-    return Message(
-        f"{title}: it begins when the ends of enough nodes are proven; {', '.join(r.name for r in left)} may still run"
+    return message.with_details(
+        "The attempt begins when the operator has proof that enough nodes have terminated.",
+        f"{listed('Node', [record.name for record in left])} may still be running." if left else None,
     ).with_advice(release_machines(context, left) if is_slow else None)
 
 
 def awaiting_volume_snapshots(context: ReadOnlyContext, overdue: Sequence[str]) -> Message:
     awaited = awaited_volume_snapshots(context.attempt)
-    named = ", ".join(f"{one.name} ({shorten(one.problem)})" if one.problem else one.name for one in awaited)
-    message = Message(f"attempt {context.attempt.number}: candidates wait for VolumeSnapshots: {named}")
+    snapshots = listed("VolumeSnapshot", [one.name for one in awaited])
+    message = Message(f"Recovery attempt {context.attempt.number} is waiting for {snapshots}.").with_details(
+        *(f"VolumeSnapshot {one.name} is not ready: {shorten(one.problem)}" for one in awaited if one.problem)
+    )
     if not overdue:
         return message
     skip = commands_for(context).patch('{"spec": {"recovery": {"snapshotBefore": {"policy": "BestEffort"}}}}')
     return message.with_advice(
         for_person(
             ActionKind.FIX_INPUTS,
-            Step("correct what keeps them from becoming ready; one that you delete is made anew"),
-            Step("Or go on without them, for a recovery changes no ledger that has survived", skip),
+            Step(
+                "Fix what keeps the VolumeSnapshots from becoming ready. If you delete one, the operator recreates it."
+            ),
+            Step("A recovery does not modify the surviving ledgers. To continue without the snapshots, run:", skip),
             targets=[f"VolumeSnapshot {name}" for name in overdue],
             command=skip,
         )
@@ -69,8 +84,9 @@ def awaiting_volume_snapshots(context: ReadOnlyContext, overdue: Sequence[str]) 
 def fencing(context: ReadOnlyContext) -> Message:
     attempt = context.attempt
     left = [one.volume for one in attempt.candidates if one.node is None and one.result is None]
+    volumes = listed("volume", left) if left else "the volumes"
     return (
-        Message(f"attempt {attempt.number}: making sure that nothing writes to {', '.join(left)}")
+        Message(f"Recovery attempt {attempt.number} is making sure that no node still writes to {volumes}.")
         .with_details(attempt.message)
         .with_advice(advise_on_doubt(context) if attempt.reason is Reason.LOSS_DOUBTED else None)
     )
@@ -82,7 +98,10 @@ def reading_ledgers(context: ReadOnlyContext) -> Message:
     failures = _describe_failures(attempt) if attempt.reason is Reason.TRYING_AGAIN else []
     is_doubted = attempt.reason is Reason.LOSS_DOUBTED
     message = (
-        Message(f"attempt {attempt.number}: {done} of {len(attempt.candidates)} candidates have a result")
+        Message(
+            f"Recovery attempt {attempt.number} is reading the ledgers. {done} of {len(attempt.candidates)} "
+            "candidates have a result."
+        )
         .with_details(attempt.message, *failures, describe_problems(context, _candidate_nodes(context)))
         .with_advice(advise_on_doubt(context) if is_doubted else advise_on_silent_nodes(context))
     )
@@ -90,95 +109,108 @@ def reading_ledgers(context: ReadOnlyContext) -> Message:
 
 
 def awaiting_approval(context: ReadOnlyContext) -> Message:
-    """Put the advice to check the network first if candidates are running but do not answer."""
+    """Offer the possible decisions. If candidates are running but do not answer, the network checks come first."""
     attempt, operator, nodes = context.attempt, context.observation.operator, _candidate_nodes(context)
     advice = _offer_decisions(context)
     silent = [one for one in unresponsive.unresponsive_nodes(nodes, context.now) if is_reported_running(context, one)]
+    otherwise = Step("If the network is not the cause, continue below.")
     if any(is_running_unheard(context, one) for one in nodes) and is_isolated(operator, context.now):
-        otherwise = advice.with_preface("Else, ")
-        advice = for_person(ActionKind.FIX_NETWORK, Step(check_isolated_operator(operator)), *otherwise.steps)
+        advice = for_person(ActionKind.FIX_NETWORK, *check_isolated_operator(operator), otherwise, *advice.steps)
     elif silent:
-        advice = advice.with_preface(f"{check_operator_network(context, silent)}. Or ")
-    message = Message(f"attempt {attempt.number}: {attempt.message}")
-    return message.with_details(*_describe_failures(attempt)).with_advice(advice)
+        advice = advice.preceded_by(*check_operator_network(context, silent), otherwise)
+    message = Message(f"Recovery attempt {attempt.number} is blocked.")
+    return message.with_details(attempt.message, *_describe_failures(attempt)).with_advice(advice)
 
 
 def advise_on_doubt(context: ReadOnlyContext) -> Message:
     """Advise on an attempt that waits because new observations contradict the proof of quorum loss."""
     nodes = context.status.service_nodes()
     if has_given_up_the_old(context.attempt, context.uid):
-        return release_machines(context, nodes).with_preface("if it stays so, ")
+        return release_machines(context, nodes).preceded_by(Step("If the attempt stays in this state, continue below."))
     fenced = [r for r in nodes if r.stop is not None and r.ended is None]
     if fenced and context.attempt.winner is None and judge_deadlock(context) is Deadlock.CONFIRMED:
         return release_machines(context, fenced)
-    abort = commands_for(context).decide(Action.ABORT, context.attempt.token)
     unclear = unreported.unreported_nodes(context, nodes)
     unclear += [r for r in nodes if r.ended is not None and may_have_run_unseen(r.ended)]
     if unclear:
-        step = Step(f"{advise_on_unreported(context, unclear)} . Or end this attempt", abort)
-        return for_decision(Action.ABORT, step)
+        abort = _abort(context, "Alternatively, abort this attempt:")
+        return for_decision(Action.ABORT, *advise_on_unreported(context, unclear), abort)
     if alive := [record.name for record in context.status.live_nodes() if record.alive_evidence is not None]:
-        step = Step(
-            f"{', '.join(alive)} still runs, whatever was said of its machine: if its service is to go on, take that "
-            "back (remove the taint, let its kubelet register). Else end its process where it runs; then end this "
-            "attempt, and another follows after a Resume",
-            abort,
+        keep = Step(
+            f"The operator found {listed('node', alive)} still running on a Kubernetes node that was declared lost. "
+            "To keep the old service, remove the taint and let the kubelet register again."
         )
-        return for_decision(Action.ABORT, step)
-    steps = [Step("if it stays so, end this attempt, and start another where the service does not come back", abort)]
-    if gone := unreported.nodes_without_pods(context, nodes):
-        steps.append(Step(advise_on_gone_pods(gone)))
-    return for_decision(Action.ABORT, *steps)
+        abort = _abort(
+            context,
+            "Otherwise, stop the CCF process on that Kubernetes node, and then abort this attempt. A new attempt "
+            "starts after a Resume decision. To abort, run:",
+        )
+        return for_decision(Action.ABORT, keep, abort)
+    abort = _abort(
+        context,
+        "If the attempt stays in this state, abort it. If the old service then does not come back, resume recovery to "
+        "start a new attempt. To abort, run:",
+    )
+    gone = unreported.nodes_without_pods(context, nodes)
+    return for_decision(Action.ABORT, abort, *(advise_on_gone_pods(gone) if gone else ()))
 
 
 def advise_on_two_services(context: ReadOnlyContext) -> Message:
     """Offer the choice between the recovered service and the old one, which has returned."""
-    attempt, commands = context.attempt, commands_for(context)
+    keep_recovered = join_sentences(
+        "If you keep the recovered service, you accept the following loss.",
+        *context.attempt.possible_loss,
+        "To keep the recovered service, run:",
+    )
     return for_decision(
         Action.APPROVE,
-        Step("find out which of the two clients have used since"),
-        Step(
-            f"To go on with the recovered one, giving up {'; '.join(attempt.possible_loss)}",
-            commands.decide(Action.APPROVE, attempt.token),
-        ),
-        Step(
-            "To go on with the other, giving up all that the recovered one may have committed",
-            commands.decide(Action.ABORT, attempt.token),
-        ),
+        Step("Find out which of the two services clients have used since the recovery began."),
+        _approve(context, keep_recovered),
+        _abort(context, "To keep the old service and lose everything that the recovered one may have committed, run:"),
     )
 
 
+def _approve(context: ReadOnlyContext, text: str) -> Step:
+    return decision_step(context, text, Action.APPROVE, context.attempt.token)
+
+
+def _abort(context: ReadOnlyContext, text: str) -> Step:
+    return decision_step(context, text, Action.ABORT, context.attempt.token)
+
+
 def _offer_decisions(context: ReadOnlyContext) -> Message:
-    attempt, commands = context.attempt, commands_for(context)
-    approve = commands.decide(Action.APPROVE, attempt.token)
-    match attempt.reason:
+    match context.attempt.reason:
         case Reason.TWO_SERVICES:
             return advise_on_two_services(context)
-        case Reason.APPROVAL_REQUIRED if not attempt.possible_loss:
-            return for_decision(Action.APPROVE, Step("to go on", approve))
+        case Reason.APPROVAL_REQUIRED if not context.attempt.possible_loss:
+            return for_decision(Action.APPROVE, _approve(context, "To approve the recovery, run:"))
         case Reason.APPROVAL_REQUIRED:
-            step = Step("To recover without what may be missing", approve)
-            return for_decision(Action.APPROVE, _repair_and_wait(context), step)
+            step = _approve(context, "To recover anyway and lose the transactions that may be missing, run:")
+            return for_decision(Action.APPROVE, *_repair_and_wait(context), step)
         case Reason.MAY_HAVE_OPENED:
-            step = Step("If that service was never used, or all that it committed may be given up", approve)
-            return for_decision(Action.APPROVE, _repair_and_wait(context), step)
+            step = _approve(
+                context,
+                "If the service from the earlier attempt was never used, or you accept losing everything that it "
+                "committed, run:",
+            )
+            return for_decision(Action.APPROVE, *_repair_and_wait(context), step)
         case _:
-            step = Step("To end this attempt", commands.decide(Action.ABORT, attempt.token))
-            return for_decision(Action.ABORT, _repair_and_wait(context), step)
+            return for_decision(
+                Action.ABORT, *_repair_and_wait(context), _abort(context, "To abort this attempt, run:")
+            )
 
 
-def _repair_and_wait(context: ReadOnlyContext) -> Step:
+def _repair_and_wait(context: ReadOnlyContext) -> list[Step]:
     attempt = context.attempt
+    wait = Step("The operator checks again automatically, and you lose no data by waiting.")
     names = {name for one in attempt.candidates for name in (one.volume, one.node) if name is not None}
     if obstacles := obstacles_of(context.status.obstacles, names):
-        repair = str(step_for(obstacles[0], context.namespace))
-    else:
-        repair = "bring back a volume or a machine that is missing"
-        if _failed_volumes(attempt):
-            repair = "bring back a volume or a machine that is missing, or mend what has ended the candidates"
-        if writers := _unreported_writers(context):
-            repair = f"{advise_on_machines(context, writers)}. Or {repair}"
-    return Step(f"{repair}: the operator checks again by itself, and nothing is lost by waiting")
+        return [step_for(obstacles[0], context.namespace), wait]
+    repair = "If you can, bring back the missing volumes or Kubernetes nodes"
+    if _failed_volumes(attempt):
+        repair += ", or fix what made the candidates fail"
+    writers = _unreported_writers(context)
+    return [*(advise_on_machines(context, writers) if writers else ()), Step(f"{repair}."), wait]
 
 
 def _failed_volumes(attempt: Attempt) -> dict[str, list[str]]:
@@ -191,7 +223,10 @@ def _failed_volumes(attempt: Attempt) -> dict[str, list[str]]:
 
 
 def _describe_failures(attempt: Attempt) -> list[str]:
-    return [f"{', '.join(volumes)}: {cause}" for cause, volumes in _failed_volumes(attempt).items()]
+    return [
+        join_sentences(f"No ledger was recovered from {listed('volume', volumes)}.", cause)
+        for cause, volumes in _failed_volumes(attempt).items()
+    ]
 
 
 def _unreported_writers(context: ReadOnlyContext) -> list[NodeRecord]:
@@ -219,11 +254,11 @@ def _add_long_replays(context: ReadOnlyContext, message: Message) -> Message:
     waits = ", ".join(f"{one.node} (limit {replay_limit(one, deadline)})" for one in candidates)
     step = Step(
         f"No action is required. The log of pod {first.node} shows whether the replay advances. If you exclude a "
-        "volume, the operator requires approval where committed transactions may be missing. If the node hangs, "
-        "exclude its volume",
+        "volume and committed transactions may then be missing, the operator requires approval. If the node hangs, "
+        "exclude its volume:",
         commands_for(context).plugin("recovery exclude", first.volume),
     )
-    detail = f"still replaying the ledger, and this CCF release reports no progress: {waits}"
+    detail = f"This CCF release reports no progress during a replay. These candidates are still replaying: {waits}."
     return message.with_details(detail).with_advice(optional(step))
 
 

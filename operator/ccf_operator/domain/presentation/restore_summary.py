@@ -1,4 +1,4 @@
-"""The messages for an outdated status, and for volumes that the status does not know."""
+"""Builds the messages for an outdated status, and for volumes that the status does not list."""
 
 from __future__ import annotations
 
@@ -14,12 +14,15 @@ from ccf_operator.domain.adoption.volume_scan import pods_possibly_running
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.observation import FINAL_PHASES, PodView, scanner_name
 from ccf_operator.domain.obstacles.tracking import obstacles_of
+from ccf_operator.domain.presentation.machine_advice import LIST_CONTAINERS
 from ccf_operator.domain.presentation.message import (
     Message,
     Step,
     commands_for,
+    decision_step,
     for_decision,
     for_person,
+    join_sentences,
     optional,
 )
 from ccf_operator.domain.presentation.obstacles import advise_on_obstacles
@@ -32,131 +35,158 @@ from ccf_operator.model.plurals import counted
 
 def status_outdated(context: ReadOnlyContext) -> Message:
     outdated, found = context.status.outdated, context.status.orphaned_volumes
-    what = describe_evidence(outdated.evidence) if outdated is not None else ""
-    shown = f". {describe_volumes(found)}" if found is not None else ""
-    put_back = Step(
-        "if you have a newer copy of the status, put it back, and the network goes on from it",
+    restore = Step(
+        "If you have a newer copy of the status, restore it. The operator then continues from that copy:",
         commands_for(context).kubectl("replace", "--subresource=status", "-f", "FILE"),
     )
-    otherwise = _about_orphaned_volumes(context, found) if found is not None else _about_running_pods(context)
-    otherwise = otherwise or optional(Step(""))
-    advice = for_person(ActionKind.RESTORE_STATUS, put_back, *otherwise.steps)
-    if otherwise.required is not None and otherwise.required.kind is ActionKind.DECIDE:
-        advice = replace(advice, required=otherwise.required)
-    message = Message(f"the status is older than what was found, so that nothing is decided from it: {what}{shown}")
-    return message.with_advice(advice)
+    otherwise = _advise_on_volumes(context, found) if found is not None else _advise_on_pods(context)
+    advice = for_person(ActionKind.RESTORE_STATUS, restore)
+    if otherwise is not None:
+        advice = advice.followed_by(otherwise.preceded_by(Step("If you have no newer copy, continue below.")))
+        if otherwise.required is not None and otherwise.required.kind is ActionKind.DECIDE:
+            advice = replace(advice, required=otherwise.required)
+    return (
+        Message("The status is older than the state of the cluster, so the operator does not act on it.")
+        .with_details(
+            describe_evidence(outdated.evidence) if outdated is not None else None,
+            describe_volumes(found) if found is not None else None,
+        )
+        .with_advice(advice)
+    )
 
 
-def _about_running_pods(context: ReadOnlyContext) -> Message:
+def _advise_on_pods(context: ReadOnlyContext) -> Message:
     if running := pods_possibly_running(context.observation):
-        return _end_what_runs(context, running)
-    return optional(Step("Else correct what was found, if it is wrong; the operator checks again by itself"))
+        return _terminate_pods(context, running)
+    return optional(
+        Step(
+            "If the objects that status.message names are wrong, correct them. The operator checks again automatically."
+        )
+    )
 
 
 def volumes_found(context: ReadOnlyContext) -> Message:
     found = context.status.orphaned_volumes
     assert found is not None
-    shown = describe_volumes(found)
-    what = (
-        "volumes of an earlier network of this name exist; no new service is started over ledgers that may hold "
-        "committed transactions"
+    problem = (
+        "Volumes of an earlier network with this name exist. The operator does not start a new service, because "
+        "their ledgers may hold committed transactions."
     )
     if names.restored_volume(context.name, context.uid) in {volume.name for volume in found.volumes}:
-        what = (
-            "the backup is on a volume. By adopting it you vouch that its service runs nowhere else: of other "
-            "clusters, and of namespaces that it does not watch, the operator knows nothing"
+        problem = (
+            "The backup has been restored to a volume. Before you adopt it, make sure that its service does not run "
+            "anywhere else. The operator cannot see other clusters, or namespaces that it does not watch."
         )
     if (lost := service_without_volumes(context)) is not None:
-        what = (
-            f"ConfigMap {names.identity_config_map(context.name)} tells clients of service {lost[:8]}, of which "
-            "neither the status nor a volume is left; no new service is started in its place"
+        problem = (
+            f"ConfigMap {names.identity_config_map(context.name)} still publishes service {lost[:8]} to clients, but "
+            "the status and the volumes of that service are gone. The operator does not start a new service in its "
+            "place."
         )
     if runs_without_status(context):
-        what = (
-            "the status of this network is gone while nodes of it run. They are left alone, and it is rebuilt from "
-            "them once they show one service that is open on a quorum, and no other"
+        problem = (
+            "The status of this network was lost, but its nodes are still running. The operator leaves them running. "
+            "It rebuilds the status when they all report the same service and a quorum reports it as open."
         )
-    return Message(f"{what}. {shown}").with_advice(_about_orphaned_volumes(context, found))
+    return Message(problem).with_details(describe_volumes(found)).with_advice(_advise_on_volumes(context, found))
 
 
 def describe_volumes(found: OrphanedVolumes) -> str:
-    """What each of the volumes shows, as the message of the status has it."""
-    return "; ".join(f"{volume.name}: {volume.shows}" for volume in found.volumes) or "none of them is there any more"
+    """Describe what each volume contains, exactly as `status.message` includes it."""
+    sentences = (f"Volume {volume.name}: {volume.shows}" for volume in found.volumes)
+    return join_sentences(*sentences) or "None of the volumes exists any longer."
 
 
-def _end_what_runs(context: ReadOnlyContext, running: list[str]) -> Message:
+def _terminate_pods(context: ReadOnlyContext, running: list[str]) -> Message:
     unreported = [name for name in running if _is_never_reported(context.observation.pods, name)]
     reported = [name for name in running if name not in unreported]
     delete = commands_for(context).delete_pods(reported) if reported else None
-    ends = [f"end what may still run of it: {delete}"] if reported else []
-    end = " ; ".join([*ends, *(_let_go_by_hand(context, name) for name in unreported)])
+    steps = []
     if runs_without_status(context) or context.status.outdated is not None:
-        end = (
-            "wait, or have the members open the service if it is not: the status is rebuilt from nodes that serve; "
-            f"else {end}"
+        wait = (
+            "Wait for the operator to rebuild the status from the nodes that serve. If the service is not open, ask "
+            "the members to open it. Continue below only if the status cannot be rebuilt."
         )
-    return for_person(ActionKind.END_NODES, Step(f"{end} ; then the volumes are read"), targets=running, command=delete)
+        steps.append(Step(wait))
+    if reported:
+        steps.append(Step("Delete the pods that may still be running:", delete))
+    steps += [step for name in unreported for step in _release_pod(context, name)]
+    steps.append(Step("The operator reads the volumes after the pods are gone."))
+    return for_person(ActionKind.END_NODES, *steps, targets=running, command=delete)
 
 
 def _is_never_reported(pods: Mapping[str, PodView], name: str) -> bool:
-    """Whether a pod of no record is being deleted, and its kubelet has given it up without a word of its containers."""
+    """Return whether a pod is being deleted and has finished without any report on its CCF container."""
     pod = pods[name]
     return pod.deleting and pod.phase in FINAL_PHASES and not pod.ccf.running and pod.ccf.terminated is None
 
 
-def _let_go_by_hand(context: ReadOnlyContext, name: str) -> str:
-    where = context.observation.pods[name].machine or "its machine"
+def _release_pod(context: ReadOnlyContext, name: str) -> list[Step]:
+    machine = context.observation.pods[name].machine
+    where = f"Kubernetes node {machine}" if machine else "its Kubernetes node"
     patch = '[{"op":"remove","path":"/metadata/finalizers"}]'
-    release = commands_for(context).kubectl("patch", "pod", name, "--type", "json", "-p", patch)
-    return (
-        f"{name} is over, and whether it ever ran is not reported: look on {where} (crictl ps --name ccf). Only where "
-        f"nothing of it runs: {release}"
-    )
+    return [
+        Step(
+            f"Pod {name} has finished, but the kubelet has not reported whether its container ever ran. To check, run "
+            f"this on {where}:",
+            LIST_CONTAINERS,
+        ),
+        Step(
+            "Only if none of its containers is running, remove the pod's finalizers:",
+            commands_for(context).kubectl("patch", "pod", name, "--type", "json", "-p", patch),
+        ),
+    ]
 
 
-def _keeps_from_reading(context: ReadOnlyContext, found: OrphanedVolumes) -> list[Obstacle]:
-    """What is in the way of the pods that read these volumes."""
+def _reader_obstacles(context: ReadOnlyContext, found: OrphanedVolumes) -> list[Obstacle]:
+    """Return the obstacles of the unread volumes, and of the pods that read them."""
     unread = [volume for volume in found.volumes if volume.being_read]
     readers = {scanner_name(context.observation, volume.uid) for volume in unread}
     return obstacles_of(context.status.obstacles, readers | {volume.name for volume in unread})
 
 
-def _about_orphaned_volumes(context: ReadOnlyContext, found: OrphanedVolumes) -> Message | None:
-    """What to do about orphaned volumes: a decision has to wait until they have been read."""
+def _advise_on_volumes(context: ReadOnlyContext, found: OrphanedVolumes) -> Message | None:
+    """Advise on orphaned volumes. A decision is possible only after the operator has read them."""
     if running := pods_possibly_running(context.observation):
-        return _end_what_runs(context, running)
+        return _terminate_pods(context, running)
     about_volumes = obstacles_of(context.status.obstacles, {volume.name for volume in found.volumes})
     if newer := [one for one in about_volumes if one.reason == ObstacleReason.NEWER_FORMAT]:
         return advise_on_obstacles(newer, context.namespace)
     if found.token is None:
-        if _keeps_from_reading(context, found):
-            return None  # the advice about that is the next step
+        if _reader_obstacles(context, found):
+            return None  # The advice for that obstacle becomes the next step.
         read = sum(not volume.being_read for volume in found.volumes)
-        many = counted(len(found.volumes), "volume")
+        total = counted(len(found.volumes), "volume")
         return optional(
-            Step(f"wait until all is read ({read} of {many} so far); the commands to decide by are told here then")
+            Step(
+                f"Wait until the operator has read all volumes ({read} of {total} so far). It then lists the decisions "
+                "that you can make."
+            )
         )
-    commands = commands_for(context)
-    ignore = commands.decide(Action.IGNORE, found.token)
+    return _offer_decisions(context, found, found.token)
+
+
+def _offer_decisions(context: ReadOnlyContext, found: OrphanedVolumes, token: str) -> Message:
     if service_without_volumes(context) is not None:
-        put_back = Step(
-            f"put back a copy of the status, or the claims of volumes that were kept ({kubectl_command('get', 'pv')}), "
-            "and those are read"
+        restore = Step(
+            "Restore a copy of the status, or recreate the PVCs of any retained volumes so that the operator reads "
+            "them. To list the volumes, run:",
+            kubectl_command("get", "pv"),
         )
-        return for_decision(
-            Action.IGNORE, put_back, Step("To give that service up for ever and start a new one", ignore)
-        )
-    leave = Step("To leave them alone for ever and start a new service", ignore)
+        text = "To abandon that service permanently and start a new one, run:"
+        return for_decision(Action.IGNORE, restore, decision_step(context, text, Action.IGNORE, token))
+    text = "To ignore these volumes permanently and start a new service, run:"
     if context.status.outdated is not None:
-        leave = Step("To leave those alone for ever that are not on record", ignore)
+        text = "To permanently ignore the volumes that the status does not list, run:"
+    ignore = decision_step(context, text, Action.IGNORE, token)
     if found.to_choose_from:
         choices = [
-            Step(f"To have the one on {volume} recovered", commands.decide(Action.ADOPT, found.token, volume=volume))
-            for volume in found.to_choose_from
+            decision_step(context, f"To recover the service on volume {name}, run:", Action.ADOPT, token, volume=name)
+            for name in found.to_choose_from
         ]
-        find_out = Step("Several services may be meant; find out which of them clients have used last")
-        return for_decision(Action.ADOPT, find_out, *choices, leave)
+        find_out = Step("The volumes hold more than one service. Find out which one clients used last.")
+        return for_decision(Action.ADOPT, find_out, *choices, ignore)
     if any(volume.service is not None for volume in found.volumes):
-        adopt = Step("To have that network recovered from them", commands.decide(Action.ADOPT, found.token))
-        return for_decision(Action.ADOPT, adopt, leave)
-    return for_decision(Action.IGNORE, leave)
+        adopt = decision_step(context, "To recover the service from these volumes, run:", Action.ADOPT, token)
+        return for_decision(Action.ADOPT, adopt, ignore)
+    return for_decision(Action.IGNORE, ignore)

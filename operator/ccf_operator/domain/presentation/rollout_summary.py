@@ -1,4 +1,4 @@
-"""What people read of a rollout, and what they are asked because of it."""
+"""Describes the progress of a rollout, and advises on a rollout that waits or has failed."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ from ccf_operator.domain.presentation.message import (
     commands_for,
     for_members,
     for_person,
+    join_sentences,
 )
 from ccf_operator.domain.rollout.failures import awaits_permission
 from ccf_operator.domain.rollout.host_data import application_file, is_virtual, probed_host_data
@@ -28,31 +29,36 @@ def describe_rollout(rollout: RolloutStatus | None) -> str:
     if rollout is None or rollout.phase is RolloutPhase.COMPLETE:
         return ""
     if rollout.failure is not None and rollout.phase is not RolloutPhase.STOPPED:
-        return f"new nodes are made as before the rollout, for {rollout.failure.message}: {rollout.message}"
-    done = "can stay" if rollout.previous.is_same(rollout.to) else "are replaced"
-    said = f"{rollout.done} of {rollout.total} nodes {done} ({describe_revisions(rollout)})"
-    if rollout.phase is RolloutPhase.PAUSED:
-        return f"{said}, and the others stay: {rollout.message}"
-    return f"{said}{', and no more are' if rollout.phase is RolloutPhase.STOPPED else ''}: {rollout.message}"
+        reverted = "The rollout has failed, so new nodes use the previous revision."
+        return join_sentences(reverted, rollout.failure.message, rollout.message)
+    nodes = f"{rollout.done} of {rollout.total} nodes"
+    is_same = rollout.previous.is_same(rollout.to)
+    progress = f"The rollout can keep {nodes}" if is_same else f"The rollout has replaced {nodes}"
+    state = {
+        RolloutPhase.PAUSED: "It is paused, so the other nodes keep running.",
+        RolloutPhase.STOPPED: "It has stopped and replaces no more nodes.",
+    }.get(rollout.phase)
+    return join_sentences(f"{progress} ({describe_revisions(rollout)}).", state, rollout.message)
 
 
 def advise_on_rollout(context: ReadOnlyContext) -> Message | None:
-    """What somebody must do for a rollout to go on; None if nothing, or if no more than to trust and remove nodes."""
+    """Return the advice that lets a rollout continue, or None if it at most needs nodes to be trusted or removed."""
     rollout = context.status.rollout
     if rollout is None or rollout.phase is RolloutPhase.COMPLETE:
         return None
     if rollout.failure is not None or rollout.phase is RolloutPhase.STOPPED:
-        return _end(context, rollout)
+        return _advise_on_failure(context, rollout)
     if rollout.phase is RolloutPhase.WAITING and awaits_permission(context.status.join_failures, context.spec):
-        described, action = _action_that_allows(context)
-        step = Step(f"members: allow the code of {rollout.to.image}: propose and vote {described}")
+        instructions, action = _action_that_allows(context)
+        text = f"The members must allow the code in image {rollout.to.image}. {instructions}"
         propose = commands_for(context).propose({"actions": [action]}, "allow-code.json") if action else None
+        step = Step(f"{text} If you trust that value, propose it:", propose) if propose else Step(text)
         return for_members(ActionKind.ALLOW_CODE, step, command=propose)
     return None
 
 
 def _action_that_allows(context: ReadOnlyContext) -> tuple[str, Action | None]:
-    """By what CCF has refused: in words, and itself where its value is known."""
+    """Return the instructions for the action that allows what CCF refused, and the action if its value is known."""
     spec, failures = context.spec, context.status.join_failures
     refused = failures.refused if failures is not None else None
     attested = failures.attested if failures is not None else None
@@ -60,36 +66,37 @@ def _action_that_allows(context: ReadOnlyContext) -> tuple[str, Action | None]:
     host_data = attested.host_data if attested is not None else probed_host_data(context)
     allow: Callable[[str], Action]
     if refused is RefusedAttestation.UVM_ENDORSEMENT:
-        return "add_snp_uvm_endorsement, with did, feed and svn of the machines' utility VM", None
+        return "Propose and vote for add_snp_uvm_endorsement with the did, feed and svn of the utility VM.", None
     if refused is RefusedAttestation.MEASUREMENT:
-        words = "add_snp_measurement, with the launch measurement of the machines' utility VM as measurement"
+        action = "add_snp_measurement with measurement set to the launch measurement of the utility VM"
         value, allow = measurement, add_snp_measurement
     elif measurement is not None or (attested is None and not is_virtual(spec)):
-        words = "add_snp_host_data, with the SHA-256 of the new pods' security policy as host_data"
+        action = "add_snp_host_data with host_data set to the SHA-256 of the new pods' security policy"
         value, allow = host_data, add_snp_host_data
     else:
         digest = f"the SHA-256 of {application_file(spec) or 'the application'} in the image"
-        words = f'add_virtual_host_data, with metadata "" and as host_data {digest}'
+        action = f'add_virtual_host_data with metadata set to "" and host_data set to {digest}'
         value, allow = host_data, add_virtual_host_data
     if value is None:
-        return words, None
-    return f"{words}: {value}, if that is the one that you trust", allow(value)
+        return f"Propose and vote for {action}.", None
+    return f"Propose and vote for {action}. The operator observed the value {value}.", allow(value)
 
 
-def _end(context: ReadOnlyContext, rollout: RolloutStatus) -> Message:
+def _advise_on_failure(context: ReadOnlyContext, rollout: RolloutStatus) -> Message:
     commands = commands_for(context)
-    resume = commands.plugin("rollout resume")
+    retry = Step("To retry the rollout, run:", commands.plugin("rollout resume"))
     runs_the_same = (rollout.previous.image, rollout.previous.command) == (rollout.to.image, rollout.to.command)
     if runs_the_same and context.status.current_revision is None:
-        return for_person(
-            ActionKind.END_ROLLOUT, Step("correct the spec, or take its last change back; to try again", resume)
-        )
+        return for_person(ActionKind.END_ROLLOUT, Step("Correct the spec, or revert its last change."), retry)
     if refused_return(context.status, rollout.previous.image) is not None:
-        text = f"name another image in spec.image: nodes of {rollout.previous.image} cannot join any more; to try again"
-        return for_person(ActionKind.END_ROLLOUT, Step(text, resume))
-    back = commands.plugin("rollout abort")
-    before = rollout.previous.image
+        text = (
+            f"Set spec.image to another image. You cannot roll back, because nodes with image {rollout.previous.image} "
+            "can no longer join."
+        )
+        return for_person(ActionKind.END_ROLLOUT, Step(text), retry)
+    abort = commands.plugin("rollout abort")
+    previous = f"image {rollout.previous.image}"
     if rollout.from_storage_class and rollout.previous.is_same(rollout.to):
-        before = f"storage class {rollout.from_storage_class}"
-    step = Step(f"correct the spec, or go back to {before}: {back}; to try again", resume)
-    return for_person(ActionKind.END_ROLLOUT, step, command=back)
+        previous = f"storage class {rollout.from_storage_class}"
+    roll_back = Step(f"Correct the spec, or roll back to {previous}:", abort)
+    return for_person(ActionKind.END_ROLLOUT, roll_back, retry, command=abort)

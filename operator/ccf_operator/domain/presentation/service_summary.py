@@ -1,4 +1,4 @@
-"""The messages for a service that has been opened, while no recovery is in progress."""
+"""Builds the messages for a service that has been opened, while no recovery is in progress."""
 
 from __future__ import annotations
 
@@ -16,7 +16,16 @@ from ccf_operator.domain.membership.trust_objections import trust_objection
 from ccf_operator.domain.nodes.unreported import describe_excluded, excluded_from_service
 from ccf_operator.domain.obstacles.tracking import obstacles_of
 from ccf_operator.domain.presentation.machine_advice import advise_replacement
-from ccf_operator.domain.presentation.message import Message, Step, commands_for, for_decision, for_members, for_person
+from ccf_operator.domain.presentation.message import (
+    Message,
+    Step,
+    commands_for,
+    decision_step,
+    for_decision,
+    for_members,
+    for_person,
+    listed,
+)
 from ccf_operator.domain.presentation.obstacles import advise_on_obstacles
 from ccf_operator.domain.presentation.rollout_summary import advise_on_rollout, describe_rollout
 from ccf_operator.domain.presentation.silent_nodes_advice import (
@@ -25,6 +34,7 @@ from ccf_operator.domain.presentation.silent_nodes_advice import (
     advise_on_suspected_loss,
     describe_join_failures,
     describe_problems,
+    start_recovery,
 )
 from ccf_operator.domain.presentation.volume_summary import advise_on_backfills, describe_backfills
 from ccf_operator.domain.quorum.service import ServiceView
@@ -36,7 +46,7 @@ from ccf_operator.model.plurals import counted
 def running(context: ReadOnlyContext, service: ServiceView, membership: MembershipChanges) -> Message:
     status, nodes = context.status, context.status.service_nodes()
     excluded = excluded_from_service(context, nodes)
-    message = Message("the service is open").with_details(
+    message = Message("The service is open.").with_details(
         status.quorum.message,
         describe_problems(context, nodes),
         describe_excluded(context, excluded),
@@ -61,21 +71,22 @@ def nodes_ended(
     is_held_up = any(trust_objection(context.status, joiner) for joiner in membership.waiting)
     advice = _ask_members(context, membership) or (advise_on_degraded_service(context, service) if is_held_up else None)
     return (
-        Message(f"{', '.join(ended)} ended; quorum holds")
+        Message(f"{listed('Node', ended)} terminated. The service still has a quorum.")
         .with_details(describe_backfills(context.status), describe_join_failures(context.status))
         .with_advice(advice)
     )
 
 
 def nodes_silent(context: ReadOnlyContext, service: ServiceView) -> Message:
-    """Also report nodes of the configuration that have no known pod, as after a loss of the status."""
+    """Report unresponsive nodes, including those without a known pod, which can happen after the status was lost."""
     status = context.status
     advice = advise_on_degraded_service(context, service)
     nodes = status.configuration.nodes if status.configuration else []
     if unknown := [node for node in nodes if status.by_node_id(node) is None]:
-        actions = "; ".join(f"remove_node {node}" for node in unknown)
-        remove = Step(
-            f"{len(unknown)} node(s) of the service have no known pod; if they run nowhere, members propose: {actions}"
+        remove = _list_actions(
+            f"The operator knows no pod for {counted(len(unknown), 'node')} of the service. If you are sure that no such "
+            "node is running anywhere, ask the members to propose:",
+            [f"remove_node {node}" for node in unknown],
         )
         others = advice.steps if advice is not None else ()
         advice = for_person(ActionKind.TRUST_OR_REMOVE_NODES, remove, *others, targets=unknown)
@@ -83,18 +94,18 @@ def nodes_silent(context: ReadOnlyContext, service: ServiceView) -> Message:
 
 
 def quorum_suspected(context: ReadOnlyContext, service: ServiceView) -> Message:
-    advice = advise_on_suspected_loss(context, service, _start_command(context))
+    advice = advise_on_suspected_loss(context, service)
     return Message(context.status.quorum.message).with_advice(advice)
 
 
 def recovery_disabled(context: ReadOnlyContext) -> Message:
     enable = commands_for(context).patch('{"spec":{"recovery":{"mode":"Automatic"}}}')
-    message = Message(f"quorum is lost for good ({context.status.quorum.message}) and spec.recovery.mode is Disabled")
-    return message.with_advice(
+    message = Message("The quorum is permanently lost, and spec.recovery.mode is Disabled.")
+    return message.with_details(context.status.quorum.message).with_advice(
         for_decision(
             Action.START,
-            Step("to have it recovered once", _start_command(context)),
-            Step("To have every loss recovered", enable),
+            start_recovery(context, "To recover the service this one time, run:"),
+            Step("To recover automatically from this and every later loss of quorum, run:", enable),
         )
     )
 
@@ -102,45 +113,45 @@ def recovery_disabled(context: ReadOnlyContext) -> Message:
 def recovery_paused(context: ReadOnlyContext) -> Message:
     paused, quorum = context.status.paused, context.status.quorum
     assert paused is not None
-    why = f": {paused.reason}" if paused.reason else ""
-    resume = commands_for(context).decide(Action.RESUME, paused.token)
-    return Message(
-        f"quorum is lost for good ({quorum.message}); attempt {paused.attempt} was ended by {paused.decision}{why}"
-    ).with_advice(for_decision(Action.RESUME, Step("to have it recovered", resume)))
+    reason = f" with this reason: {paused.reason}" if paused.reason else "."
+    resume = decision_step(context, "To resume recovery, run:", Action.RESUME, paused.token)
+    return (
+        Message("The quorum is permanently lost, and recovery is paused.")
+        .with_details(quorum.message, f"Decision {paused.decision} aborted attempt {paused.attempt}{reason}")
+        .with_advice(for_decision(Action.RESUME, resume))
+    )
 
 
 def volumes_taken(context: ReadOnlyContext, deletion: Deletion) -> Message:
-    quorum = context.status.quorum
     advice = for_person(ActionKind.KEEP_VOLUMES, Step(deletion.remedy)) if deletion.remedy else _free_claims(context)
-    return Message(
-        f"quorum is lost for good ({quorum.message}), and no volume is left to recover from: {deletion.message}"
-    ).with_advice(advice)
+    message = Message("The quorum is permanently lost, and no volume is available to recover from.")
+    return message.with_details(context.status.quorum.message, deletion.message).with_advice(advice)
 
 
 def between_attempts(status: NetworkStatus) -> Message:
-    past = status.history[0].message if status.history else status.quorum.message
-    return Message(f"quorum is lost for good; a new attempt follows shortly ({past})")
+    message = Message("The quorum is permanently lost. The operator starts a recovery attempt shortly.")
+    if not status.history:
+        return message.with_details(status.quorum.message)
+    past = status.history[0]
+    return message.with_details(f"Attempt {past.number} ended with the result {past.result.value}.", past.message)
 
 
 def _free_claims(context: ReadOnlyContext) -> Message:
-    """Advise on PVCs whose volumes are retained, but which nodes that can never commit again still use."""
+    """Advise on PVCs whose volumes are retained, but that are still in use by nodes that can never commit again."""
     commands = commands_for(context)
     about_namespace = obstacles_of(context.status.obstacles, {context.namespace})
     if (advice := advise_on_obstacles(about_namespace, context.namespace)) is not None:
         return advice
     if pods := in_the_way(context):
         delete = commands.delete_pods(pods)
-        step = Step("to have the claims made anew", delete)
+        step = Step("Delete the pods that still use the PVCs, so that the operator can recreate the PVCs:", delete)
         return for_person(ActionKind.END_NODES, step, targets=pods, command=delete)
     step = Step(
-        "wait: the operator makes claims anew and reads their volumes by itself; bring back what else is missing",
+        "Wait while the operator recreates the PVCs and reads their volumes. Bring back any other missing volumes. To "
+        "see the PVCs, run:",
         commands.kubectl("get", "pvc", "-l", f"{labels.NETWORK}={context.name}"),
     )
     return for_person(ActionKind.KEEP_VOLUMES, step)
-
-
-def _start_command(context: ReadOnlyContext) -> str:
-    return commands_for(context).decide(Action.START, context.status.recovery_token or "")
 
 
 def ask_to_remove_rows(context: ReadOnlyContext, membership: MembershipChanges) -> Message | None:
@@ -150,8 +161,8 @@ def ask_to_remove_rows(context: ReadOnlyContext, membership: MembershipChanges) 
         return None
     trust = commands_for(context).plugin("trust")
     step = Step(
-        f"The node table has {len(rows)} Pending rows of nodes that terminated before they were trusted. This is not "
-        "urgent. To remove the rows, each member runs",
+        f"The node table has {counted(len(rows), 'Pending row')} for nodes that terminated before they were trusted. "
+        "This is not urgent. To clean up the table, each member runs:",
         trust,
     )
     return for_members(ActionKind.TRUST_OR_REMOVE_NODES, step, targets=rows, command=trust)
@@ -168,19 +179,27 @@ def _ask_members(context: ReadOnlyContext, membership: MembershipChanges) -> Mes
     ]
     if not actions:
         return None
-    together = " in one proposal" if len(actions) > 1 else ""
+    what = "these actions in one proposal" if len(actions) > 1 else "this action"
+    trust = commands.plugin("trust") if membership.trust or membership.ended or membership.replaced else None
     return for_members(
         ActionKind.TRUST_OR_REMOVE_NODES,
-        Step(f"members: propose and vote{together}: {'; '.join(actions)}"),
+        _list_actions(f"The members must propose and vote for {what}:", actions),
+        *([Step("To do that with the plugin, each member runs:", trust)] if trust else ()),
         targets=[*(record.name for record in membership.trust), *map(context.status.node_title, membership.remove)],
-        command=commands.plugin("trust") if membership.trust or membership.ended or membership.replaced else None,
+        command=trust,
     )
+
+
+def _list_actions(text: str, actions: Sequence[str]) -> Step:
+    """Return a step that lists governance actions, one on each line."""
+    return Step("\n".join([text, *actions]))
 
 
 def _ask_for_votes(commands: NetworkCommands, proposal: AwaitedProposal) -> Message:
     vote = commands.plugin("vote", proposal.id[:8], "yes")
     step = Step(
-        f"members: vote for proposal {proposal.id} ({vote}), {counted(proposal.ballots, 'ballot')} in, to "
-        f"{'; '.join(proposal.what)}"
+        f"The members must vote on the operator's proposal {proposal.id} to {'; '.join(proposal.what)}. It has "
+        f"{counted(proposal.ballots, 'ballot')} so far. To vote for it, each member runs:",
+        vote,
     )
     return for_members(ActionKind.VOTE_ON_PROPOSAL, step, targets=[proposal.id], command=vote)

@@ -1,4 +1,4 @@
-"""Advice for nodes that do not answer.
+"""Advises on nodes that do not answer.
 
 If the nodes are reported as running, checking the network always comes before any command that terminates one.
 """
@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
+from ccf_operator.api.decision import Action
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.status import NetworkStatus
@@ -22,7 +23,10 @@ from ccf_operator.domain.presentation.message import (
     Message,
     Step,
     commands_for,
+    decision_step,
     for_person,
+    join_sentences,
+    listed,
     optional,
 )
 from ccf_operator.domain.presentation.network_advice import (
@@ -43,97 +47,100 @@ from ccf_operator.domain.quorum.unheard_by_primary import (
 def describe_problems(
     context: ReadOnlyContext, records: Iterable[NodeRecord], observed: ServiceView | None = None
 ) -> str:
-    """Which of these nodes run and do not answer, or cannot join, or are not heard by the primary of `observed`, and
-    why; empty if none."""
-    those = list(records)
-    stuck = [
-        f"{record.name} {describe_unregistered(context.observation, record)}"
-        for record in unregistered_joiners(those, context.now)
-    ]
-    if observed is not None:
-        stuck += [
-            f"{record.name} {describe_unheard(observed)}"
-            for record in nodes_unheard_by_primary(context, observed, those)
-        ]
-    return "; ".join(
-        filter(
-            None, (unresponsive.describe_all_unresponsive(unresponsive.unresponsive_nodes(those, context.now)), *stuck)
-        )
+    """Describe the nodes that do not answer, cannot join, or do not answer the primary of `observed`.
+
+    The result is empty if there are none.
+    """
+    nodes = list(records)
+    unheard = nodes_unheard_by_primary(context, observed, nodes) if observed is not None else []
+    return join_sentences(
+        unresponsive.describe_all_unresponsive(unresponsive.unresponsive_nodes(nodes, context.now)),
+        *(describe_unregistered(context.observation, record) for record in unregistered_joiners(nodes, context.now)),
+        *(f"{record.name} {describe_unheard(observed)}" for record in unheard if observed is not None),
     )
 
 
 def describe_join_failures(status: NetworkStatus) -> str:
     """Describe the joiners that have failed in a row. The result is empty if there are none."""
     failures = status.join_failures
-    return f"{failures.count} in a row could not join, last {failures.message}" if failures is not None else ""
+    if failures is None:
+        return ""
+    count = "A node failed to join." if failures.count == 1 else f"{failures.count} nodes in a row failed to join."
+    return join_sentences(count, failures.message)
 
 
 def advise_on_silent_nodes(context: ReadOnlyContext) -> Message | None:
-    """What to look at where nodes run and do not answer, or cannot join; None if there are none."""
+    """Advise on nodes that do not answer or cannot join. Return None if there are none."""
     living = list(context.status.live_nodes())
     silent = [record for record in unresponsive.unresponsive_nodes(living, context.now) if record.stop is None]
-    dark = [record for record in silent if not is_reported_running(context, record)]
+    maybe_lost = [record for record in silent if not is_reported_running(context, record)]
     stuck = unregistered_joiners(living, context.now)
-    said = [
-        check_operator_network(context, silent) if len(dark) < len(silent) else "",
-        advise_on_machines(context, dark) if dark else "",
-        check_node_names(context.observation, stuck) if stuck else "",
+    steps = [
+        *(check_operator_network(context, silent) if len(maybe_lost) < len(silent) else ()),
+        *(advise_on_machines(context, maybe_lost) if maybe_lost else ()),
+        *(check_node_names(context.observation, stuck) if stuck else ()),
     ]
-    steps = [Step(text) for text in said if text]
-    return _look_into(steps, dark, [*silent, *stuck]) if steps else None
+    return _require_checks(steps, maybe_lost, [*silent, *stuck]) if steps else None
 
 
-def _look_into(steps: Iterable[Step], dark: Sequence[NodeRecord], others: Sequence[NodeRecord]) -> Message:
-    """Require a check of the Kubernetes nodes of `dark`, which may be lost. Without any, require a network check."""
-    kind = ActionKind.RELEASE_MACHINES if dark else ActionKind.FIX_NETWORK
-    return for_person(kind, *steps, targets=[record.name for record in dark or others])
+def _require_checks(steps: Iterable[Step], maybe_lost: Sequence[NodeRecord], others: Sequence[NodeRecord]) -> Message:
+    """Require a check of the Kubernetes nodes of `maybe_lost`. If there are none, require a network check."""
+    kind = ActionKind.RELEASE_MACHINES if maybe_lost else ActionKind.FIX_NETWORK
+    return for_person(kind, *steps, targets=[record.name for record in maybe_lost or others])
 
 
-def advise_on_suspected_loss(context: ReadOnlyContext, observed: ServiceView, start: str) -> Message:
-    """What to do while no quorum is seen and no loss is proven; `start` is the command that has all nodes ended."""
+def start_recovery(context: ReadOnlyContext, text: str) -> Step:
+    """Return the step that starts a recovery, which first terminates any nodes that still run."""
+    return decision_step(context, text, Action.START, context.status.recovery_token or "")
+
+
+def advise_on_suspected_loss(context: ReadOnlyContext, observed: ServiceView) -> Message:
+    """Advise on a service that shows no quorum, while the loss of the quorum is not proven."""
     if judge_deadlock(context) is not Deadlock.NOT_SHOWN:
         wait = Step(
             "No action is needed yet. The surviving nodes cannot complete a reconfiguration. The operator reports the "
-            f"quorum as lost if that is still true {SETTLE_TIME.seconds} seconds after the last node terminated"
+            f"quorum as lost if that is still true {SETTLE_TIME.seconds} seconds after the last node terminated."
         )
         return optional(wait)
     if blocked := _blocked_nodes(context, observed):
         return _end_blocked(context, blocked)
-    waits = [
+    starting = [
         record
         for record in service_joiners(context.status)
         if judge_joiner(context, record, observed, frozenset())[0] is JoinerState.STARTING
     ]
-    silent = [record for record in silent_nodes(context, observed) if record not in waits]
-    if waits and not silent and not observed.answers:
-        return _end_starting(context, waits)
+    silent = [record for record in silent_nodes(context, observed) if record not in starting]
+    if starting and not silent and not observed.answers:
+        return _end_starting(context, starting)
     if silent and not observed.answers and all(waits_for_ended_target(context, record) for record in silent):
         return _end_pending(context, silent)
     living = [record for record in silent if is_reported_running(context, record)]
-    dark = [record for record in silent if record not in living]
+    maybe_lost = [record for record in silent if record not in living]
     if living:
-        checks = [Step(check_network_before_ending(context, living))]
-        checks += [Step(advise_on_machines(context, dark))] if dark else []
-    elif observed.answers and not dark:
-        checks = [Step(check_node_network(context.observation))]
+        checks = check_network_before_ending(context, living)
+        checks += advise_on_machines(context, maybe_lost) if maybe_lost else []
+    elif observed.answers and not maybe_lost:
+        checks = check_node_network(context.observation)
     else:
         return for_person(
             ActionKind.RELEASE_MACHINES,
-            Step(advise_on_machines(context, dark)),
-            Step("To have all nodes ended, and the service recovered when they have", start),
-            targets=[record.name for record in dark],
+            *advise_on_machines(context, maybe_lost),
+            start_recovery(context, "To terminate all nodes and recover the service after they have stopped, run:"),
+            targets=[record.name for record in maybe_lost],
         )
-    recover = Step(
-        "Only if the service is of no use to clients either: to have all nodes ended, and it recovered when they have",
-        start,
+    recover = start_recovery(
+        context,
+        "Only if clients cannot use the service either, start a recovery. The operator terminates all nodes and "
+        "recovers the service after they have stopped:",
     )
-    return _look_into([*checks, recover], dark, living)
+    return _require_checks([*checks, recover], maybe_lost, living)
 
 
 def _blocked_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[str]:
-    """Return the nodes that wait for a dead configuration, unless another node may be able to free them.
+    """Return the nodes that wait for a configuration whose majority has terminated.
 
-    That may be a node that does not answer, or one that knows of a later committed configuration.
+    A node is left out if another node may be able to unblock it. That can be a node that does not answer, or one that
+    knows of a later committed configuration.
     """
     if any(record.stop is None for record in nodes_without_answer(context)):
         return []
@@ -153,9 +160,9 @@ def _blocked_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[str]
 
 def _end_blocked(context: ReadOnlyContext, names: Sequence[str]) -> Message:
     step = Step(
-        f"A reconfiguration on {', '.join(names)} needs a majority of nodes that have terminated. The operator cannot "
-        "prove that this is permanent, because the nodes may still roll the reconfiguration back. If no primary is "
-        "elected, delete these pods so that the service can be recovered",
+        f"A reconfiguration on {listed('node', names)} needs votes from nodes that have terminated. The operator "
+        "cannot prove that this is permanent, because the nodes may still roll the reconfiguration back. If no "
+        "primary is elected, delete these pods so that the service can be recovered:",
         commands_for(context).delete_pods(names),
     )
     return for_person(ActionKind.END_NODES, step, targets=names, command=step.command)
@@ -163,11 +170,10 @@ def _end_blocked(context: ReadOnlyContext, names: Sequence[str]) -> Message:
 
 def _end_starting(context: ReadOnlyContext, found: Sequence[NodeRecord]) -> Message:
     names = [record.name for record in found]
-    states = ", ".join(f"{record.name} ({describe_state(record.state)})" for record in found)
+    states = " ".join(f"Node {record.name} has not started ({describe_state(record.state)})." for record in found)
     step = Step(
-        f"{states} has not started, and counts as one that might vote until it is given up, "
-        f"{context.spec.recovery.start_deadline} after it came to that or when the spec is corrected; to give it up "
-        "now",
+        f"{states} Such a node counts as a possible voter until the operator abandons it. That happens after "
+        f"{context.spec.recovery.start_deadline} in this state, or when you correct the spec. To abandon it now, run:",
         commands_for(context).delete_pods(names),
     )
     return for_person(ActionKind.END_NODES, step, targets=names)
@@ -176,52 +182,54 @@ def _end_starting(context: ReadOnlyContext, found: Sequence[NodeRecord]) -> Mess
 def _end_pending(context: ReadOnlyContext, found: Sequence[NodeRecord]) -> Message:
     names = [record.name for record in found]
     step = Step(
-        f"{', '.join(names)} can never join, for a joiner asks one node only, and that has ended. Until it ends, it "
-        "counts as one that might vote, and may keep the loss of quorum from being proven",
+        f"{listed('Node', names)} can never join, because a joiner contacts only one node and that node has "
+        "terminated. A running joiner counts as a possible voter, which can keep the operator from proving the loss "
+        "of quorum. To terminate it, run:",
         commands_for(context).delete_pods(names),
     )
     return for_person(ActionKind.END_NODES, step, targets=names, command=step.command)
 
 
 def advise_on_degraded_service(context: ReadOnlyContext, observed: ServiceView) -> Message | None:
-    """What to do about silent nodes of a service that has its quorum; None if there are none."""
+    """Advise on the unresponsive nodes of a service that has a quorum. Return None if there are none."""
     known = set(context.status.configuration.nodes) if context.status.configuration is not None else set()
     silent = [record for record in silent_nodes(context, observed) if record.node_id in known]
     living = [record for record in silent if is_reported_running(context, record)]
-    dark = [record for record in silent if record not in living]
+    maybe_lost = [record for record in silent if record not in living]
     unheard = nodes_unheard_by_primary(context, observed, context.status.service_nodes())
     unheard += [
         record for record in nodes_without_primary(context.status, observed, context.now) if record not in unheard
     ]
-    said = (
-        check_network_before_ending(context, living) if living else "",
-        advise_on_machines(context, dark) if dark else "",
-        f"{check_node_network(context.observation)}. {_replace_astray(context, unheard[0])}" if unheard else "",
+    steps = [
+        *(check_network_before_ending(context, living) if living else ()),
+        *(advise_on_machines(context, maybe_lost) if maybe_lost else ()),
+        *((*check_node_network(context.observation), _replace_disconnected(context, unheard[0])) if unheard else ()),
+    ]
+    return _require_checks(steps, maybe_lost, [*living, *unheard]) if steps else None
+
+
+def _replace_disconnected(context: ReadOnlyContext, record: NodeRecord) -> Step:
+    """Advise replacing a node that may never follow the primary again. That is safe, as the others form a quorum."""
+    return Step(
+        f"If the network works, node {record.name} may never reconnect to the primary. Delete its pod, and the "
+        "operator replaces the node:",
+        commands_for(context).delete_pods([record.name]),
     )
-    steps = [Step(text) for text in said if text]
-    return _look_into(steps, dark, [*living, *unheard]) if steps else None
-
-
-def _replace_astray(context: ReadOnlyContext, record: NodeRecord) -> str:
-    """A node that nothing keeps from the primary may still never follow it again; the others are a quorum."""
-    delete = commands_for(context).delete_pods([record.name])
-    return f"If nothing keeps them apart, {record.name} may not come back by itself: {delete} ; another takes its place"
 
 
 def silent_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[NodeRecord]:
-    """Nodes of the service whose end is not known and that have not answered.
+    """Return the nodes of the service that have not answered and are not known to have terminated.
 
-    One that was told to stop is among them where it counts in the quorum and no kubelet is about to report its end.
+    A node that the operator is stopping is included if it counts towards the quorum and is not reported as running,
+    because then no kubelet is about to report its termination.
     """
     known = context.status.configuration.nodes if context.status.configuration is not None else ()
     silent = (r for r in context.status.service_nodes() if r.ended is None and r.name not in observed.answers)
     return [r for r in silent if r.stop is None or (r.node_id in known and not is_reported_running(context, r))]
 
 
-def check_network_before_ending(context: ReadOnlyContext, living: list[NodeRecord]) -> str:
-    """Where to look for what keeps the operator from nodes that live, and why they are to be left alone meanwhile."""
-    names = ", ".join(record.name for record in living)
-    return (
-        f"{check_operator_network(context, living)}. Nothing is to be tainted or deleted for {names} while "
-        f"{evidence_of_life(context, living)}"
-    )
+def check_network_before_ending(context: ReadOnlyContext, living: list[NodeRecord]) -> list[Step]:
+    """Return the network checks for running nodes that do not answer, and a warning against terminating them."""
+    nodes = listed("node", [record.name for record in living])
+    warning = f"Do not delete or taint anything for {nodes} while the following is true."
+    return [*check_operator_network(context, living), Step(join_sentences(warning, evidence_of_life(context, living)))]

@@ -1,4 +1,4 @@
-"""The VersionOutdated condition, which warns about a release of CCF that you should upgrade from."""
+"""Builds the VersionOutdated condition, which warns about a CCF release that you should upgrade from."""
 
 from __future__ import annotations
 
@@ -39,5 +39,5 @@ def summarize_version(version: CCFVersion | None) -> ConditionState:
         problem = f"CCF {version} has known bugs in disaster recovery. CCF {OLDEST_RECOMMENDED} fixes them."
     first = intermediate_release(version)
     path = f"CCF {NEWEST}" if first is None else f"CCF {first} first, and then to CCF {NEWEST}"
-    message = Message(f"{problem} The operator keeps running this version", (Step(f"Upgrade spec.image to {path}."),))
+    message = Message(f"{problem} The operator keeps running this version.", (Step(f"Upgrade spec.image to {path}."),))
     return ConditionState(True, advisory.value, str(message))

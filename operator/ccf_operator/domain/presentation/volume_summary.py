@@ -1,4 +1,4 @@
-"""Volumes that fill, that are to grow, or that are backfilled, in words."""
+"""Builds the messages and conditions for volumes that are filling up, expanding, or being backfilled."""
 
 from __future__ import annotations
 
@@ -17,15 +17,17 @@ from ccf_operator.domain.presentation.message import (
     Step,
     commands_for,
     for_person,
+    join_sentences,
+    listed,
 )
 from ccf_operator.model.quantities import readable_size
 
 TRIES_OF_BACKFILL = 3
-"""After how many failures of a backfill a person is asked."""
+"""How many times a backfill may fail before the status asks an administrator to act."""
 
 
 class FillingReason(StrEnum):
-    """Reasons of the condition VolumeFilling."""
+    """Reasons of the VolumeFilling condition."""
 
     NEARLY_FULL = "NearlyFull"
     FILLING = "Filling"
@@ -34,7 +36,7 @@ class FillingReason(StrEnum):
 
 
 class ExpansionReason(StrEnum):
-    """Reasons of the condition VolumesExpanding."""
+    """Reasons of the VolumesExpanding condition."""
 
     EXPANDING = "Expanding"
     REFUSED = "Refused"
@@ -43,58 +45,67 @@ class ExpansionReason(StrEnum):
 
 
 def summarize_filling(context: ReadOnlyContext) -> ConditionState:
-    """Whether a volume of a node that serves is filling, how full each such is, and the command that helps."""
+    """Return the VolumeFilling condition, which reports the volumes of serving nodes that are filling up."""
     measured = volumes_in_use(context)
     filling = [use for use in measured.values() if use is not None and use.is_filling]
     if filling:
         fullest = sorted(filling, key=lambda use: (use.free / use.size, use.volume))
         reason = FillingReason.NEARLY_FULL if fullest[0].is_nearly_full else FillingReason.FILLING
-        problem = f"{'; '.join(map(describe_use, fullest))}. A node whose volume is full ends"
+        problem = join_sentences(*map(describe_use, fullest), "A node terminates when its volume is full.")
         patch = commands_for(context).patch('{"spec":{"storage":{"size":"SIZE"}}}')
-        grow = Step(f"Have the volumes grow, from {context.spec.storage.size}", patch)
+        grow = Step(
+            f"To expand the volumes, replace SIZE with a size above {context.spec.storage.size} and run:", patch
+        )
         return ConditionState(True, reason, str(Message(problem, (grow,))))
     if not is_scrubbed(context.spec.storage):
         return ConditionState(None, FillingReason.NOT_MEASURED, describe_no_scrubbing(context.spec.storage))
     unknown = [volume for volume, use in measured.items() if use is None]
     if unknown or not measured:
-        return ConditionState(None, FillingReason.NOT_MEASURED, ", ".join(unknown))
+        message = f"The operator has not measured {listed('volume', unknown)} yet." if unknown else ""
+        return ConditionState(None, FillingReason.NOT_MEASURED, message)
     return ConditionState(False, FillingReason.ROOM_LEFT, "")
 
 
 def describe_no_scrubbing(storage: Storage) -> str:
-    """Why volumes that are not scrubbed are not, and what goes without that."""
-    lacking = "damage shows only in a recovery, free room is not watched, and old snapshots stay"
+    """Explain why the operator does not scrub the volumes, and what the consequences are."""
+    consequences = (
+        "Corruption is found only during a recovery, free disk space is not monitored, and old snapshots are not "
+        "removed."
+    )
     if storage.access_mode is AccessMode.READ_WRITE_ONCE_POD:
         return (
-            f"no second pod can read a ReadWriteOncePod volume: {lacking}; no node starts from a snapshot, so each "
-            "joiner writes the whole ledger anew"
+            f"The operator cannot verify ReadWriteOncePod volumes, because a second pod cannot mount them. {consequences} "
+            "Nodes do not start from snapshots, so each joiner writes the entire ledger again."
         )
-    return f"spec.storage.scrubInterval is 0s: {lacking}"
+    return f"The operator does not verify the volumes, because spec.storage.scrubInterval is 0s. {consequences}"
 
 
 def describe_backfills(status: NetworkStatus) -> str:
-    """Which volumes of nodes that run still receive the beginning of the ledger, and how that goes; empty: none."""
-    said = []
+    """Describe the running nodes that still receive the start of the ledger. The result is empty if there are none."""
+    sentences = []
     for record in status.live_nodes():
         if (backfill := record.backfill) is None or record.started_at is None or record.stop is not None:
             continue
         read = f" ({readable_size(backfill.read.done)} so far)" if backfill.read and backfill.read.done else ""
-        failed = f"; the last try failed: {backfill.message}" if backfill.message else ""
-        said.append(
-            f"{record.name} gets no clients until the earlier ledger is copied to {record.volume}{read}{failed}"
+        sentences.append(
+            f"Node {record.name} serves no clients until the older ledger files are copied to volume "
+            f"{record.volume}{read}."
         )
-    return "; ".join(said)
+        if backfill.message:
+            sentences.append(f"The last copy failed: {backfill.message}")
+    return join_sentences(*sentences)
 
 
 def advise_on_backfills(context: ReadOnlyContext) -> Message | None:
-    """What a person can do about a backfill that fails again and again."""
+    """Advise on a backfill that keeps failing. Return None if there is none."""
     for record in context.status.live_nodes():
         if record.backfill is not None and record.backfill.no_room:
-            continue  # that is an obstacle, with its own advice
+            continue  # A full volume is an obstacle, which has its own advice.
         if record.backfill is not None and record.backfill.failures >= TRIES_OF_BACKFILL and record.stop is None:
             step = Step(
-                f"mend what the message says of {record.volume}; it is tried again by itself. Or, while the other "
-                f"nodes are well, have {record.name} replaced by one that gets the ledger before it starts",
+                f"Fix the problem that status.message reports for volume {record.volume}. The operator retries the "
+                f"copy automatically. Alternatively, if the other nodes are healthy, replace node {record.name}. Its "
+                "replacement receives the ledger before it starts:",
                 commands_for(context).delete_pods([record.name]),
             )
             return for_person(ActionKind.END_NODES, step, targets=[record.name], command=step.command)
@@ -102,17 +113,20 @@ def advise_on_backfills(context: ReadOnlyContext) -> Message | None:
 
 
 def summarize_expansion(context: ReadOnlyContext) -> ConditionState:
-    """Whether volumes are growing to the size of the spec, and what keeps them from it."""
+    """Return the VolumesExpanding condition, which reports the volumes that are smaller than `spec.storage.size`."""
     pending = pending_expansions(context)
     if not pending:
         return ConditionState(False, ExpansionReason.NONE, "")
     size = context.spec.storage.size
     for one in pending:
         if one.refusal is not None and not one.refusal.passing:
-            words = f"{one.volume} stays at {one.capacity} instead of {size}: {one.refusal.message}"
-            return ConditionState(False, ExpansionReason.REFUSED, words)
+            message = (
+                f"Kubernetes refused to expand PVC {one.volume} from {one.capacity} to {size}: {one.refusal.message}"
+            )
+            return ConditionState(False, ExpansionReason.REFUSED, message)
     for one in pending:
         if one.problem is not None:
-            return ConditionState(True, ExpansionReason.FAILED, f"{one.volume} has not grown to {size}: {one.problem}")
-    growing = ", ".join(f"{one.volume} ({one.capacity})" for one in pending)
-    return ConditionState(True, ExpansionReason.EXPANDING, f"{growing}: to {size}")
+            message = f"The expansion of PVC {one.volume} to {size} has failed: {one.problem}"
+            return ConditionState(True, ExpansionReason.FAILED, message)
+    growing = listed("PVC", [f"{one.volume} ({one.capacity})" for one in pending])
+    return ConditionState(True, ExpansionReason.EXPANDING, f"Kubernetes is expanding {growing} to {size}.")

@@ -91,7 +91,9 @@ def _obstacles() -> Iterator[str]:
     )
     yield "| source | reason | what it means | what to do |\n|---|---|---|---|\n"
     for one in ADVICE:
-        yield f"| {one.source.value} | `{one.reason}` | {one.means} | {_with_capitals(str(one.step))} |\n"
+        commands = ", ".join(f"`{command}`" for command in (one.command or "").splitlines())
+        todo = _with_capitals(f"{one.do} {commands}".rstrip())
+        yield f"| {one.source.value} | `{one.reason}` | {one.means} | {todo} |\n"
 
 
 def _with_capitals(text: str) -> str:

@@ -1,6 +1,5 @@
 from __future__ import annotations
 
-import re
 from dataclasses import replace
 
 import pytest
@@ -89,8 +88,8 @@ def test_the_commands_that_the_status_tells_are_commands(
     for variable in ("CERT", "KEY", "ENC_KEY"):
         monkeypatch.setenv(f"CCF_MEMBER_{variable}", "file.pem")
     plugin = NetworkCommands("bank", "prod")
-    told = f"{how_to_open(plugin, governance, 'IDENTITY')}; {how_to_submit_shares(plugin, governance)}"
-    commands = re.findall(r"kubectl ccf ([^,;()]*)", told)
+    steps = [*how_to_open(plugin, governance, "IDENTITY"), how_to_submit_shares(plugin, governance)]
+    commands = [step.command.removeprefix("kubectl ccf ") for step in steps if step.command]
     assert len(commands) >= 2
     for command in commands:
         parse(command.strip())

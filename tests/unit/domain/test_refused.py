@@ -23,7 +23,7 @@ from ccf_operator.domain.effects import (
 )
 from ccf_operator.domain.nodes.records import pod_changes, receives_traffic
 from ccf_operator.domain.observation import RefusedEffect
-from ccf_operator.domain.obstacles.sources import PASSES, find_obstacles, refusal_events
+from ccf_operator.domain.obstacles.sources import GRACE_PERIOD, find_obstacles, refusal_events
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.steps.joiners import stop_failed_joiners
 from ccf_operator.model import labels
@@ -215,7 +215,7 @@ def test_ready_counts_the_labels_that_are_there_and_says_why_there_are_not_more(
 
 
 @pytest.mark.parametrize(
-    ("passing", "age", "told"), [(False, 0, True), (True, 0, False), (True, PASSES.total_seconds(), True)]
+    ("passing", "age", "told"), [(False, 0, True), (True, 0, False), (True, GRACE_PERIOD.total_seconds(), True)]
 )
 def test_what_may_pass_is_told_when_it_stays(passing: bool, age: float, told: bool) -> None:
     context = given.context(given.status(), after=age, refusals=(refused(CreateNode("r-a"), passing=passing),))

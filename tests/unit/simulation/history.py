@@ -717,8 +717,7 @@ class History:
 
     def delete_as_told(self) -> None:
         """A person deletes the pods that the status says to delete, and lets go of those that run no more."""
-        _, told, pods = self.status.next_step.partition(" delete pod ")
-        for name in pods.replace(";", " ").split() if told else ():
+        for name in " ".join(re.findall(r" delete pod (.+)", self.status.next_step)).split():
             if name in self.cluster.pods:
                 self.delete_by_hand(name)
         for name in re.findall(r"patch pod (\S+) --type json", self.status.next_step):

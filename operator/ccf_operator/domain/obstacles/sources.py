@@ -303,7 +303,7 @@ def _nodes_without_space(context: ReadOnlyContext) -> Iterator[Obstacle]:
         elif (
             record.ended is not None and describe_ccf_failure(record.ended) is not None and record.node_id in configured
         ):
-            message = f"Node {record.name} aborted, probably on a full volume (ENOSPC). The last measurement is from before that."
+            message = f"Node {record.name} aborted, probably on a full volume (ENOSPC). This was measured earlier."
             if is_current:
                 message = f"Node {record.name} aborted, and the volume is out of disk space or inodes (ENOSPC)."
             full[record.volume] = f"{message} {describe_use(use)}"

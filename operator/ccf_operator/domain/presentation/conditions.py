@@ -416,6 +416,7 @@ def _recoverable(context: ReadOnlyContext, deletion: Deletion | None) -> Conditi
         return ConditionState(
             True,
             "VolumesDieWithClaims",
-            f"The reclaim policy of {listed('volume', not_retained)} is Delete. If you delete such a PVC, its ledger is deleted too.",
+            f"The reclaim policy of {listed('volume', not_retained)} is Delete. If you delete such a PVC, its "
+            "ledger is deleted too.",
         )
     return ConditionState(True, "VolumesPresent", f"The ledger is stored on {counted(len(volumes), 'volume')}.")

@@ -84,8 +84,8 @@ def nodes_silent(context: ReadOnlyContext, service: ServiceView) -> Message:
     nodes = status.configuration.nodes if status.configuration else []
     if unknown := [node for node in nodes if status.by_node_id(node) is None]:
         remove = _list_actions(
-            f"The operator knows no pod for {counted(len(unknown), 'node')} of the service. If you are sure that no such "
-            "node is running anywhere, ask the members to propose:",
+            f"The operator knows no pod for {counted(len(unknown), 'node')} of the service. If you are sure that "
+            "no such node is running anywhere, ask the members to propose:",
             [f"remove_node {node}" for node in unknown],
         )
         others = advice.steps if advice is not None else ()

@@ -74,8 +74,8 @@ def describe_no_scrubbing(storage: Storage) -> str:
     )
     if storage.access_mode is AccessMode.READ_WRITE_ONCE_POD:
         return (
-            f"The operator cannot verify ReadWriteOncePod volumes, because a second pod cannot mount them. {consequences} "
-            "Nodes do not start from snapshots, so each joiner writes the entire ledger again."
+            f"The operator cannot verify ReadWriteOncePod volumes, because a second pod cannot mount them. "
+            f"{consequences} Nodes do not start from snapshots, so each joiner writes the entire ledger again."
         )
     return f"The operator does not verify the volumes, because spec.storage.scrubInterval is 0s. {consequences}"
 

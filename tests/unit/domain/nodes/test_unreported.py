@@ -79,9 +79,9 @@ def test_a_person_is_told_what_was_seen_and_what_helps(wording) -> None:
     assert "NodeAffinity" in note
     assert "Pod was rejected" in note
     assert note == wording
-    todo = advise_on_unreported(ctx, unreported_nodes(ctx, ctx.status.nodes))
+    todo = "\n".join(map(str, advise_on_unreported(ctx, unreported_nodes(ctx, ctx.status.nodes))))
     assert "m1" in todo
-    assert "kubectl -n default delete pod a " in todo
+    assert "kubectl -n default delete pod a" in todo.splitlines()
     assert "out-of-service" in todo
 
 

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.domain.observation import ContainerView, EventView, Terminated
-from ccf_operator.domain.obstacles.kubernetes_events import FORGOTTEN, PATIENCE, claim_problems, pod_problems
+from ccf_operator.domain.obstacles.kubernetes_events import EVENT_EXPIRY, REPORT_DELAY, claim_problems, pod_problems
 from unit.domain import given
 
 WAITS = ContainerView(waiting_reason="PodInitializing")
@@ -86,7 +86,7 @@ def test_a_sandbox_that_was_lost_after_stage_had_ended_and_is_not_made_again_is_
 
 def test_what_is_not_told_again_for_long_is_over_but_not_what_is_told_once() -> None:
     events = event("FailedMount", 10), event("FailedAttachVolume", 10)
-    long = FORGOTTEN + timedelta(seconds=10)
+    long = EVENT_EXPIRY + timedelta(seconds=10)
     assert of_pod(*events, after=long.total_seconds() - 1) == [ATTACH, MOUNT]
     assert of_pod(*events, after=long.total_seconds()) == [ATTACH]
 
@@ -120,7 +120,7 @@ def test_a_claim_that_does_not_wait_for_a_volume_is_not_told_what_was(fields: di
 
 def test_a_provisioner_may_take_its_time() -> None:
     external = event("ExternalProvisioning", last=40, first=10)
-    soon = 10 + PATIENCE.total_seconds()
+    soon = 10 + REPORT_DELAY.total_seconds()
     assert of_claim(external, after=soon - 1) == []
     assert of_claim(external, after=soon) == ["Storage/ExternalProvisioning: words of ExternalProvisioning"]
 

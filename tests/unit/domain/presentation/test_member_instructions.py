@@ -7,6 +7,7 @@ from ccf_operator.domain.presentation.member_instructions import (
     proposals_so_far,
     shares_so_far,
 )
+from ccf_operator.domain.presentation.message import optional
 from ccf_operator.model.command_lines import NetworkCommands
 from unit.domain.given import NEW
 
@@ -36,7 +37,7 @@ def opening(*voted: str, missing: tuple[str, ...] = ()) -> ProposalStatus:
 def test_nothing_is_claimed_of_members_who_were_not_asked_about(wording) -> None:
     assert proposals_so_far(None) == ""
     assert shares_so_far(None) == ""
-    said = how_to_open(COMMANDS, None, "IDENTITY")
+    said = optional(*how_to_open(COMMANDS, None, "IDENTITY")).next_step
     assert "kubectl ccf ack bank -n prod" in said
     assert "kubectl ccf open bank -n prod" in said
     assert "transition_service_to_open" in said
@@ -48,7 +49,7 @@ def test_who_is_not_active_comes_first(wording) -> None:
     progress = proposals_so_far(known(late=("carol",)))
     assert "carol" in progress
     assert progress == wording
-    said = how_to_open(COMMANDS, known(late=("carol",)), "IDENTITY")
+    said = optional(*how_to_open(COMMANDS, known(late=("carol",)), "IDENTITY")).next_step
     assert (
         said.index("carol") < said.index("kubectl ccf ack bank -n prod") < said.index("kubectl ccf open bank -n prod")
     )
@@ -60,7 +61,7 @@ def test_an_open_proposal_is_voted_for_by_those_who_have_not(wording) -> None:
     progress = proposals_so_far(governance)
     assert all(data in progress for data in ("3f2a91bc", "alice", "bob", "carol"))
     assert progress == wording
-    said = how_to_open(COMMANDS, governance, "IDENTITY")
+    said = optional(*how_to_open(COMMANDS, governance, "IDENTITY")).next_step
     assert all(data in said for data in ("bob", "carol", ID, "kubectl ccf vote bank 3f2a91bc yes -n prod"))
     assert "alice" not in said
     assert said == wording
@@ -78,7 +79,7 @@ def test_a_proposal_to_do_something_else_opens_nothing(wording) -> None:
 
 
 def test_one_that_all_have_voted_on_is_withdrawn_by_its_proposer(wording) -> None:
-    said = how_to_open(COMMANDS, known(opening("alice", "bob", "carol")), "IDENTITY")
+    said = optional(*how_to_open(COMMANDS, known(opening("alice", "bob", "carol")), "IDENTITY")).next_step
     assert "kubectl ccf withdraw bank 3f2a91bc -n prod" in said
     assert "alice" in said
     assert said == wording
@@ -89,7 +90,7 @@ def test_shares_are_told_as_what_they_are_a_report(wording) -> None:
     assert shares_so_far(none) == wording
     assert "bob" in shares_so_far(one)
     assert shares_so_far(one) == wording
-    assert how_to_submit_shares(COMMANDS, None) == "kubectl ccf submit-share bank -n prod"
-    said = how_to_submit_shares(COMMANDS, known(shares=one))
+    assert how_to_submit_shares(COMMANDS, None).command == "kubectl ccf submit-share bank -n prod"
+    said = str(how_to_submit_shares(COMMANDS, known(shares=one)))
     assert [name for name in ("alice", "bob", "carol") if name in said] == ["alice", "carol"]
     assert "kubectl ccf submit-share bank -n prod" in said

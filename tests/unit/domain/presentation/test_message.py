@@ -2,12 +2,26 @@ from __future__ import annotations
 
 from ccf_operator.api.decision import Action
 from ccf_operator.api.required_action import ActionKind
-from ccf_operator.domain.presentation.message import Message, Step, for_decision, for_person, optional
+from ccf_operator.domain.presentation.message import (
+    Message,
+    Step,
+    commands_for,
+    decision_step,
+    for_decision,
+    for_person,
+    join_sentences,
+    optional,
+)
+from unit.domain.given import context, status
 
 
-def test_punctuation_never_touches_a_command() -> None:
-    message = optional(Step("a"), Step("b", "run b"), Step("c", "run c"))
-    assert message.next_step == "a. b: run b . c: run c"
+def test_each_command_stands_alone_on_its_line() -> None:
+    message = optional(Step("A."), Step("B:", "run b"), Step("C:", "run c"))
+    assert message.next_step.splitlines() == ["A.", "B:", "run b", "C:", "run c"]
+
+
+def test_quoted_text_gets_a_period_only_if_more_follows() -> None:
+    assert join_sentences("A.", None, "B: quoted", "", "C: quoted") == "A. B: quoted. C: quoted"
 
 
 def test_the_first_advice_stays() -> None:
@@ -17,10 +31,18 @@ def test_the_first_advice_stays() -> None:
 
 def test_later_advice_supplies_the_required_action_only_if_there_is_none() -> None:
     inputs, network = for_person(ActionKind.FIX_INPUTS, Step("a")), for_person(ActionKind.FIX_NETWORK, Step("b"))
-    assert inputs.followed_by("Also", network).required == inputs.required
-    assert optional(Step("a")).followed_by("Also", network).required == network.required
+    assert inputs.followed_by(network).required == inputs.required
+    assert optional(Step("a")).followed_by(network).required == network.required
 
 
-def test_a_decision_requires_its_first_command() -> None:
-    message = for_decision(Action.APPROVE, Step("wait"), Step("a", "approve"), Step("b", "abort"))
-    assert (message.required.decision, message.required.command) == (Action.APPROVE, "approve")
+def test_a_decision_offers_the_plugin_first_and_requires_the_first_plain_command() -> None:
+    ctx = context(status())
+    adopt, ignore = (
+        decision_step(ctx, "A:", Action.ADOPT, "t", volume="v"),
+        decision_step(ctx, "B:", Action.IGNORE, "t"),
+    )
+    message = for_decision(Action.ADOPT, Step("Look:", "kubectl get pv"), adopt, ignore)
+    plain = commands_for(ctx).decide(Action.ADOPT, "t", volume="v")
+    assert (message.required.decision, message.required.command) == (Action.ADOPT, plain)
+    lines = message.next_step.splitlines()
+    assert lines.index("kubectl ccf recovery adopt bank --volume v -n default") < lines.index(plain)

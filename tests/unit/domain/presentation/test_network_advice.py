@@ -9,6 +9,7 @@ import pytest
 from ccf_operator.api.node_status import Command, NodeRecord
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.observation import NamesView, Resolution
+from ccf_operator.domain.presentation.message import optional
 from ccf_operator.domain.presentation.network_advice import check_node_names
 from unit.domain.given import at, configuration, context, observation, pending, quorum, record, service, status
 
@@ -35,7 +36,8 @@ def test_names_come_first_where_they_are_in_doubt(
     resolution: Resolution | None, search: str | None, in_doubt: bool, wording
 ) -> None:
     names = NamesView({HOST: resolution} if resolution is not None else {}, search)
-    said = check_node_names(context(status(record("a"), unregistered()), names=names).observation, [unregistered()])
+    steps = check_node_names(context(status(record("a"), unregistered()), names=names).observation, [unregistered()])
+    said = optional(*steps).next_step
     assert ("clusterDomain" in said) is in_doubt
     assert ("corp.example" in said) is (search == "corp.example")
     assert "kubectl get networkpolicy -n default" in said

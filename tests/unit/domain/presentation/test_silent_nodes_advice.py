@@ -20,6 +20,7 @@ from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.nodes.liveness import evidence_of_life, is_reported_running
 from ccf_operator.domain.observation import ContainerView, DecisionView, MachineView, OperatorView, PodView
+from ccf_operator.domain.presentation.message import optional
 from ccf_operator.domain.presentation.network_advice import check_operator_network
 from ccf_operator.domain.quorum.service import view_service
 from ccf_operator.model import labels
@@ -53,7 +54,7 @@ TIMED_OUT = NodeAnswers(silence=ConnectionFailure(SilenceCause.TIMED_OUT, "conne
 READY = {"m1": machine()}
 DARK = {"m1": machine(ready=False)}
 BEHIND = {labels.TRAFFIC: "true"}
-ENDS = ("kubectl taint", "delete pod", "delete ccf", "delete the Kubernetes Node", '"Start"')
+ENDS = ("kubectl taint", "delete pod", "delete ccf", "delete its Node object", "recovery start", '"Start"')
 """What ends a node, or has one ended."""
 
 
@@ -351,13 +352,13 @@ def test_a_recovery_that_a_person_starts_is_not_refused_and_says_what_speaks_aga
 
 def test_where_to_look_has_whole_commands() -> None:
     ctx: Draft = context(silent_service(), operator=OperatorView("op-1", "ops", "m9"))
-    said = check_operator_network(ctx, ctx.status.nodes)
+    said = optional(*check_operator_network(ctx, ctx.status.nodes)).next_step
     for command in (
         "kubectl get networkpolicy -n default",
         "kubectl -n default get endpointslices -l kubernetes.io/service-name=bank-nodes -o wide",
         """kubectl -n ops exec op-1 -- python3 -c "import socket; socket.create_connection(('10.0.0.1', 8443), 3)\"""",
     ):
-        assert command in said
+        assert command in said.splitlines()
     assert OLD not in said
 
 

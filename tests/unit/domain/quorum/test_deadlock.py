@@ -50,7 +50,7 @@ def judge(**given):
 
 def advise(**given):
     ctx = observe(**given)
-    return advise_on_suspected_loss(ctx, view(ctx), "START")
+    return advise_on_suspected_loss(ctx, view(ctx))
 
 
 def test_every_survivor_needs_a_majority_of_the_dead_committed_configuration() -> None:

@@ -104,7 +104,7 @@ def test_one_that_is_heard_and_follows_nobody_may_be_replaced(wording) -> None:
         summary = summarize(ctx, service_view, None, MembershipChanges())
         assert told in (summary.next_step or "")
         assert bool(summary.next_step) == bool(told)
-    assert "delete pod c " in summary.next_step
+    assert "kubectl -n default delete pod c" in summary.next_step.splitlines()
     assert summary.next_step == wording
 
 

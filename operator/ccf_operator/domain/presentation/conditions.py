@@ -343,7 +343,7 @@ def _ledgers(context: ReadOnlyContext) -> ConditionState:
     }
     for volume, check in sorted(checks.items()):
         if check is not None and check.problem is not None:
-            unreadable = join_sentences(f"The ledger on volume {volume} could not be verified.", check.problem)
+            unreadable = f"The ledger on volume {volume} could not be verified: {check.problem}"
             return ConditionState(None, "NotReadable", unreadable)
     if not checks or any(check is None or check.up_to is None for check in checks.values()):
         return ConditionState(None, "NotVerifiedYet")
@@ -354,7 +354,7 @@ def _ledgers(context: ReadOnlyContext) -> ConditionState:
 
 def _describe_damage(volume: str, damage: str, total: int) -> str:
     others = f"In total, {total} volumes are damaged." if total > 1 else None
-    return join_sentences(f"The ledger on volume {volume} is damaged.", damage, others)
+    return join_sentences(f"The ledger on volume {volume} is damaged: {damage}", others)
 
 
 def _discard(context: ReadOnlyContext, volume: str) -> Step:

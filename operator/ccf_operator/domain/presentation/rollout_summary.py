@@ -35,10 +35,10 @@ def describe_rollout(rollout: RolloutStatus | None) -> str:
     is_same = rollout.previous.is_same(rollout.to)
     progress = f"The rollout can keep {nodes}" if is_same else f"The rollout has replaced {nodes}"
     state = {
-        RolloutPhase.PAUSED: "It is paused, so the other nodes keep running.",
-        RolloutPhase.STOPPED: "It has stopped and replaces no more nodes.",
+        RolloutPhase.PAUSED: "The rollout is paused, so the other nodes keep running.",
+        RolloutPhase.STOPPED: "The rollout has stopped and replaces no more nodes.",
     }.get(rollout.phase)
-    return join_sentences(f"{progress} ({describe_revisions(rollout)}).", state, rollout.message)
+    return join_sentences(f"{progress}.", describe_revisions(rollout), state, rollout.message)
 
 
 def advise_on_rollout(context: ReadOnlyContext) -> Message | None:

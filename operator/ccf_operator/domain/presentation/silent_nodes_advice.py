@@ -56,7 +56,7 @@ def describe_problems(
     return join_sentences(
         unresponsive.describe_all_unresponsive(unresponsive.unresponsive_nodes(nodes, context.now)),
         *(describe_unregistered(context.observation, record) for record in unregistered_joiners(nodes, context.now)),
-        *(f"{record.name} {describe_unheard(observed)}" for record in unheard if observed is not None),
+        *(f"Node {record.name} {describe_unheard(observed)}." for record in unheard if observed is not None),
     )
 
 
@@ -65,7 +65,7 @@ def describe_join_failures(status: NetworkStatus) -> str:
     failures = status.join_failures
     if failures is None:
         return ""
-    count = "A node failed to join." if failures.count == 1 else f"{failures.count} nodes in a row failed to join."
+    count = f"{failures.count} new nodes in a row failed to join." if failures.count > 1 else None
     return join_sentences(count, failures.message)
 
 
@@ -170,7 +170,7 @@ def _end_blocked(context: ReadOnlyContext, names: Sequence[str]) -> Message:
 
 def _end_starting(context: ReadOnlyContext, found: Sequence[NodeRecord]) -> Message:
     names = [record.name for record in found]
-    states = " ".join(f"Node {record.name} has not started ({describe_state(record.state)})." for record in found)
+    states = " ".join(f"Node {record.name} has not started. {describe_state(record.state)}" for record in found)
     step = Step(
         f"{states} Such a node counts as a possible voter until the operator abandons it. That happens after "
         f"{context.spec.recovery.start_deadline} in this state, or when you correct the spec. To abandon it now, run:",

@@ -49,7 +49,7 @@ def update_unknown_joiner(draft: Draft, observed: ServiceView, record: NodeRecor
         record.rolled_back_since = None
     record.unregistered_since = unregistered_since(draft, observed, record)
     if record.note is None and is_unregistered(record, draft.now):
-        record.note = f"{record.name} {describe_unregistered(draft.observation, record)}"
+        record.note = describe_unregistered(draft.observation, record)
 
 
 def update_joined(draft: Draft, record: NodeRecord, leader: NodeAnswers) -> None:

@@ -1,1 +1,4 @@
-"""The custom resources as pydantic models: spec and status. The CustomResourceDefinitions are made from them."""
+"""This package defines the spec and status of each custom resource as pydantic models.
+
+The CRDs are generated from these models.
+"""

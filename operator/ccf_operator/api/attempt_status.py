@@ -1,4 +1,7 @@
-"""What the status of a CCFNetwork records of disaster recoveries: everything that an attempt has decided."""
+"""These models record disaster recovery attempts in the status of a CCFNetwork.
+
+Every decision of an attempt is stored here, so that the operator can continue the attempt after a restart.
+"""
 
 from __future__ import annotations
 
@@ -17,11 +20,11 @@ from ccf_operator.api.service_status import (
 
 
 class CandidateStage(StrEnum):
-    """How far a candidate has come."""
+    """The progress of a recovery candidate."""
 
     FENCING = "Fencing"
     REFUSED = "Refused"
-    """The API server refuses to make its pod."""
+    """The API server rejects the request to create the candidate's pod."""
     NOT_CREATED = "NotCreated"
     UNSCHEDULED = "Unscheduled"
     ATTACHING = "Attaching"
@@ -34,7 +37,7 @@ class CandidateStage(StrEnum):
 
 
 class CandidateResult(StrEnum):
-    """What became of a candidate."""
+    """The outcome of a recovery candidate."""
 
     RECOVERED = "Recovered"
     EMPTY = "Empty"
@@ -44,11 +47,11 @@ class CandidateResult(StrEnum):
     TIMED_OUT = "TimedOut"
     EXCLUDED = "Excluded"
     SURPASSED = "Surpassed"
-    """It was not waited for: its ledger was verified, and ends no later than the chosen one."""
+    """The operator did not wait for the candidate, because its verified ledger ends no later than the winner's."""
 
 
 class AttemptPhase(StrEnum):
-    """The steps of a disaster recovery, in order."""
+    """The phases of a disaster recovery attempt, in order."""
 
     FENCING = "Fencing"
     RECOVERING = "Recovering"
@@ -58,7 +61,7 @@ class AttemptPhase(StrEnum):
 
 
 class AttemptResult(StrEnum):
-    """How an attempt ended."""
+    """The outcome of a finished attempt."""
 
     SUCCEEDED = "Succeeded"
     ABANDONED = "Abandoned"
@@ -66,40 +69,43 @@ class AttemptResult(StrEnum):
 
 
 class Survey(StatusModel):
-    """What the `stage` init container found on a volume, shortened."""
+    """A summary of the ledger that the `stage` init container found on a volume."""
 
-    last_signed: RecordedTxID | None = Field(default=None, description="TxID of the last signature found.")
-    service_key: str | None = Field(default=None, description="Public key of the service whose ledger it is.")
-    sound: bool = Field(default=True, description="Whether the ledger looked whole.")
-    problems: list[str] = Field(default_factory=list, description="What looked wrong.")
+    last_signed: RecordedTxID | None = Field(default=None, description="TxID of the last signature in the ledger.")
+    service_key: str | None = Field(default=None, description="Key fingerprint of the service that wrote the ledger.")
+    sound: bool = Field(default=True, description="Whether the ledger appeared to be intact.")
+    problems: list[str] = Field(default_factory=list, description="Problems that were found in the ledger.")
     configurations: Internal[list[list[str]]] = Field(
-        default_factory=list, description="The last consensus configurations found in the public ledger, oldest first."
+        default_factory=list, description="The last consensus configurations in the public ledger, oldest first."
     )
     configuration_seqnos: Internal[list[int]] = Field(
-        default_factory=list, description="Where each configuration was set."
+        default_factory=list, description="Sequence number at which each of these configurations was set."
     )
     opened: bool = Field(
         default=False,
-        description="Whether the ledger shows that its service was open, so that clients may have used it.",
+        description="Whether the ledger shows that its service was opened. If so, clients may have used the service.",
     )
     later_services: Internal[list[str]] = Field(
         default_factory=list,
         alias="openedLater",
-        description="Public keys of later services that generations beside the ledger show to have been opened.",
+        description="Key fingerprints of later services that were opened, according to other generations on the "
+        "volume.",
     )
     possible_later_services: Internal[list[str]] = Field(
         default_factory=list,
         alias="doubts",
-        description="Generations beside the ledger that may hold a later service that was opened; one sentence each.",
+        description="Other generations on the volume that may hold a later service that was opened. Each item is a "
+        "sentence about one generation.",
     )
     uncompared_bytes: int | None = Field(
         default=None,
-        description="Bytes of files that were verified before, and were left to be compared beside the candidate.",
+        description="Size in bytes of previously verified files that the init container did not check for changes. A "
+        "separate pod checks them while the candidate runs.",
     )
 
 
 class VolumeSnapshotState(StrEnum):
-    """What has become of the VolumeSnapshot of a candidate's volume."""
+    """The state of the VolumeSnapshot of a candidate's volume."""
 
     PENDING = "Pending"
     TAKEN = "Taken"
@@ -107,148 +113,188 @@ class VolumeSnapshotState(StrEnum):
 
 
 class VolumeSnapshotRecord(StatusModel):
-    """The VolumeSnapshot that `spec.recovery.snapshotBefore` wants of a volume."""
+    """The VolumeSnapshot that `spec.recovery.snapshotBefore` requests for one volume."""
 
-    name: str = Field(description="Its name.")
-    requested_at: Moment = Field(description="When the volume was fenced, and it was asked for.")
+    name: str = Field(description="Name of the VolumeSnapshot.")
+    requested_at: Moment = Field(description="Time when the volume was fenced and the VolumeSnapshot was requested.")
     state: VolumeSnapshotState = Field(
         default=VolumeSnapshotState.PENDING,
-        description="Pending: the candidate waits for it. Skipped: the candidate has started without it.",
+        description="State of the VolumeSnapshot. Pending: the candidate is waiting for it. Taken: it exists. "
+        "Skipped: the candidate started without it.",
     )
-    problem: str | None = Field(default=None, description="What the API server or the storage driver says against it.")
+    problem: str | None = Field(
+        default=None, description="Error that the API server or the storage driver reported for the VolumeSnapshot."
+    )
 
 
 class Candidate(StatusModel):
-    """A `Recover` node on a surviving volume."""
+    """A CCF node that runs in `Recover` mode on a surviving volume, to find out how much of the ledger is there."""
 
-    volume: str = Field(description="The volume.")
-    claim_uid: Internal[str | None] = Field(default=None, description="UID of the claim when the attempt began.")
-    lineage: Internal[list[int]] = Field(description="The generations it recovers from.")
+    volume: str = Field(description="Name of the PVC that the candidate recovers from.")
+    claim_uid: Internal[str | None] = Field(default=None, description="UID of the PVC when the attempt began.")
+    lineage: Internal[list[int]] = Field(description="Generations of the volume that hold the ledger to recover.")
     possibly_opened: Internal[list[int]] = Field(
         default_factory=list,
         alias="doubtful",
-        description="Generations of failed attempts that are looked at, for they may hold a service that was opened.",
+        description="Generations that failed attempts wrote. They are inspected because they may hold a service that "
+        "was opened.",
     )
     generation: Internal[int | None] = Field(
-        default=None, description="The generation it writes, once its volume is fenced."
+        default=None, description="Generation that the candidate writes. Set after its volume is fenced."
     )
-    node: str | None = Field(default=None, description="The node started for it, once its volume is fenced.")
-    created_at: Moment | None = Field(default=None, description="When its volume was fenced and its pod wanted.")
-    started_at: Moment | None = Field(default=None, description="When its container started.")
+    node: str | None = Field(
+        default=None, description="Name of the node that runs as this candidate. Set after its volume is fenced."
+    )
+    created_at: Moment | None = Field(
+        default=None, description="Time when the volume was fenced and the operator requested the candidate's pod."
+    )
+    started_at: Moment | None = Field(default=None, description="Time when the candidate's container started.")
     progress: int = Field(
-        default=0, description="The last signed seqno it reported while reading. CCF 7.0.12 and later report none."
+        default=0,
+        description="Last signed sequence number that the candidate reported while it replayed the ledger. CCF 7.0.12 "
+        "and later do not report it.",
     )
     progress_at: Internal[Moment | None] = Field(
         default=None,
-        description="When that seqno last grew, or when a node that reports none last answered during its replay.",
+        description="Time when `progress` last increased. For a node that reports no progress, the time when it last "
+        "responded during the replay.",
     )
     stage: CandidateStage = Field(
         default=CandidateStage.FENCING,
-        description="How far it has come: as its node's state; Reading: CCF reads the ledger; Done: there is a result.",
+        description="Progress of the candidate. Fencing: its volume is not fenced yet. Refused: the API server "
+        "rejects its pod. Reading: CCF is replaying the ledger. Done: the candidate has finished. The other values "
+        "are those of `status.nodes[].state`.",
     )
     read: StageProgress | None = Field(
-        default=None, description="How far its init container has come, while that reads the ledger."
+        default=None, description="Progress of the init container. Set while it reads the ledger."
     )
     result: CandidateResult | None = Field(
         default=None,
-        description="What became of it. Surpassed is not stored, because older plugins reject it: once the attempt has "
-        "a winner, a candidate in the stage Done without a result is Surpassed.",
+        description="Outcome of the candidate. Surpassed means that the candidate could not win, so the operator did "
+        "not wait for it. That value is not stored, because older plugins reject it. When the attempt has a winner, a "
+        "candidate in the stage Done without a result is Surpassed.",
     )
     tx_id: RecordedTxID | None = Field(
         default=None,
         alias="txID",
-        description="TxID (view.seqno) up to which its ledger was recovered; of one that is Surpassed, verified.",
+        description="TxID (view.seqno) up to which the ledger was recovered. For a Surpassed candidate, the TxID up "
+        "to which it was verified.",
     )
     detail: str | None = Field(
         default=None,
-        description="Why, where the result is not Recovered; where there is none yet, what is in the way.",
+        description="Explanation of a result other than Recovered. If there is no result yet, what blocks the "
+        "candidate.",
     )
     create_tx_id: Internal[RecordedTxID | None] = Field(
-        default=None, alias="createTxID", description="TxID its service was created at."
+        default=None, alias="createTxID", description="TxID at which the candidate created its new service."
     )
-    service_certificate: Internal[str | None] = Field(default=None, description="PEM of the service it made.")
-    service_key: Internal[str | None] = Field(default=None, description="SHA-256 of that service's public key.")
+    service_certificate: Internal[str | None] = Field(
+        default=None, description="Certificate (PEM) of the candidate's new service."
+    )
+    service_key: Internal[str | None] = Field(
+        default=None, description="SHA-256 digest of the public key of the candidate's new service."
+    )
     silent_since: Internal[Moment | None] = Field(
-        default=None, description="Since when it has not answered, where it had recovered before."
+        default=None, description="Time when the candidate stopped responding after it had recovered its ledger."
     )
     tries: Internal[int] = Field(
-        default=0, description="How many of its nodes were ended by something else than the ledger."
+        default=0, description="Number of this candidate's nodes that terminated for a reason unrelated to the ledger."
     )
     aborts: int | None = Field(
         default=None,
-        description="How many times CCF has aborted since the volume was last found full. A ledger that passes "
+        description="Number of times that CCF has aborted since the volume was last found full. A ledger that passes "
         "verification counts as Damaged only after three aborts.",
     )
     out_of_memory: bool = Field(
-        default=False, description="Whether the last of these needed more memory than its limit."
+        default=False, description="Whether the candidate's last failed node exceeded its memory limit."
     )
     missing_bytes: int | None = Field(
         default=None,
-        description="How many bytes more must be free on its volume for a node to start, where it was too full for the "
-        "last.",
+        description="Additional free space, in bytes, that a node needs to start on the volume. Set if the volume was "
+        "too full for the last node.",
     )
     retry_at: Internal[Moment | None] = Field(
-        default=None, description="When its next node may start, after such an end."
+        default=None, description="Earliest time at which the candidate's next node can start after a failure."
     )
-    unstarted: Internal[int] = Field(default=0, description="How many of its nodes in a row never started.")
+    unstarted: Internal[int] = Field(
+        default=0, description="Number of consecutive nodes of this candidate that never started."
+    )
     spec_digest: Internal[str | None] = Field(
-        default=None, description="Digest of all of the spec that its last node's objects were made of."
+        default=None,
+        description="Digest of the spec fields from which the objects of the candidate's last node were created.",
     )
-    survey: Survey | None = Field(default=None, description="What was found on the volume before it started.")
+    survey: Survey | None = Field(
+        default=None, description="What the init container found on the volume before CCF started."
+    )
     compared: StageProgress | None = Field(
-        default=None, description="How far the comparison beside its node has come, while that goes on."
+        default=None,
+        description="Progress of the pod that checks previously verified files for changes. Set while that pod runs.",
     )
-    compared_at: Internal[Moment | None] = Field(default=None, description="When that had found all files unchanged.")
+    compared_at: Internal[Moment | None] = Field(
+        default=None, description="Time when the check found that all previously verified files were unchanged."
+    )
     compares_first: bool | None = Field(
-        default=None, description="Whether its nodes compare all files before they start: one has failed without."
+        default=None,
+        description="Whether the candidate checks all files for changes before CCF starts. Set after one of its nodes "
+        "failed without that check.",
     )
     snapshot: int | None = Field(
         default=None,
-        description="Seqno of the snapshot that its node starts from; absent: it reads the ledger from entry 1.",
+        description="Sequence number of the snapshot that the candidate starts from. If absent, it replays the ledger "
+        "from the first entry.",
     )
     failed_snapshot: int | None = Field(
         default=None,
-        description="Seqno of a snapshot from which a node of it has failed, or the winner of an attempt just before: "
-        "it is tried without any.",
+        description="Sequence number of a snapshot from which this candidate, or the winner of an immediately "
+        "preceding attempt, failed. If set, the candidate starts without a snapshot.",
     )
     volume_snapshot: VolumeSnapshotRecord | None = Field(
-        default=None, description="The VolumeSnapshot of its volume, where the spec wants one before it starts."
+        default=None,
+        description="The VolumeSnapshot of the candidate's volume. Set if `spec.recovery.snapshotBefore` requests one.",
     )
 
     @property
     def awaits_comparison(self) -> bool:
-        """Whether its survey rests on files that were verified before and are not known to be unchanged."""
+        """Return whether the survey relies on previously verified files that are not yet known to be unchanged."""
         return self.survey is not None and bool(self.survey.uncompared_bytes) and self.compared_at is None
 
 
 class Approval(StatusModel):
-    """A person's word that a ledger may be recovered in spite of what may be missing."""
+    """An administrator's approval to recover a ledger even though transactions may be missing from it."""
 
     decision: str = Field(description="Name of the CCFRecoveryDecision.")
-    uid: str = Field(description="Its UID.")
-    token: str = Field(description="The token it was given for.")
-    at: Moment = Field(description="When it was seen.")
-    reason: str = Field(default="", description="Why, in its author's words.")
-    volume: str | None = Field(default=None, description="The volume that was best then.")
-    tx_id: RecordedTxID | None = Field(default=None, alias="txID", description="What that volume's ledger ended at.")
-    possible_loss: list[str] = Field(default_factory=list, description="What might have been missing, as was shown.")
+    uid: str = Field(description="UID of the CCFRecoveryDecision.")
+    token: str = Field(description="Token that the approval was given for.")
+    at: Moment = Field(description="Time when the operator saw the decision.")
+    reason: str = Field(default="", description="Reason that the author of the decision gave.")
+    volume: str | None = Field(
+        default=None, description="Volume that held the best ledger at the time of the approval."
+    )
+    tx_id: RecordedTxID | None = Field(
+        default=None, alias="txID", description="Last TxID of the ledger on that volume."
+    )
+    possible_loss: list[str] = Field(
+        default_factory=list, description="The possible data loss that the status showed at the time of the approval."
+    )
 
 
 class Winner(StatusModel):
-    """The chosen candidate; written once."""
+    """The candidate that the operator chose. This record does not change after it is written."""
 
-    node: str = Field(description="Name of the node.")
-    volume: str = Field(description="Its volume.")
-    tx_id: RecordedTxID = Field(alias="txID", description="Recovered TxID.")
-    create_tx_id: RecordedTxID = Field(alias="createTxID", description="TxID its service was created at.")
-    recovery_count: int = Field(description="CCF's count of recoveries in it.")
-    service_certificate: str = Field(description="PEM of the service it made.")
-    public_key: str = Field(description="SHA-256 of that service's public key.")
-    chosen_at: Moment = Field(description="When it was chosen.")
+    node: str = Field(description="Name of the winner's node.")
+    volume: str = Field(description="Name of the winner's PVC.")
+    tx_id: RecordedTxID = Field(alias="txID", description="TxID up to which the ledger was recovered.")
+    create_tx_id: RecordedTxID = Field(
+        alias="createTxID", description="TxID at which the winner created the new service."
+    )
+    recovery_count: int = Field(description="Number of recoveries that CCF reports for the new service.")
+    service_certificate: str = Field(description="Certificate (PEM) of the new service.")
+    public_key: str = Field(description="SHA-256 digest of the new service's public key.")
+    chosen_at: Moment = Field(description="Time when the operator chose the winner.")
 
 
 class AttemptStep(StrEnum):
-    """The steps of an attempt, in their order."""
+    """The steps of an attempt, in order."""
 
     SUSPECTED = "suspected"
     PROVEN = "proven"
@@ -262,167 +308,226 @@ class AttemptStep(StrEnum):
 
 
 class Timeline(StatusModel):
-    """When each step of an attempt was done."""
+    """The time at which each step of an attempt was completed."""
 
-    suspected_at: Moment | None = Field(default=None, description="No quorum was seen any more.")
-    proven_at: Moment | None = Field(default=None, description="The loss was proven.")
-    fenced_at: Moment | None = Field(default=None, description="Every candidate's volume was fenced or given up.")
-    recovered_at: Moment | None = Field(default=None, description="Every candidate had a result that was waited for.")
-    chosen_at: Moment | None = Field(default=None, description="The winner was written.")
-    losers_gone_at: Moment | None = Field(default=None, description="Every other candidate had provably ended.")
-    joined_at: Moment | None = Field(default=None, description="The joiners had caught up.")
-    accepted_at: Moment | None = Field(default=None, description="The members accepted the new service.")
-    open_at: Moment | None = Field(default=None, description="The service was open on a quorum.")
+    suspected_at: Moment | None = Field(default=None, description="Time when the operator stopped seeing a quorum.")
+    proven_at: Moment | None = Field(default=None, description="Time when the loss of quorum was proven.")
+    fenced_at: Moment | None = Field(
+        default=None, description="Time when every candidate's volume was either fenced or abandoned."
+    )
+    recovered_at: Moment | None = Field(
+        default=None, description="Time when every candidate that the operator waited for had a result."
+    )
+    chosen_at: Moment | None = Field(default=None, description="Time when the winner was recorded.")
+    losers_gone_at: Moment | None = Field(
+        default=None, description="Time when all other candidates were proven to have terminated."
+    )
+    joined_at: Moment | None = Field(
+        default=None, description="Time when the joining nodes had caught up with the winner."
+    )
+    accepted_at: Moment | None = Field(default=None, description="Time when the members accepted the new service.")
+    open_at: Moment | None = Field(default=None, description="Time when the service was open on a quorum of nodes.")
 
     def reached(self) -> list[tuple[AttemptStep, datetime]]:
-        """The steps that have been done, in their order, each with when."""
+        """Return the completed steps in order, each with its completion time."""
         moments = ((step, getattr(self, f"{step.name.lower()}_at")) for step in AttemptStep)
         return [(step, at) for step, at in moments if at is not None]
 
 
 class Start(StatusModel):
-    """A recovery that a person has started: of a service that has not provably lost its quorum, or of one that has."""
+    """A recovery that an administrator started. The loss of quorum does not have to be proven."""
 
-    token: str = Field(description="What a CCFRecoveryDecision that calls it off must name: that of the attempt.")
-    attempt: int = Field(description="Number of the attempt that it begins.")
+    token: str = Field(
+        description="Token that a CCFRecoveryDecision must contain to cancel this recovery. It is the token of the "
+        "attempt."
+    )
+    attempt: int = Field(description="Number of the attempt that this decision starts.")
     decision: str = Field(description="Name of the CCFRecoveryDecision.")
-    at: Moment = Field(description="When.")
-    reason: str = Field(default="", description="Why, in its author's words.")
+    at: Moment = Field(description="Time when the recovery was requested.")
+    reason: str = Field(default="", description="Reason that the author of the decision gave.")
     ending_since: Moment | None = Field(
-        default=None, description="Since when the service's nodes are being ended; it can be called off before that."
+        default=None,
+        description="Time when the operator began to terminate the service's nodes. You can cancel the recovery only "
+        "before that.",
     )
 
 
 class RecoveryBase(StatusModel):
-    """What an attempt starts from: the service as it was last known, and the volumes that hold its ledger."""
+    """The starting point of an attempt: the last known state of the service, and the volumes that hold its ledger."""
 
-    base_service: str = Field(description="Public key of the service being recovered.")
-    base_certificate: Internal[str] = Field(description="PEM of the certificate of the service being recovered.")
-    base_recovery_count: Internal[int] = Field(description="Its recovery count.")
-    base_high_water_mark: RecordedTxID | None = Field(default=None, description="Its high-water mark.")
+    base_service: str = Field(description="Key fingerprint of the service that is being recovered.")
+    base_certificate: Internal[str] = Field(description="Certificate (PEM) of the service that is being recovered.")
+    base_recovery_count: Internal[int] = Field(description="Recovery count of the service that is being recovered.")
+    base_high_water_mark: RecordedTxID | None = Field(
+        default=None, description="Highest committed TxID that the operator saw on the service that is being recovered."
+    )
     base_attempt: int | None = Field(
         default=None,
-        description="The attempt that had recovered that service, where the members may have opened it unseen: it is "
-        "one of `status.priorNetworks`.",
+        description="Number of the attempt that created the service that is being recovered. Set if the members may "
+        "have opened that service without the operator seeing it. The service is then listed in "
+        "`status.priorNetworks`.",
     )
-    configuration: list[str] = Field(description="Its committed configuration: CCF node ids.")
-    configuration_seqno: Internal[int] = Field(default=0, description="Where in the ledger that configuration was set.")
+    configuration: list[str] = Field(
+        description="CCF node IDs in the last committed consensus configuration of the service that is being recovered."
+    )
+    configuration_seqno: Internal[int] = Field(
+        default=0, description="Sequence number at which that configuration was set."
+    )
     pending: Internal[list[list[str]]] = Field(
-        default_factory=list, description="Configurations that may have replaced it when the loss was proven."
+        default_factory=list,
+        description="Consensus configurations that may have replaced `configuration` by the time the loss of quorum "
+        "was proven.",
     )
     node_volumes: dict[str, str] = Field(
-        default_factory=dict, description="Volume of each node id of the configuration, as known when it began."
+        default_factory=dict,
+        description="PVC name for each CCF node ID in the configuration, as known when the attempt began.",
     )
-    candidates: list[Candidate] = Field(default_factory=list, description="One per surviving volume.")
+    candidates: list[Candidate] = Field(
+        default_factory=list, description="The recovery candidates, one for each surviving volume."
+    )
 
 
 class Attempt(RecoveryBase):
-    """One disaster recovery: everything it has decided."""
+    """One disaster recovery attempt, with every decision that it has made."""
 
     number: int = Field(description="Number of the attempt.")
-    phase: AttemptPhase = Field(description="Step it is in.")
+    phase: AttemptPhase = Field(description="Current phase of the attempt.")
     token: str = Field(
         default="",
-        description="What a CCFRecoveryDecision about this attempt must name; while approval is awaited it also stands "
-        "for the best candidate and for what may be missing from it.",
+        description="Token that a CCFRecoveryDecision about this attempt must contain. While the attempt waits for "
+        "approval, the token also identifies the best candidate and the possible data loss, so it changes when they "
+        "change.",
     )
-    reason: KnownReason = Field(default=None, description="Why it waits, where it does.")
-    message: str = Field(default="", description="The same in a sentence.")
-    evidence: list[QuorumEvidence] = Field(default_factory=list, description="The proof of the loss.")
+    reason: KnownReason = Field(
+        default=None, description="Why the attempt is waiting, as one CamelCase word. Absent if it is not waiting."
+    )
+    message: str = Field(default="", description="Human-readable explanation of `reason`.")
+    evidence: list[QuorumEvidence] = Field(
+        default_factory=list, description="Observations that prove the loss of quorum."
+    )
     possible_loss: list[str] = Field(
-        default_factory=list, description="What may be missing, where it cannot be excluded; one sentence each."
+        default_factory=list, description="Data loss that the operator cannot rule out. Each item is one sentence."
     )
     approved_loss: list[str] = Field(
-        default_factory=list, description="What a person has accepted to be missing from what was chosen."
+        default_factory=list, description="Possible data loss in the chosen ledger that an administrator has approved."
     )
     forks: list[str] = Field(
-        default_factory=list, description="Ledgers found to be on another branch than the best; one sentence each."
+        default_factory=list, description="Ledgers that have diverged from the best ledger. Each item is one sentence."
     )
     tried: Internal[list[str]] = Field(
         default_factory=list,
-        description="Volumes that the attempts just before had chosen, which led nowhere: of ledgers that end alike, "
-        "another is preferred.",
+        description="Volumes that the immediately preceding failed attempts chose. If several ledgers end at the same "
+        "TxID, the operator prefers a volume that is not listed here.",
     )
-    excluded: list[str] = Field(default_factory=list, description="Volumes that a person has left out.")
-    pinned: str | None = Field(default=None, description="The volume that a person has chosen.")
-    approval: Approval | None = Field(default=None, description="A person's approval, for what was shown then.")
-    start: Start | None = Field(default=None, description="The decision by which a person began it.")
-    winner: Winner | None = Field(default=None, description="The chosen candidate.")
+    excluded: list[str] = Field(
+        default_factory=list, description="Volumes that an administrator has excluded from this attempt."
+    )
+    pinned: str | None = Field(default=None, description="Volume that an administrator has chosen to recover from.")
+    approval: Approval | None = Field(
+        default=None,
+        description="An administrator's approval. It applies only to the choice and the possible data loss that were "
+        "shown at the time.",
+    )
+    start: Start | None = Field(
+        default=None, description="The decision with which an administrator started this attempt, if any."
+    )
+    winner: Winner | None = Field(
+        default=None, description="The candidate that the operator chose to recover the service from."
+    )
     network: Internal[Configuration | None] = Field(
-        default=None, description="The consensus configuration of the recovering network, once joiners are part of it."
+        default=None,
+        description="Consensus configuration of the recovering network. Set after other nodes have joined the winner.",
     )
     leaderless_since: Internal[Moment | None] = Field(
-        default=None, description="Since when the recovering network has not shown a primary."
+        default=None, description="Time since which the recovering network has had no visible primary."
     )
     stuck_since: Internal[Moment | None] = Field(
-        default=None, description="Since when the recovering network has been in a state that CCF cannot leave."
+        default=None, description="Time since which the recovering network has been in a state that CCF cannot leave."
     )
     stuck_at: Internal[RecordedTxID | None] = Field(
-        default=None, description="TxID that its primary had committed then."
+        default=None, description="TxID that the primary had committed at `stuckSince`."
     )
-    timeline: Timeline = Field(default_factory=Timeline, description="When each step was done.")
+    timeline: Timeline = Field(
+        default_factory=Timeline, description="Time at which each step of the attempt was completed."
+    )
 
 
 class AttemptSummary(StatusModel):
-    """A past attempt."""
+    """A summary of a finished attempt."""
 
     number: int = Field(description="Number of the attempt.")
-    result: AttemptResult = Field(description="How it ended.")
-    message: str = Field(default="", description="Why, in a sentence.")
-    winner_volume: str | None = Field(default=None, description="Volume of the winner.")
-    tx_id: RecordedTxID | None = Field(default=None, alias="txID", description="Recovered TxID.")
+    result: AttemptResult = Field(
+        description="Outcome of the attempt. Succeeded: the service was recovered. Abandoned: the attempt was "
+        "cancelled. Superseded: the attempt could not succeed, and another one followed."
+    )
+    message: str = Field(default="", description="Human-readable explanation of the result.")
+    winner_volume: str | None = Field(default=None, description="Name of the winner's PVC.")
+    tx_id: RecordedTxID | None = Field(
+        default=None, alias="txID", description="TxID up to which the ledger was recovered."
+    )
     failed_snapshot: int | None = Field(
         default=None,
-        description="Seqno of the snapshot that the winner had started from, where it then ended by itself with an "
-        "error, or its joiners got no snapshot.",
+        description="Sequence number of the snapshot that the winner started from. Set if the winner then exited with "
+        "an error, or if the joining nodes could not get a snapshot.",
     )
-    candidates: dict[str, str] = Field(default_factory=dict, description="Volume: result and TxID.")
-    approval: Approval | None = Field(default=None, description="A person's approval of what might have been missing.")
-    start: Start | None = Field(default=None, description="The decision by which a person began it.")
-    timeline: Timeline = Field(default_factory=Timeline, description="When each step was done.")
-    ended_at: Moment = Field(description="When it ended.")
+    candidates: dict[str, str] = Field(
+        default_factory=dict, description="Result and TxID of each candidate, by PVC name."
+    )
+    approval: Approval | None = Field(
+        default=None, description="An administrator's approval of the possible data loss, if any."
+    )
+    start: Start | None = Field(
+        default=None, description="The decision with which an administrator started the attempt, if any."
+    )
+    timeline: Timeline = Field(
+        default_factory=Timeline, description="Time at which each step of the attempt was completed."
+    )
+    ended_at: Moment = Field(description="Time when the attempt finished.")
 
 
 class Opening(StrEnum):
-    """How likely it is that the members had opened a recovered network before it was lost."""
+    """How likely it is that the members opened a recovered network before it was lost."""
 
     POSSIBLE = "Possible"
-    """They had been asked, or had the time, or a volume shows it: this network is recovered next."""
+    """The members were asked to open it, had time to open it, or a volume shows that they did. It is recovered next."""
     DOUBTFUL = "Doubtful"
-    """They had not been asked: the service before it is recovered, unless a volume shows that they had."""
+    """The members were not asked to open it. The previous service is recovered, unless a volume shows an opening."""
 
 
 class PriorNetwork(StatusModel):
-    """A recovered network that was lost before it was known whether its members had opened it.
+    """A recovered network that was lost before the operator knew whether the members had opened it.
 
-    If they had, it is what must be recovered next; if not, nothing of it counts.
+    If the members opened it, the next attempt must recover this network. Otherwise, its ledger is ignored.
     """
 
     opening: Opening = Field(
-        description="Possible: the members had been asked to open it, or had the time; it is recovered next. Doubtful: "
-        "they had not been asked; it is recovered only if a volume shows that they had opened it all the same."
+        description="How likely it is that the members opened this network. Possible: they were asked to open it, or "
+        "had time to, so it is recovered next. Doubtful: they were not asked, so it is recovered only if a volume "
+        "shows that they opened it anyway."
     )
-    attempt: int = Field(description="The attempt that made it.")
-    public_key: str = Field(description="SHA-256 of its service's public key.")
-    certificate: str = Field(description="PEM of its service certificate.")
-    recovery_count: int = Field(description="CCF's count of recoveries in it.")
-    configuration: Internal[Configuration] = Field(description="Its last known consensus configuration.")
+    attempt: int = Field(description="Number of the attempt that created this network.")
+    public_key: str = Field(description="SHA-256 digest of the public key of this network's service.")
+    certificate: str = Field(description="Service certificate (PEM) of this network.")
+    recovery_count: int = Field(description="Number of recoveries that CCF reported for this network.")
+    configuration: Internal[Configuration] = Field(description="Last known consensus configuration of this network.")
     lineages: Internal[dict[str, list[int]]] = Field(
-        default_factory=dict, description="The generations that hold its ledger, by volume."
+        default_factory=dict, description="Generations that hold this network's ledger, by PVC name."
     )
-    node_volumes: dict[str, str] = Field(default_factory=dict, description="Volume of each of its CCF node ids.")
+    node_volumes: dict[str, str] = Field(
+        default_factory=dict, description="PVC name for each CCF node ID of this network."
+    )
     base_high_water_mark: Internal[RecordedTxID | None] = Field(
         default=None,
-        description="Greatest TxID of the service before it that was known when it was chosen: if a later one is seen "
-        "committed, that service had come back.",
+        description="Highest known TxID of the previous service when this network's winner was chosen. If the "
+        "operator sees a later committed TxID, the previous service had resumed.",
     )
 
 
 class Paused(StatusModel):
-    """Recovery waits because a person has ended an attempt."""
+    """Recovery is paused because an administrator aborted an attempt."""
 
-    token: str = Field(description="What a CCFRecoveryDecision that resumes recovery must name.")
-    attempt: int = Field(description="The attempt that was ended.")
-    decision: str = Field(description="Name of the CCFRecoveryDecision that ended it.")
-    at: Moment = Field(description="When.")
-    reason: str = Field(default="", description="Why, in its author's words.")
+    token: str = Field(description="Token that a CCFRecoveryDecision must contain to resume recovery.")
+    attempt: int = Field(description="Number of the aborted attempt.")
+    decision: str = Field(description="Name of the CCFRecoveryDecision that aborted the attempt.")
+    at: Moment = Field(description="Time when the attempt was aborted.")
+    reason: str = Field(default="", description="Reason that the author of the decision gave.")

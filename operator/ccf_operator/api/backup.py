@@ -1,7 +1,6 @@
-"""A CCFBackup: one copy of a network's ledger in a place that outlives the cluster.
+"""These models define CCFBackup, which is one copy of a network's ledger in storage that outlives the cluster.
 
-The object is the order and the record of it. Deleting it leaves the copy where it is, as deleting a network leaves its
-volumes.
+The object both requests the backup and records its result. Deleting the object does not delete the stored copy.
 """
 
 from __future__ import annotations
@@ -19,7 +18,7 @@ from ccf_operator.model.durations import Duration
 
 
 class Verification(StrEnum):
-    """Whether a backup is read back."""
+    """How much of a backup is verified after it is copied."""
 
     FULL = "Full"
     INCREMENTAL = "Incremental"
@@ -27,68 +26,77 @@ class Verification(StrEnum):
 
 
 class Retention(ApiModel):
-    """How many of the copies of a schedule stay. The others go once a newer one is verified, with the files that only
-    they need."""
+    """How many backups of a schedule to keep. After a newer backup is verified, the other backups are deleted, together
+    with the files that only they need.
+    """
 
-    keep_last: int = Field(ge=1, le=10_000, description="How many of the newest stay.")
+    keep_last: int = Field(ge=1, le=10_000, description="Number of most recent backups to keep.")
     keep_daily: int = Field(
-        default=0, ge=0, le=10_000, description="Of how many of the last days the newest stays, too; days are of UTC."
+        default=0,
+        ge=0,
+        le=10_000,
+        description="Number of daily backups to keep in addition. The operator keeps the newest backup from each of "
+        "this many most recent days (UTC) that have a backup.",
     )
 
 
 class ScheduleRef(Retention):
-    """The schedule that a backup is of."""
+    """The schedule that created a backup, with its retention settings."""
 
     name: ObjectName = Field(description="Name of the CCFBackupSchedule.")
 
 
 class CopyOptions(ApiModel):
-    """What is to be copied, and where to."""
+    """The settings that CCFBackup and CCFBackupSchedule share."""
 
-    network: NetworkName = Field(description="Name of the CCFNetwork, in this namespace.")
-    destination: Destination = Field(description="Where the copy goes.")
+    network: NetworkName = Field(description="Name of the CCFNetwork to back up. It must be in the same namespace.")
+    destination: Destination = Field(
+        description="Where to store the backup. Set exactly one of s3, persistentVolumeClaim and volumeSnapshot."
+    )
     verify: Verification = Field(
         default=Verification.FULL,
-        description="Full: all of the copy is read back, its signatures verified. Incremental: so is what is new "
-        "since the last backup to this place, and all of it once a day; of a VolumeSnapshot always all. None: it is "
-        "not read.",
+        description="How to verify the backup after it is copied. Full: read the entire backup and verify its "
+        "signatures. Incremental: verify only what is new since the last backup to this destination, and verify "
+        "everything once a day. A VolumeSnapshot is always verified in full. None: do not verify the backup.",
     )
     verify_interval: Duration = Field(
         default=Duration("168h"),
-        description="After how long all of it is read back again, for as long as the object exists. Never with 0s, or "
-        "with verify: None.",
+        description="How often the entire backup is verified again while this object exists. Set 0s to disable "
+        "repeated verification. It is also disabled with `verify: None`.",
     )
     bytes_per_second: int = Field(
         default=50_000_000,
         ge=65536,
-        description="How fast the pod reads the volume, sends and reads back, at most and all together, so that the "
-        "node beside it is not slowed.",
+        description="Rate limit of the backup pod, in bytes per second. It covers reading the volume, uploading and "
+        "verifying together, so that the backup does not slow down the CCF node that uses the volume.",
     )
     progress_deadline: Duration = Field(
         default=Duration("10m"),
-        description="How long its pod may come no further, whether the volume hangs or the store, until another goes "
-        "on where it was. A store that does not answer is given up a little before. Of a VolumeSnapshot: how long the "
-        "driver may need to take it.",
+        description="How long the backup pod can make no progress, on the volume or in the destination, before a new "
+        "pod continues its work. Requests to unresponsive object storage fail slightly earlier. For a VolumeSnapshot, "
+        "how long the storage driver can take to create it.",
     )
 
 
 class CCFBackupSpec(CopyOptions):
-    """What is to be copied, and where to."""
+    """The network to back up and the destination of the backup. The spec cannot be changed after creation."""
 
     schedule: ScheduleRef | None = Field(
-        default=None, description="Set by the schedule that has made the object: which of its copies stay."
+        default=None,
+        description="The CCFBackupSchedule that created this backup, with its retention settings. The operator sets "
+        "this field.",
     )
 
 
 class BackupCondition(StrEnum):
-    """The conditions of a backup."""
+    """The condition types of a CCFBackup."""
 
     COMPLETE = "Complete"
     VERIFIED = "Verified"
 
 
 class BackupReason(StrEnum):
-    """Reasons of these conditions, beside the ways in which a store fails (`contract.backup_report.Failure`)."""
+    """The reasons of a CCFBackup's conditions. `contract.backup_report.Failure` adds the storage failures."""
 
     NO_NETWORK = "NoNetwork"
     NO_NODE = "NoNode"
@@ -105,58 +113,84 @@ class BackupReason(StrEnum):
 
 
 class VerificationStatus(StatusModel):
-    """The reading of a backup by pods of its own, after it was made."""
+    """The state of the verifications that separate pods run after the backup is complete."""
 
-    attempts: int = Field(default=0, description="How many pods were to read it.")
-    pod: str | None = Field(default=None, description="The one that reads it now.")
+    attempts: int = Field(default=0, description="Number of verification pods that the operator has requested.")
+    pod: str | None = Field(default=None, description="Name of the pod that is currently verifying the backup.")
     request: str | None = Field(
-        default=None, description="The value that the annotation ccf.dev/verify-request had when the last one began."
+        default=None, description="Value of the annotation ccf.dev/verify-request when the last verification began."
     )
-    ended_at: Moment | None = Field(default=None, description="When the last one ended.")
+    ended_at: Moment | None = Field(default=None, description="Time when the last verification finished.")
     problem: str | None = Field(
-        default=None, description="Why it could not read the backup. Verified then says what was known before."
+        default=None,
+        description="Why the last verification could not read the backup. In that case, the Verified condition keeps "
+        "its previous result.",
     )
-    failures: int = Field(default=0, description="How many in a row could not.")
+    failures: int = Field(default=0, description="Number of consecutive verifications that could not read the backup.")
 
 
 class SnapshotSource(StatusModel):
-    """What the VolumeSnapshot of a backup is taken of."""
+    """The volume from which the VolumeSnapshot of a backup is taken."""
 
     network_uid: str = Field(description="UID of the CCFNetwork.")
-    volume: str = Field(description="The claim.")
-    generation: int = Field(description="The generation that its node wrote.")
-    requested_at: Moment = Field(description="When it was asked for.")
+    volume: str = Field(description="Name of the PVC.")
+    generation: int = Field(description="Generation of the volume that its node was writing.")
+    requested_at: Moment = Field(description="Time when the VolumeSnapshot was requested.")
 
 
 class CCFBackupStatus(StatusModel):
-    """What has become of the backup."""
+    """The observed state of the backup."""
 
     conditions: list[Condition] = Field(
-        default_factory=list, description="Complete: the copy is there. Verified: it was read back, and is whole."
+        default_factory=list,
+        description="Conditions of the backup. Complete: the backup is stored in the destination. Verified: the "
+        "backup was read and found intact.",
     )
-    tx_id: RecordedTxID | None = Field(default=None, alias="txID", description="The last transaction in it.")
-    recovery_count: int | None = Field(default=None, description="CCF's count of recoveries of the service by then.")
-    service_key: str | None = Field(default=None, description="SHA-256 of the service's public key (DER), hex.")
-    first_service_key: str | None = Field(default=None, description="The same of the service that began the ledger.")
-    manifest_digest: str | None = Field(default=None, description="SHA-256 of its manifest in the store, hex.")
-    bytes: int | None = Field(default=None, description="Size of all that the backup needs.")
-    sent_bytes: int | None = Field(default=None, description="What had to be sent for it.")
-    node: str | None = Field(default=None, description="The node beside which the ledger was read.")
+    tx_id: RecordedTxID | None = Field(
+        default=None, alias="txID", description="TxID of the last transaction in the backup."
+    )
+    recovery_count: int | None = Field(
+        default=None, description="Number of recoveries that CCF reported for the service at the time of the backup."
+    )
+    service_key: str | None = Field(
+        default=None, description="SHA-256 digest of the service's public key (DER), in hexadecimal."
+    )
+    first_service_key: str | None = Field(
+        default=None, description="SHA-256 digest of the public key of the service that started the ledger."
+    )
+    manifest_digest: str | None = Field(
+        default=None, description="SHA-256 digest of the backup's manifest in the destination, in hexadecimal."
+    )
+    bytes: int | None = Field(
+        default=None,
+        description="Total size in bytes of the files that the backup needs, including files shared with other "
+        "backups.",
+    )
+    sent_bytes: int | None = Field(default=None, description="Number of bytes that were uploaded for this backup.")
+    node: str | None = Field(default=None, description="Name of the CCF node whose volume was copied.")
     removed: list[str] = Field(
-        default_factory=list, description="Backups of the same schedule whose copies have gone since, by its retention."
+        default_factory=list,
+        description="Backups of the same schedule that the retention policy deleted after this backup.",
     )
-    attempts: int = Field(default=0, description="How many pods were to copy it.")
-    failures: int = Field(default=0, description="How many of them have failed; after 6 the backup has.")
-    failed_at: Moment | None = Field(default=None, description="When the last of these did.")
-    completed_at: Moment | None = Field(default=None, description="When the copy was there.")
-    verified_at: Moment | None = Field(default=None, description="When it was last read back, whole or damaged.")
+    attempts: int = Field(default=0, description="Number of backup pods that the operator has requested.")
+    failures: int = Field(
+        default=0, description="Number of backup pods that have failed. The backup fails after 6 failures."
+    )
+    failed_at: Moment | None = Field(default=None, description="Time when a backup pod last failed.")
+    completed_at: Moment | None = Field(default=None, description="Time when the backup was completed.")
+    verified_at: Moment | None = Field(
+        default=None, description="Time when the backup was last verified, whether it was found intact or damaged."
+    )
     verification: VerificationStatus = Field(
-        default_factory=VerificationStatus, description="How it is read back after it was made."
+        default_factory=VerificationStatus,
+        description="State of the verifications that run after the backup is complete.",
     )
     snapshot_source: SnapshotSource | None = Field(
-        default=None, description="Of a backup that is a VolumeSnapshot: what that is taken of."
+        default=None,
+        description="The volume from which the VolumeSnapshot is taken. Set only if the destination is a "
+        "VolumeSnapshot.",
     )
 
     def condition(self, kind: BackupCondition) -> Condition | None:
-        """The condition of a type, if it is set."""
+        """Return the condition of this type, or None if it is not set."""
         return next((one for one in self.conditions if one.type == kind), None)

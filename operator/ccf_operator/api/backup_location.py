@@ -1,4 +1,4 @@
-"""Where backups are kept: named by those who have them made, and by a network that is restored from one."""
+"""These models describe where backups are stored. Backups, schedules and `spec.restore` all use them."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ BUCKET_PATTERN = r"^[a-z0-9][a-z0-9.-]*[a-z0-9]$"
 
 
 class ServerSideEncryption(StrEnum):
-    """S3's algorithms, by which a store encrypts what it is given."""
+    """The S3 server-side encryption algorithms."""
 
     AES256 = "AES256"
     KMS = "aws:kms"
@@ -24,104 +24,121 @@ class ServerSideEncryption(StrEnum):
 
 
 class ObjectLockMode(StrEnum):
-    """S3's modes of retention: who may shorten it."""
+    """The S3 Object Lock retention modes, which determine who can shorten the retention period."""
 
     GOVERNANCE = "GOVERNANCE"
     COMPLIANCE = "COMPLIANCE"
 
 
 class ObjectLockRetention(ApiModel):
-    """For how long a store refuses to delete what it was given, as in the default retention of a bucket."""
+    """The S3 Object Lock retention of uploaded files, in the same form as a bucket's default retention."""
 
     mode: ObjectLockMode = Field(
-        description="GOVERNANCE: those may end it who have the right to. COMPLIANCE: nobody may."
+        description="Retention mode. GOVERNANCE: users with the necessary permission can remove the lock. COMPLIANCE: "
+        "no user can remove it."
     )
-    days: int = Field(ge=1, le=36500, description="How many days from the upload on.")
+    days: int = Field(
+        ge=1, le=36500, description="Number of days after the upload during which a file cannot be deleted."
+    )
 
 
 class CertificateSource(ApiModel):
-    """Where the certificates of authorities are, PEM: in a ConfigMap or in a Secret. Exactly one of the two."""
+    """The source of CA certificates in PEM format. Set exactly one of configMapKeyRef and secretKeyRef."""
 
-    config_map_key_ref: DataKeyRef | None = Field(default=None, description="They are in this ConfigMap.")
-    secret_key_ref: DataKeyRef | None = Field(default=None, description="They are in this Secret.")
+    config_map_key_ref: DataKeyRef | None = Field(
+        default=None, description="ConfigMap key that holds the CA certificates."
+    )
+    secret_key_ref: DataKeyRef | None = Field(default=None, description="Secret key that holds the CA certificates.")
 
 
 class Bucket(ApiModel):
-    """A bucket of an object store that speaks S3."""
+    """A bucket in S3-compatible object storage."""
 
     bucket: Annotated[str, StringConstraints(pattern=BUCKET_PATTERN, min_length=3, max_length=63)] = Field(
-        description="Name of the bucket, which must exist."
+        description="Name of the bucket. The bucket must already exist."
     )
     endpoint: Annotated[str, StringConstraints(pattern=ENDPOINT_PATTERN, max_length=300)] | None = Field(
-        default=None, description="URL of the store; that of AWS if absent."
+        default=None, description="URL of the object storage service. Defaults to AWS S3."
     )
     region: Annotated[str, StringConstraints(min_length=1, max_length=64)] | None = Field(
-        default=None, description="Region of the bucket; us-east-1 if absent."
+        default=None, description="Region of the bucket. Defaults to us-east-1."
     )
     credentials_secret_ref: LocalRef | None = Field(
         default=None,
-        description="The Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_SESSION_TOKEN where "
-        "there is one. It is mounted into the pod that copies, and the operator never reads it. Exactly one of this "
-        "and serviceAccountName.",
+        description="Secret with the keys AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, optionally, "
+        "AWS_SESSION_TOKEN. It is mounted into the backup pod, and the operator never reads it. Set exactly one of "
+        "credentialsSecretRef and serviceAccountName.",
     )
     service_account_name: ObjectName | None = Field(
         default=None,
-        description="The ServiceAccount that the pod runs as, where the cloud gives its pods credentials of their own "
-        "(workload identity).",
+        description="ServiceAccount of the backup pod, which receives bucket credentials through workload identity. "
+        "Use it instead of credentialsSecretRef.",
     )
     certificate_authority: CertificateSource | None = Field(
-        default=None, description="Authorities that the store's certificate may be of, beside the public ones."
+        default=None,
+        description="CA certificates (PEM) to trust for the endpoint, in addition to the public CAs. Set exactly one "
+        "of configMapKeyRef and secretKeyRef.",
     )
     server_side_encryption: ServerSideEncryption | None = Field(
-        default=None, description="How the store encrypts what it is given; as the bucket is set up if absent."
+        default=None,
+        description="Server-side encryption algorithm for uploaded files. Defaults to the bucket's setting.",
     )
     sse_kms_key_id: Annotated[str, StringConstraints(min_length=1, max_length=2048)] | None = Field(
-        default=None, alias="sseKMSKeyId", description="The key of aws:kms; the account's own if absent."
+        default=None,
+        alias="sseKMSKeyId",
+        description="ID of the KMS key for aws:kms encryption. Defaults to the account's default key.",
     )
     object_lock_retention: ObjectLockRetention | None = Field(
         default=None,
-        description="For how long nobody may delete what is sent. The bucket must have object lock. A file that an "
-        "earlier backup has sent keeps the date that it was given.",
+        description="Protects uploaded files from deletion for a period. The bucket must have Object Lock enabled. A "
+        "file that an earlier backup uploaded keeps its original retention date.",
     )
 
 
 class ClaimSource(ApiModel):
-    """A volume that pods can mount beside those that use it."""
+    """A PVC that stores backups. Backup pods mount it in addition to any other pods that use it."""
 
-    claim_name: ObjectName = Field(description="Name of the PersistentVolumeClaim, in the namespace of the network.")
+    claim_name: ObjectName = Field(description="Name of the PVC, in the namespace of the network.")
 
 
 class BackupLocation(ApiModel):
-    """Where backups are kept as files: in a bucket, or on a volume."""
+    """A bucket or a PVC that stores backups as files."""
 
-    s3: Bucket | None = Field(default=None, description="In a bucket.")
-    persistent_volume_claim: ClaimSource | None = Field(default=None, description="On a volume.")
+    s3: Bucket | None = Field(default=None, description="S3-compatible bucket that stores the backups.")
+    persistent_volume_claim: ClaimSource | None = Field(default=None, description="PVC that stores the backups.")
     prefix: Annotated[str, StringConstraints(pattern=PREFIX_PATTERN, max_length=200)] | None = Field(
         default=None,
-        description="Path below which they are; <namespace>/<network> if absent. No two networks may share one.",
+        description="Path in the bucket or the PVC under which the backups are stored. Defaults to "
+        "<namespace>/<network>. Two networks must not share a prefix.",
     )
 
 
 class VolumeSnapshotDestination(ApiModel):
-    """A VolumeSnapshot of one node's volume, with the name of the backup."""
+    """A VolumeSnapshot of one node's volume. It has the same name as the backup."""
 
     class_name: ObjectName | None = Field(
-        default=None, description="Its VolumeSnapshotClass; the default class of the volume's driver if absent."
+        default=None,
+        description="Name of the VolumeSnapshotClass. Defaults to the default class of the volume's CSI driver.",
     )
     storage_class_name: ObjectName | None = Field(
         default=None,
-        description="Storage class of the temporary volume on which it is verified; the cluster's default class if "
-        "absent. It must be of the same driver. With the reclaim policy Retain each verification leaves a volume.",
+        description="StorageClass of the temporary volume on which the backup is verified. Defaults to the cluster's "
+        "default class. It must use the same CSI driver as the snapshot. If its reclaim policy is Retain, each "
+        "verification leaves a PersistentVolume behind.",
     )
 
 
 class Destination(BackupLocation):
-    """Where a copy goes: exactly one of s3, persistentVolumeClaim and volumeSnapshot."""
+    """The destination of a backup. Set exactly one of s3, persistentVolumeClaim and volumeSnapshot."""
 
-    volume_snapshot: VolumeSnapshotDestination | None = Field(default=None, description="Into a VolumeSnapshot.")
+    volume_snapshot: VolumeSnapshotDestination | None = Field(
+        default=None, description="Stores the backup as a VolumeSnapshot of one node's volume, named after the backup."
+    )
 
 
 class RestoreSource(BackupLocation):
-    """Where a backup is: exactly one of s3, persistentVolumeClaim and volumeSnapshot."""
+    """The location of a backup to restore. Set exactly one of s3, persistentVolumeClaim and volumeSnapshot."""
 
-    volume_snapshot: LocalRef | None = Field(default=None, description="In this VolumeSnapshot of a node's volume.")
+    volume_snapshot: LocalRef | None = Field(
+        default=None, description="VolumeSnapshot of a node's volume to restore from."
+    )

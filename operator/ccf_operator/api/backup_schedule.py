@@ -1,7 +1,8 @@
-"""A CCFBackupSchedule: when backups of a network are made, and how many of them stay.
+"""These models define CCFBackupSchedule, which sets when a network is backed up and how many backups are kept.
 
-An object of its own, as it is in Velero and as CronJobs are: whoever may edit the network need not be who decides about
-copies, several schedules go to several places, and a schedule outlives the network that is deleted and restored.
+A schedule is a separate object, like a CronJob or a Velero schedule, for three reasons. Backups can have different RBAC
+permissions than the network. A network can have several schedules with different destinations. A schedule also survives
+when its network is deleted and restored.
 """
 
 from __future__ import annotations
@@ -19,42 +20,49 @@ CRON_PATTERN = r"^[0-9A-Za-z*,/#-]+( [0-9A-Za-z*,/#-]+){4}$"
 
 
 class CCFBackupScheduleSpec(CopyOptions):
-    """When copies are made, and how many stay."""
+    """When to back up a network, where to store the backups and how many to keep."""
 
     schedule: Annotated[str, StringConstraints(pattern=CRON_PATTERN, max_length=100)] = Field(
-        description="When, as in a crontab: minute, hour, day of the month, month, day of the week. In UTC."
+        description="Schedule in cron format, in UTC. The five fields are minute, hour, day of the month, month and "
+        "day of the week."
     )
-    retention: Retention = Field(description="How many of its copies stay.")
-    suspend: bool = Field(default=False, description="Whether no backups are made for now.")
+    retention: Retention = Field(
+        description="How many backups of this schedule to keep. The others are deleted after a newer backup is "
+        "verified."
+    )
+    suspend: bool = Field(default=False, description="If true, the schedule creates no new backups.")
 
 
 class ScheduleCondition(StrEnum):
-    """The conditions of a schedule."""
+    """The condition types of a CCFBackupSchedule."""
 
     SCHEDULED = "Scheduled"
 
 
 class VerifiedBackup(StatusModel):
-    """A backup that was read back, and is whole."""
+    """A backup that was verified and found intact."""
 
     name: str = Field(description="Name of the CCFBackup.")
-    tx_id: RecordedTxID = Field(alias="txID", description="The last transaction in it.")
-    completed_at: Moment = Field(description="When it was there.")
-    first_service_key: str | None = Field(default=None, description="Key of the service that began its ledger.")
+    tx_id: RecordedTxID = Field(alias="txID", description="TxID of the last transaction in the backup.")
+    completed_at: Moment = Field(description="Time when the backup was completed.")
+    first_service_key: str | None = Field(
+        default=None, description="Key fingerprint of the service that started the backup's ledger."
+    )
 
 
 class CCFBackupScheduleStatus(StatusModel):
-    """What has become of the schedule."""
+    """The observed state of the schedule."""
 
     conditions: list[Condition] = Field(
-        default_factory=list, description="Scheduled: backups are made at the times that the schedule names."
+        default_factory=list,
+        description="Conditions of the schedule. Scheduled: backups are created at the scheduled times.",
     )
-    last_scheduled_at: Moment | None = Field(
-        default=None, description="The time of the schedule that the last backup was made for."
+    last_scheduled_at: Moment | None = Field(default=None, description="Scheduled time of the most recent backup.")
+    next_at: Moment | None = Field(default=None, description="Time when the next backup is due.")
+    verified: VerifiedBackup | None = Field(
+        default=None, description="The most recent backup that was verified and found intact."
     )
-    next_at: Moment | None = Field(default=None, description="When the next one is due.")
-    verified: VerifiedBackup | None = Field(default=None, description="The newest backup that is verified.")
 
     def condition(self, kind: ScheduleCondition) -> Condition | None:
-        """The condition of a type, if it is set."""
+        """Return the condition of this type, or None if it is not set."""
         return next((one for one in self.conditions if one.type == kind), None)

@@ -1,4 +1,7 @@
-"""The base of every API model: camelCase on the wire, snake_case in Python, unknown fields refused."""
+"""This module holds the base classes and shared types of the API models.
+
+Field names are camelCase in JSON and snake_case in Python. A spec rejects unknown fields, and a status ignores them.
+"""
 
 from __future__ import annotations
 
@@ -26,13 +29,14 @@ def _to_wire(moment: datetime) -> str:
 
 
 Moment = Annotated[datetime, PlainSerializer(_to_wire, return_type=str, when_used="json")]
-"""A point in time, UTC, RFC 3339 with milliseconds on the wire."""
+"""A point in time. It is serialised in UTC as RFC 3339 with milliseconds."""
 
 
 class MalformedTxID(TxID):
-    """What stands where a TxID should, and is none. It comes before every TxID, and is written as it was read.
+    """A placeholder for text that is not a valid TxID. It sorts before every TxID and is written back unchanged.
 
-    Somebody has edited it in: a status with one is out of date, not unreadable, so that it can be rebuilt.
+    Such text comes from a manual edit. The placeholder keeps the status readable, so that the operator can treat it as
+    outdated and rebuild it.
     """
 
     text: str = ""
@@ -41,27 +45,27 @@ class MalformedTxID(TxID):
         return self.text
 
 
-def _read_tx_id(said: object) -> TxID:
-    if isinstance(said, TxID):
-        return said
-    if not isinstance(said, str):
-        raise ValueError(f"not a transaction id (view.seqno): {said!r}")
+def _read_tx_id(value: object) -> TxID:
+    if isinstance(value, TxID):
+        return value
+    if not isinstance(value, str):
+        raise ValueError(f"Expected a TxID in the form view.seqno, but got {value!r}.")
     try:
-        return TxID.parse(said)
+        return TxID.parse(value)
     except ValueError:
         malformed = MalformedTxID(0, 0)
-        malformed.text = said
+        malformed.text = value
         return malformed
 
 
 RecordedTxID = Annotated[
     TxID, PlainValidator(_read_tx_id), PlainSerializer(str, return_type=str), WithJsonSchema({"type": "string"})
 ]
-"""A TxID, `view.seqno` on the wire; one that does not read is a MalformedTxID."""
+"""A TxID that is serialised as `view.seqno`. Invalid text is read as a MalformedTxID."""
 
 
 class OpenEnum(StrEnum):
-    """Words of a status of which another version of the operator may know more: what is unknown is read as OTHER."""
+    """A status enum that other operator releases can extend. An unknown value is read as OTHER."""
 
     @classmethod
     def _missing_(cls, value: object) -> Self:
@@ -69,7 +73,7 @@ class OpenEnum(StrEnum):
 
 
 class ApiModel(BaseModel):
-    """A part of the API object."""
+    """The base class of all parts of a custom resource."""
 
     model_config = ConfigDict(
         alias_generator=to_camel,
@@ -80,14 +84,14 @@ class ApiModel(BaseModel):
 
 
 class StatusModel(ApiModel):
-    """A part of the status; fields of a newer operator are ignored, so that a rollback can read them."""
+    """The base class of status models. It ignores unknown fields, so that it works after an operator rollback."""
 
     model_config = ConfigDict(extra="ignore", validate_assignment=True)
 
-    if not TYPE_CHECKING:  # for mypy, a class with this method has every attribute
+    if not TYPE_CHECKING:  # mypy would allow any attribute on a class with this method
 
         def __setattr__(self, name: str, value: Any) -> None:
-            """Validate what changes only: most of what a pass writes is what was there."""
+            """Validate only changed values, because a reconcile mostly assigns values that are already set."""
             known = self.__dict__.get(name, self)
             if known is value:
                 return

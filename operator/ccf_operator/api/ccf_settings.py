@@ -1,4 +1,4 @@
-"""The part of a CCFNetwork's spec that becomes the configuration of its CCF nodes."""
+"""These models define the fields of a CCFNetwork's spec that become the configuration of its CCF nodes."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from ccf_operator.model.durations import Duration
 DATA_SIZE_PATTERN = r"^[1-9][0-9]*(B|KB|MB|GB)$"
 
 DataSize = Annotated[str, StringConstraints(pattern=DATA_SIZE_PATTERN, max_length=16)]
-"""A size in CCF's words, such as `5MB`."""
+"""A size in CCF's format, such as `5MB`."""
 
 FilePath = Annotated[str, StringConstraints(min_length=1, max_length=4096)]
 """A path in a node's container."""
 
 
 class LogLevel(StrEnum):
-    """How much a CCF node logs, in CCF's words."""
+    """The log levels of a CCF node."""
 
     TRACE = "Trace"
     DEBUG = "Debug"
@@ -30,104 +30,140 @@ class LogLevel(StrEnum):
 
 
 class LogFormat(StrEnum):
-    """How a CCF node logs, in CCF's words."""
+    """The log formats of a CCF node."""
 
     TEXT = "Text"
     JSON = "Json"
 
 
 class HttpConfiguration(ApiModel):
-    """Limits of HTTP requests. A client that sends more is cut off."""
+    """Size limits for HTTP requests. CCF disconnects a client that exceeds them."""
 
-    max_body_size: DataSize | None = Field(default=None, description="Size of a request's body; CCF's default is 1MB.")
-    max_header_size: DataSize | None = Field(default=None, description="Size of one header; CCF's default is 16KB.")
+    max_body_size: DataSize | None = Field(
+        default=None, description="Maximum size of a request body. CCF's default is 1MB."
+    )
+    max_header_size: DataSize | None = Field(
+        default=None, description="Maximum size of one request header. CCF's default is 16KB."
+    )
     max_headers_count: int | None = Field(
-        default=None, ge=1, le=100_000, description="Headers of one request; CCF's default is 256."
+        default=None, ge=1, le=100_000, description="Maximum number of headers in one request. CCF's default is 256."
     )
     max_request_target_size: DataSize | None = Field(
-        default=None, description="Size of a request's path and query; CCF's default is 16KB. From CCF 7.0.16 on."
+        default=None,
+        description="Maximum size of a request's path and query. CCF's default is 16KB. Requires CCF 7.0.16 or later.",
     )
 
 
 class ClientInterface(ApiModel):
-    """The interface that clients and members use."""
+    """Settings of the interface that clients and members use."""
 
     max_open_sessions_soft: int | None = Field(
-        default=None, ge=1, le=1_000_000, description="Sessions from which on requests get 503; CCF's default is 1000."
+        default=None,
+        ge=1,
+        le=1_000_000,
+        description="Number of open sessions at which a node responds to new sessions with HTTP 503. CCF's default is "
+        "1000.",
     )
     max_open_sessions_hard: int | None = Field(
         default=None,
         ge=2,
         le=1_000_000,
-        description="Sessions from which on new ones are cut off: more than the soft limit; CCF's default is 1010.",
+        description="Number of open sessions at which a node closes new connections. It must be greater than "
+        "maxOpenSessionsSoft. CCF's default is 1010.",
     )
     forwarding_timeout_ms: int | None = Field(
         default=None,
         ge=1,
         le=3_600_000,
-        description="Milliseconds that a backup waits for the primary's answer to a request; CCF's default is 3000.",
+        description="Time in milliseconds that a backup node waits for the primary to respond to a forwarded request. "
+        "CCF's default is 3000.",
     )
-    http_configuration: HttpConfiguration | None = Field(default=None, description="Limits of HTTP requests.")
+    http_configuration: HttpConfiguration | None = Field(
+        default=None, description="Size limits for HTTP requests. CCF disconnects a client that exceeds them."
+    )
 
 
 class ServiceConfiguration(ApiModel):
-    """What the service begins with, and keeps in its ledger."""
+    """Limits that the service starts with and stores in its ledger."""
 
     maximum_node_certificate_validity_days: int | None = Field(
-        default=None, ge=1, le=3650, description="Longest validity of a node's certificate; CCF's default is 365."
+        default=None,
+        ge=1,
+        le=3650,
+        description="Maximum validity period of a node certificate, in days. CCF's default is 365.",
     )
     maximum_service_certificate_validity_days: int | None = Field(
-        default=None, ge=1, le=3650, description="Longest validity of the service certificate; CCF's default is 365."
+        default=None,
+        ge=1,
+        le=3650,
+        description="Maximum validity period of the service certificate, in days. CCF's default is 365.",
     )
     recent_cose_proposals_window_size: int | None = Field(
         default=None,
         ge=1,
         le=10_000,
-        description="How many proposals are remembered, so that none is taken twice; CCF's default is 100.",
+        description="Number of recent proposals that CCF remembers in order to reject replays. CCF's default is 100.",
     )
 
 
 class CoseSignatures(ApiModel):
-    """Claims (CWT) of the COSE signatures in the ledger."""
+    """The CWT claims in the ledger's COSE signatures."""
 
-    issuer: Annotated[str, StringConstraints(min_length=1, max_length=1024)] = Field(description="Who signs.")
-    subject: Annotated[str, StringConstraints(min_length=1, max_length=1024)] = Field(description="What is signed.")
+    issuer: Annotated[str, StringConstraints(min_length=1, max_length=1024)] = Field(
+        description="Issuer claim (`iss`), which identifies the signer."
+    )
+    subject: Annotated[str, StringConstraints(min_length=1, max_length=1024)] = Field(
+        description="Subject claim (`sub`), which identifies what is signed."
+    )
 
 
 class EndorsementsServer(ApiModel):
-    """Where a node gets the endorsements of its hardware."""
+    """A server from which a node fetches the endorsements of its hardware."""
 
-    type: Literal["Azure", "AMD", "THIM"] = Field(description="Kind of server.")
+    type: Literal["Azure", "AMD", "THIM"] = Field(description="Type of the endorsements server.")
     url: Annotated[str, StringConstraints(min_length=1, max_length=1024)] | None = Field(
-        default=None, description="Its address; CCF has one for each kind."
+        default=None, description="URL of the server. CCF has a default for each type."
     )
-    max_retries_count: int | None = Field(default=None, ge=0, le=1000, description="How often it is asked again.")
+    max_retries_count: int | None = Field(
+        default=None, ge=0, le=1000, description="Maximum number of times that a node retries a request to this server."
+    )
 
 
 class Attestation(ApiModel):
-    """What a node needs to attest itself on AMD SEV-SNP. Paths are in the container, and may contain variables."""
+    """Settings for attestation on AMD SEV-SNP. Paths are in the container and can contain environment variables."""
 
-    snp_security_policy_file: FilePath | None = Field(default=None, description="The container's security policy.")
+    snp_security_policy_file: FilePath | None = Field(
+        default=None, description="Path of the file that holds the container's security policy."
+    )
     snp_uvm_endorsements_file: FilePath | None = Field(
-        default=None, description="Endorsements of the utility VM, a COSE Sign1 in base64."
+        default=None,
+        description="Path of the file that holds the endorsements of the utility VM, as a base64-encoded COSE Sign1 "
+        "message.",
     )
     snp_endorsements_file: FilePath | None = Field(
-        default=None, description="Endorsements of the hardware; used before those of the servers."
+        default=None,
+        description="Path of the file that holds the hardware endorsements. CCF tries this file before "
+        "snpEndorsementsServers.",
     )
     snp_endorsements_servers: list[EndorsementsServer] = Field(
-        default_factory=list, max_length=16, description="Servers that have endorsements, asked in this order."
+        default_factory=list,
+        max_length=16,
+        description="Servers from which a node fetches the hardware endorsements. They are tried in order.",
     )
     host_data_transparent_statement_path: FilePath | None = Field(
         default=None,
-        description="A transparent statement (SCITT) about the host data, by which a node may join. From CCF 7.0.0 on.",
+        description="Path of a transparent statement (SCITT) about the host data, which a node presents when it "
+        "joins. Requires CCF 7.0.0 or later.",
     )
 
 
 class Enclave(ApiModel):
-    """What an image of CCF 6 was built for; one of CCF 7 finds that out by itself."""
+    """The platform that a CCF 6 image was built for. CCF 7 detects the platform automatically."""
 
     platform: Literal["SNP", "Virtual"] = Field(
-        default="Virtual", description="SNP on AMD SEV-SNP. Virtual protects nothing: for tests."
+        default="Virtual",
+        description="Platform that the image was built for. Use SNP on AMD SEV-SNP. Virtual provides no "
+        "confidentiality, so use it only for tests.",
     )
 
 
@@ -150,82 +186,93 @@ class Memory(ApiModel):
 
 
 class IdentityHistoryFetch(ApiModel):
-    """How a node that has joined finds the identities of earlier services, without which it has no receipts of them."""
+    """How a node fetches the identities of previous services after it joins. It needs them for their receipts."""
 
-    max_attempts: int | None = Field(default=None, ge=1, le=1_000_000, description="Tries; CCF's default is 100.")
-    retry_interval: Duration | None = Field(default=None, description="Time between two; CCF's default is 100ms.")
+    max_attempts: int | None = Field(
+        default=None, ge=1, le=1_000_000, description="Maximum number of attempts. CCF's default is 100."
+    )
+    retry_interval: Duration | None = Field(default=None, description="Time between attempts. CCF's default is 100ms.")
 
 
 class Jwt(ApiModel):
-    """Issuers of JSON Web Tokens."""
+    """Settings for issuers of JSON Web Tokens."""
 
     key_refresh_interval: Duration | None = Field(
         default=None,
-        description="How often the keys of issuers with auto-refresh are fetched; CCF's default is 30 minutes.",
+        description="How often CCF fetches the keys of issuers that have auto-refresh enabled. CCF's default is 30 "
+        "minutes.",
     )
     key_refresh_max_response_size: DataSize | None = Field(
-        default=None, description="Size of an issuer's answer; CCF's default is 1MB. From CCF 7.0.7 on."
+        default=None,
+        description="Maximum size of an issuer's response. CCF's default is 1MB. Requires CCF 7.0.7 or later.",
     )
 
 
 class Consensus(ApiModel):
-    """Times of the consensus protocol, the same on every node."""
+    """Settings of the consensus protocol. All nodes use the same values."""
 
-    message_timeout: Duration = Field(default=Duration("100ms"), description="How often the primary is heard from.")
+    message_timeout: Duration = Field(
+        default=Duration("100ms"), description="Maximum interval between messages from the primary to each backup node."
+    )
     election_timeout: Duration = Field(
-        default=Duration("5000ms"), description="After how long without the primary a backup stands for election."
+        default=Duration("5000ms"),
+        description="How long a backup node waits without a message from the primary before it starts an election. It "
+        "must be longer than messageTimeout.",
     )
     max_uncommitted_tx_count: int | None = Field(
         default=None,
         ge=0,
         le=1_000_000_000,
-        description="Uncommitted transactions from which on the primary refuses more, 0 for none; CCF's default is "
-        "10000.",
+        description="Number of uncommitted transactions at which the primary rejects new ones. 0 means no limit. "
+        "CCF's default is 10000.",
     )
 
 
 class Ledger(ApiModel):
-    """The files of the ledger, the same on every node."""
+    """Settings of the ledger files. All nodes use the same values."""
 
-    chunk_size: DataSize = Field(default="5MB", description="Size after which a new ledger file is begun.")
+    chunk_size: DataSize = Field(default="5MB", description="Size at which CCF starts a new ledger file.")
     max_transaction_size: DataSize | None = Field(
         default=None,
-        description="Maximum size of one transaction. It must not exceed `memory.maxMsgSize`, and before CCF 7.0.19 it "
-        "must be at least 2KB smaller. CCF's default is 32MB. From CCF 7.0.13 on.",
+        description="Maximum size of one transaction. It must not exceed `memory.maxMsgSize`, and before CCF 7.0.19 "
+        "it must be at least 2KB smaller. CCF's default is 32MB. Requires CCF 7.0.13 or later.",
     )
 
 
 class Snapshots(ApiModel):
-    """Snapshots of the service's state, from which nodes start without reading or copying the ledger before them."""
+    """Settings of CCF snapshots. A node that starts from a snapshot does not replay or copy the ledger before it."""
 
     tx_count: int = Field(
         default=10_000,
         ge=10,
         le=1_000_000_000,
-        description="Most transactions between two snapshots; where entries are large the operator has more made, if "
-        "it can. Nodes start from one that spares them at least so many, or half of a ledger of 64 MiB or more.",
+        description="Maximum number of transactions between two snapshots. If transactions are large, the operator "
+        "requests additional snapshots when it can. A node starts from a snapshot only if that skips at least this "
+        "many transactions, or half of a ledger of 64 MiB or more.",
     )
     time_interval: Duration | None = Field(
         default=None,
-        description="How long what is committed may wait for a snapshot. Before CCF 7.0.0, where the version is not "
-        "known, and of nodes that are older than a change of this, the operator has it made; before 7.0.0 that takes "
-        "`governance.operatorMember`. The operator waits for 20 transactions since the last. Absent: none is "
-        "made by time.",
+        description="Maximum time that a committed transaction waits for a snapshot. If absent, time does not trigger "
+        "snapshots. CCF normally creates these snapshots. The operator requests them instead if CCF is older than "
+        "7.0.0, if its version is unknown, or if the nodes were created before this field changed. It does so only "
+        "after 20 transactions since the last snapshot. Before CCF 7.0.0, this requires `governance.operatorMember`.",
     )
     keep: int = Field(
         default=3,
         ge=1,
         le=1000,
-        description="How many of a node's snapshots stay; older ones go when it is scrubbed, also those that earlier "
-        "nodes have left on its volume, unless a recovery may need their ledgers. So all stay with "
-        "`storage.scrubInterval: 0s`, and on `ReadWriteOncePod` volumes.",
+        description="Number of snapshots to keep for each node. Scrubbing deletes older snapshots. It also deletes "
+        "those that previous nodes left on the volume, unless a recovery may need their ledgers. No snapshots are "
+        "deleted with `storage.scrubInterval: 0s` or on `ReadWriteOncePod` volumes.",
     )
 
 
 class LedgerSignatures(ApiModel):
-    """When the ledger is signed; nothing commits before a signature."""
+    """How often the primary signs the ledger. A transaction commits only after a signature follows it."""
 
-    tx_count: int = Field(default=5000, ge=1, le=1_000_000, description="Transactions between two signatures.")
+    tx_count: int = Field(
+        default=5000, ge=1, le=1_000_000, description="Maximum number of transactions between two signatures."
+    )
     delay: Duration = Field(
-        default=Duration("1000ms"), description="Longest time between a transaction and its signature."
+        default=Duration("1000ms"), description="Maximum time between a transaction and the next signature."
     )

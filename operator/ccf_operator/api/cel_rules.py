@@ -1,7 +1,8 @@
-"""What may not change, or contradicts itself, in a CCFNetwork: the CEL rules the API server enforces.
+"""This module holds the CEL rules with which the API server rejects invalid specs and forbidden changes of a
+CCFNetwork.
 
-Each message says what to write instead. Rules are keyed by their place in the object: `.spec.members[]` is an item of
-the members. CEL never sees Python; the same truths that Python needs are in `api.spec`.
+Each message explains how to fix the problem. Rules are keyed by field path, where `.spec.members[]` means each item of
+that list. The rules run only in the API server, so `api.spec` repeats the checks that the Python code relies on.
 """
 
 from __future__ import annotations
@@ -18,13 +19,13 @@ from ccf_operator.model.durations import DURATION_PATTERN
 
 @dataclass(frozen=True)
 class Rule:
-    """One CEL rule. Its message is a constant: the estimated cost of making one from the object is beyond the limit."""
+    """One CEL rule. Its message is constant, because a message expression would exceed the API server's cost limit."""
 
     rule: str
     message: str
 
     def to_schema(self) -> dict[str, Any]:
-        """The rule as an item of `x-kubernetes-validations`."""
+        """Return the rule as an item of `x-kubernetes-validations`."""
         return {"rule": self.rule, "message": self.message}
 
 
@@ -32,16 +33,16 @@ _HOLDS_A_SHARE = "has(m.encryptionPublicKey) && (!has(m.recoveryRole) || m.recov
 _IS_OWNER = "has(m.encryptionPublicKey) && has(m.recoveryRole) && m.recoveryRole == 'Owner'"
 
 
-_MADE = "has(oldSelf.status) && has(oldSelf.status.service) && has(oldSelf.status.service.publicKey)"
-"""Whether the service exists: before, whatever it is to be made of can still be corrected."""
+_SERVICE_EXISTS = "has(oldSelf.status) && has(oldSelf.status.service) && has(oldSelf.status.service.publicKey)"
+"""A CEL expression that is true once the service exists. Until then, users can correct its initial settings."""
 
 
-def _fixed(*path: str, message: str) -> Rule:
-    """The field at this path, which may be left out, stays as it is once the service exists."""
+def _immutable(*path: str, message: str) -> Rule:
+    """Return a rule that makes the optional field at this path immutable once the service exists."""
     *parents, field = path
     new, old = (".".join((root, "spec", *parents)) for root in ("self", "oldSelf"))
     same = f"has({new}.{field}) == has({old}.{field}) && (!has({new}.{field}) || {new}.{field} == {old}.{field})"
-    return Rule(f"!({_MADE}) || ({same})", message)
+    return Rule(f"!({_SERVICE_EXISTS}) || ({same})", message)
 
 
 _OCTET = "(25[0-5]|2[0-4][0-9]|[01]?[0-9]?[0-9])"
@@ -62,7 +63,7 @@ def _for_new_values(valid: str, valid_or_unchanged: str, message: str) -> tuple[
     """
     return (
         Rule(f"has(self.status) || {valid}", message),
-        Rule(valid_or_unchanged, f"{message} (an existing network can keep its current value)"),
+        Rule(valid_or_unchanged, f"{message} An existing network can keep its current value."),
     )
 
 
@@ -70,39 +71,42 @@ def _pem_source(kind: str) -> tuple[Rule, ...]:
     return (
         Rule(
             "has(self.configMapKeyRef) != has(self.value)",
-            "write exactly one of configMapKeyRef: {name: <ConfigMap>, key: <key>} and value: <PEM text>",
+            "Set exactly one of configMapKeyRef: {name: <ConfigMap>, key: <key>} and value: <PEM text>.",
         ),
         Rule(
             f"!has(self.value) || self.value.contains('-----BEGIN {kind}-----')",
-            f"value must be the PEM text itself, with the line -----BEGIN {kind}----- in it; "
-            "to name a file of a ConfigMap write configMapKeyRef: {name: <ConfigMap>, key: <key>}",
+            f"value must be PEM text that contains the line -----BEGIN {kind}-----. "
+            "To use a file from a ConfigMap, set configMapKeyRef: {name: <ConfigMap>, key: <key>} instead.",
         ),
     )
 
 
 LOCATION = Rule(
     "[has(self.s3), has(self.persistentVolumeClaim), has(self.volumeSnapshot)].exists_one(given, given)",
-    "write exactly one of s3: {bucket: <bucket>, …}, persistentVolumeClaim: {claimName: <claim>} and "
-    "volumeSnapshot: {…}",
+    "Set exactly one of s3: {bucket: <bucket>, ...}, persistentVolumeClaim: {claimName: <PVC>} and "
+    "volumeSnapshot: {...}.",
 )
-"""Of where backups are kept."""
+"""The rule that a backup location has exactly one type."""
 LOCATION_CREDENTIALS = Rule(
     "!has(self.s3) || has(self.s3.credentialsSecretRef) != has(self.s3.serviceAccountName)",
-    "write exactly one of credentialsSecretRef: {name: <Secret>} and serviceAccountName: <ServiceAccount>, which the "
-    "cloud knows",
+    "Set exactly one of s3.credentialsSecretRef: {name: <Secret>} and, for workload identity, "
+    "s3.serviceAccountName: <ServiceAccount>.",
 )
 LOCATION_CERTIFICATES = Rule(
     "!has(self.s3) || !has(self.s3.certificateAuthority) || "
     "has(self.s3.certificateAuthority.configMapKeyRef) != has(self.s3.certificateAuthority.secretKeyRef)",
-    "write exactly one of configMapKeyRef: {name: <ConfigMap>, key: <key>} and secretKeyRef: {name: <Secret>, key: "
-    "<key>}",
+    "In s3.certificateAuthority, set exactly one of configMapKeyRef: {name: <ConfigMap>, key: <key>} and "
+    "secretKeyRef: {name: <Secret>, key: <key>}.",
 )
-LOCATION_PREFIX = Rule("!has(self.volumeSnapshot) || !has(self.prefix)", "a VolumeSnapshot has no prefix: leave it out")
+LOCATION_PREFIX = Rule(
+    "!has(self.volumeSnapshot) || !has(self.prefix)", "prefix cannot be used with volumeSnapshot. Remove prefix."
+)
 LOCATION_RULES = (LOCATION, LOCATION_PREFIX, LOCATION_CREDENTIALS, LOCATION_CERTIFICATES)
 
 _PROFILE = Rule(
     "(self.type == 'Localhost') == has(self.localhostProfile)",
-    "write either type: RuntimeDefault alone, or type: Localhost with localhostProfile: <its name on the machines>",
+    "localhostProfile is required with type: Localhost and is not allowed with type: RuntimeDefault. It "
+    "names a profile that is installed on the Kubernetes nodes.",
 )
 
 
@@ -110,85 +114,82 @@ RULES: dict[str, tuple[Rule, ...]] = {
     "": (
         Rule(
             "self.metadata.name.size() <= 40 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')",
-            "metadata.name becomes part of DNS names: write at most 40 lower-case letters, digits and '-', beginning "
-            "with a letter and not ending with '-', for example bank or bank-2",
+            "metadata.name is used in DNS names. Use at most 40 lower-case letters, digits and '-', such as bank or "
+            "bank-2. The name must start with a letter and must not end with '-'.",
         ),
         *_for_new_values(
             _USABLE_SIZE,
             f"self.spec.storage.size == oldSelf.spec.storage.size || {_USABLE_SIZE}",
             "storage.size is less than 1Mi. The suffix m means thousandths of a byte, and a number without a suffix "
-            "means bytes. Use a size such as 500Mi or 10Gi",
+            "means bytes. Use a size such as 500Mi or 10Gi.",
         ),
         *_for_new_values(
             f"!has(self.{_NAMES}) || self.{_NAMES}.all(n, {_USABLE_NAME})",
             f"!has(self.{_NAMES}) || self.{_NAMES}.all(n, {_USABLE_NAME} || "
             f"(has(oldSelf.{_NAMES}) && n in oldSelf.{_NAMES}))",
             "certificates.subjectAltNames has an invalid entry. Use iPAddress: with an IP address, such as "
-            "iPAddress:192.0.2.7, and dNSName: with one host name, such as dNSName:bank.example",
+            "iPAddress:192.0.2.7, or dNSName: with one host name, such as dNSName:bank.example.",
         ),
-        _fixed(
+        _immutable(
             "recoveryThreshold",
-            message="recoveryThreshold is only what the service starts with: put the former value back and change the "
-            "threshold by a governance proposal (set_recovery_threshold)",
+            message="recoveryThreshold cannot be changed after the service is created. Restore the previous value. "
+            "To change the threshold, submit a set_recovery_threshold governance proposal.",
         ),
-        _fixed(
+        _immutable(
             "members",
-            message="members are only those the service starts with: put the former list back and change the "
-            "consortium by a governance proposal (set_member, remove_member)",
+            message="members cannot be changed after the service is created. Restore the previous list. To change "
+            "the members, submit a set_member or remove_member governance proposal.",
         ),
-        _fixed(
+        _immutable(
             "constitution",
-            message="the constitution here is only what the service starts with: put the former one back and change "
-            "it by a governance proposal (set_constitution)",
+            message="constitution cannot be changed after the service is created. Restore the previous value. To "
+            "change the constitution, submit a set_constitution governance proposal.",
         ),
-        _fixed(
+        _immutable(
             "serviceSubjectName",
-            message="serviceSubjectName is only what the service starts with, and nothing changes it later: put the "
-            "former value back",
+            message="serviceSubjectName cannot be changed after the service is created. Restore the previous value.",
         ),
-        _fixed(
+        _immutable(
             "coseSignatures",
-            message="coseSignatures are only what the service starts with, and nothing changes them later: put the "
-            "former value back",
+            message="coseSignatures cannot be changed after the service is created. Restore the previous value.",
         ),
-        _fixed(
+        _immutable(
             "serviceConfiguration",
-            message="serviceConfiguration is only what the service starts with, and nothing changes it later: put the "
-            "former values back",
+            message="serviceConfiguration cannot be changed after the service is created. Restore the previous values.",
         ),
-        _fixed(
+        _immutable(
             "storage",
             "accessMode",
-            message="accessMode cannot change once the service exists: put the former value back",
+            message="storage.accessMode cannot be changed after the service is created. Restore the previous value.",
         ),
         Rule(
-            f"!({_MADE}) || !quantity(self.spec.storage.size).isLessThan(quantity(oldSelf.spec.storage.size))",
-            "volumes can grow but never shrink: put the former storage.size back, or write a greater one",
+            f"!({_SERVICE_EXISTS}) || !quantity(self.spec.storage.size).isLessThan(quantity(oldSelf.spec.storage.size))",
+            "storage.size cannot be decreased, because volumes cannot shrink. Use the previous size or a larger one.",
         ),
         Rule(
             "!has(oldSelf.status) || !has(oldSelf.status.runAsUser) || "
             "self.spec.pods.runAsUser in [oldSelf.spec.pods.runAsUser, oldSelf.status.runAsUser]",
-            "runAsUser cannot change once the service exists, for nobody else can read what its nodes have written: "
-            "write what status.runAsUser says",
+            "pods.runAsUser cannot be changed after the service is created, because no other user can read the "
+            "ledger files. Use the value of status.runAsUser.",
         ),
     ),
     ".spec": (
         Rule(
             f"self.members.exists(m, ({_HOLDS_A_SHARE}) || ({_IS_OWNER}))",
-            "no member could ever recover the service, and CCF would not open it: give at least one member an "
-            "encryptionPublicKey (and not the recoveryRole NonParticipant)",
+            "No member holds a recovery share, so CCF would refuse to open the service. Give at least one member an "
+            "encryptionPublicKey, and do not set its recoveryRole to NonParticipant.",
         ),
         Rule(
             f"!has(self.recoveryThreshold) || self.recoveryThreshold <= self.members.filter(m, {_HOLDS_A_SHARE}).size()"
             f" || (self.recoveryThreshold == 1 && self.members.exists(m, {_IS_OWNER}))",
-            "recoveryThreshold is more than the members who hold a recovery share: lower it, or give more members an "
-            "encryptionPublicKey",
+            "recoveryThreshold is greater than the number of members that hold a recovery share. Decrease it, or "
+            "give more members an encryptionPublicKey.",
         ),
         *(
             Rule(
                 f"!has(self.serviceConfiguration) || !has(self.serviceConfiguration.{longest}) || "
                 f"self.certificates.{days} <= self.serviceConfiguration.{longest}",
-                f"certificates.{days} is more than serviceConfiguration.{longest} allows: lower it, or allow more",
+                f"certificates.{days} exceeds serviceConfiguration.{longest}. Lower it, or raise the limit.",
             )
             for days, longest in (
                 ("nodeValidityDays", "maximumNodeCertificateValidityDays"),
@@ -199,14 +200,15 @@ RULES: dict[str, tuple[Rule, ...]] = {
     ".spec.members[]": (
         Rule(
             "!has(self.recoveryRole) || self.recoveryRole == 'NonParticipant' || has(self.encryptionPublicKey)",
-            "a member who takes part in recovery needs a key for its recovery share: add encryptionPublicKey or "
-            "leave recoveryRole out",
+            "A member that takes part in recovery needs a key to encrypt its recovery share. Add "
+            "encryptionPublicKey, or remove recoveryRole.",
         ),
     ),
     ".spec.restore": (
         Rule(
             "!has(self.source.volumeSnapshot) || !has(self.backup)",
-            "a VolumeSnapshot holds one backup: name it in source.volumeSnapshot, and leave backup out",
+            "backup cannot be used with source.volumeSnapshot, because a VolumeSnapshot holds only one backup. "
+            "Remove backup.",
         ),
     ),
     ".spec.restore.source": LOCATION_RULES,
@@ -216,41 +218,42 @@ RULES: dict[str, tuple[Rule, ...]] = {
         Rule(
             "(has(self.maxOpenSessionsHard) ? self.maxOpenSessionsHard : 1010) > "
             "(has(self.maxOpenSessionsSoft) ? self.maxOpenSessionsSoft : 1000)",
-            "maxOpenSessionsHard must be greater than maxOpenSessionsSoft, or CCF does not start: write both, for "
-            "example maxOpenSessionsSoft: 2000, maxOpenSessionsHard: 2010",
+            "maxOpenSessionsHard must be greater than maxOpenSessionsSoft, or CCF does not start. Set both, for "
+            "example maxOpenSessionsSoft: 2000 and maxOpenSessionsHard: 2010.",
         ),
     ),
     ".spec.storage": (
         Rule(
             "self.retention != 'KeepLineages' || "
             "(duration(self.scrubInterval) > duration('0s') && self.accessMode != 'ReadWriteOncePod')",
-            "only scrubbing removes anything, and there is none with scrubInterval: 0s or accessMode: "
-            "ReadWriteOncePod: write retention: KeepAll, or have the volumes scrubbed",
+            "retention: KeepLineages requires scrubbing, which is disabled with scrubInterval: 0s or accessMode: "
+            "ReadWriteOncePod. Set retention: KeepAll, or enable scrubbing.",
         ),
     ),
     ".spec.pods": (
         Rule(
             "!has(self.labels) || !self.labels.exists(k, k.startsWith('ccf.dev/') || k == 'app.kubernetes.io/name' || "
             "k == 'app.kubernetes.io/managed-by')",
-            "labels that begin with ccf.dev/, app.kubernetes.io/name and app.kubernetes.io/managed-by are the "
-            "operator's, which finds its pods by them: choose a key of your own, for example example.com/team",
+            "The labels app.kubernetes.io/name and app.kubernetes.io/managed-by, and labels with the prefix "
+            "ccf.dev/, are reserved. The operator uses them to find its pods. Use another key, such as "
+            "example.com/team.",
         ),
         Rule(
             "!has(self.annotations) || !self.annotations.exists(k, k.startsWith('ccf.dev/'))",
-            "annotations that begin with ccf.dev/ are the operator's: choose a key of your own, for example "
-            "example.com/team",
+            "Annotations with the prefix ccf.dev/ are reserved for the operator. Use another key, such as "
+            "example.com/team.",
         ),
     ),
     ".spec.pods.securityContext": (
         Rule(
             "!has(self.runAsUser) && !has(self.runAsGroup) && !has(self.fsGroup) && !has(self.runAsNonRoot)",
-            "leave runAsUser, runAsGroup, fsGroup and runAsNonRoot out: every pod must read what the others have "
-            "written, so all have one id for user and group, never root's; write it in pods.runAsUser",
+            "Remove runAsUser, runAsGroup, fsGroup and runAsNonRoot, and set pods.runAsUser instead. All pods use "
+            "that non-root ID as their user and group, so that they can read each other's files.",
         ),
         Rule(
             "!has(self.supplementalGroups) && !has(self.seLinuxOptions)",
-            "write supplementalGroups and seLinuxOptions beside securityContext: pods.supplementalGroups, "
-            "pods.seLinuxOptions",
+            "supplementalGroups and seLinuxOptions are not allowed in securityContext. Set pods.supplementalGroups "
+            "and pods.seLinuxOptions instead.",
         ),
     ),
     ".spec.pods.securityContext.seccompProfile": (_PROFILE,),
@@ -259,34 +262,35 @@ RULES: dict[str, tuple[Rule, ...]] = {
         Rule(
             "duration(self.messageTimeout) > duration('0s') && "
             "duration(self.electionTimeout) > duration(self.messageTimeout)",
-            "electionTimeout must be longer than messageTimeout, or nodes stand for election between two messages of "
-            "a healthy primary; write for example messageTimeout: 100ms, electionTimeout: 5000ms",
+            "messageTimeout must be greater than zero, and electionTimeout must be longer than messageTimeout. "
+            "Otherwise, nodes start elections while the primary is healthy. For example, set messageTimeout: 100ms "
+            "and electionTimeout: 5000ms.",
         ),
     ),
 }
-"""Every rule, by its place."""
+"""All rules of a CCFNetwork, by field path."""
 
 PATTERNS: dict[str, str] = {
-    CRON_PATTERN: "write five fields as in a crontab, for example 0 * * * *",
-    PREFIX_PATTERN: "write a path without a slash at its ends, for example prod/bank",
-    ENDPOINT_PATTERN: "write a URL without a path, for example https://s3.example:9000",
-    BUCKET_PATTERN: "write the name of a bucket: lower-case letters, digits, '-' and '.'",
-    DURATION_PATTERN: "write a number with its unit, h, m, s or ms, for example 30s, 10m or 500ms",
-    spec.QUANTITY_PATTERN: "write an amount with its unit, for example 10Gi",
-    ccf_settings.DATA_SIZE_PATTERN: "write a whole number with its unit, B, KB, MB or GB, for example 5MB",
-    OBJECT_NAME_PATTERN: "write the name of an object: lower-case letters, digits, '-' and '.'",
-    spec.ALTERNATIVE_NAME_PATTERN: "write a kind and a name, for example dNSName:bank.example or iPAddress:192.0.2.7",
-    spec.SUBJECT_NAME_PATTERN: "write a subject that begins with CN=, for example CN=Bank",
-    DATA_KEY_PATTERN: "write a key of the object, for example alice_cert.pem",
-    spec.MEMBER_NAME_PATTERN: "write a name of lower-case letters, digits and '-', for example alice or bank-of-bob",
-    pod_settings.SELINUX_LEVEL_PATTERN: "write a level such as s0:c123,c456",
-    spec.VARIABLE_NAME_PATTERN: "write the name of a variable: letters, digits, '_', '-' and '.', no digit first",
-    spec.CCF_VERSION_PATTERN: "write a version as CCF's releases are called, for example 7.0.22 or 7.0.0-rc1",
-    spec.IMAGE_PATTERN: "write an image reference without spaces, for example registry.example/ccf-app:7.0.0",
+    CRON_PATTERN: "Use a cron expression with five fields, such as '0 * * * *'.",
+    PREFIX_PATTERN: "Use a path with no leading or trailing slash, such as prod/bank.",
+    ENDPOINT_PATTERN: "Use a URL without a path, such as https://s3.example:9000.",
+    BUCKET_PATTERN: "Use a bucket name that consists of lower-case letters, digits, '-' and '.'.",
+    DURATION_PATTERN: "Use a number with the unit h, m, s or ms, such as 30s, 10m or 500ms.",
+    spec.QUANTITY_PATTERN: "Use a Kubernetes quantity, such as 10Gi.",
+    ccf_settings.DATA_SIZE_PATTERN: "Use an integer with the unit B, KB, MB or GB, such as 5MB.",
+    OBJECT_NAME_PATTERN: "Use an object name that consists of lower-case letters, digits, '-' and '.'.",
+    spec.ALTERNATIVE_NAME_PATTERN: "Use a type and a value, such as dNSName:bank.example or iPAddress:192.0.2.7.",
+    spec.SUBJECT_NAME_PATTERN: "Use a subject name that starts with CN=, such as CN=Bank.",
+    DATA_KEY_PATTERN: "Use a valid ConfigMap or Secret key, such as alice_cert.pem.",
+    spec.MEMBER_NAME_PATTERN: "Use lower-case letters, digits and '-', such as alice or bank-of-bob.",
+    pod_settings.SELINUX_LEVEL_PATTERN: "Use an SELinux level, such as s0:c123,c456.",
+    spec.VARIABLE_NAME_PATTERN: "Use letters, digits, '_', '-' and '.'. Do not start the name with a digit.",
+    spec.CCF_VERSION_PATTERN: "Use a CCF release number, such as 7.0.22 or 7.0.0-rc1.",
+    spec.IMAGE_PATTERN: "Use an image reference without spaces, such as registry.example/ccf-app:7.0.0.",
 }
-"""What to say of a text that does not match: the API server itself would only show the pattern."""
+"""The validation message for each pattern. Without these, the API server would show only the regular expression."""
 
 
 def matching(pattern: str) -> Rule:
-    """The rule that stands for a pattern of the models."""
+    """Return the CEL rule that replaces a pattern of the models in the CRD."""
     return Rule(f"self.matches(r'{pattern}')", PATTERNS[pattern])

@@ -1,4 +1,4 @@
-"""Translates between the status of a CCFNetwork as the models know it and as it is stored.
+"""This module translates a CCFNetwork's status between the form of the models and the stored form.
 
 Members upgrade their plugins when they choose, and scripts read the fields of the release that they were written for.
 The stored status therefore has a deprecated copy of each field that was renamed, and no value that a released plugin

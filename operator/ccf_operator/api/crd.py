@@ -1,4 +1,4 @@
-"""The CustomResourceDefinitions, made from the models; `hack/crds.py` writes them into files."""
+"""This module generates the CRDs from the models. `hack/crds.py` writes them to files."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from ccf_operator.model import labels
 
 Schema = dict[str, Any]
 
-_KEPT = (
+_COPIED_KEYWORDS = (
     "type",
     "format",
     "enum",
@@ -42,8 +42,11 @@ INTERNAL = "Internal:"
 """The start of the description of every field that is marked `Internal`, or is below such a field."""
 
 CATEGORY = "ccf-operator"
-"""What `kubectl get` shows all our kinds under. Never `all`: `kubectl delete all --all`, which people use to tidy up a
-namespace, would end every network in it."""
+"""The `kubectl get` category of all our kinds.
+
+They must not be in the category `all`, because `kubectl delete all --all` would then delete every network in a
+namespace.
+"""
 
 
 def _column(name: str, path: str, description: str, kind: str = "string", priority: int = 0) -> Schema:
@@ -51,63 +54,72 @@ def _column(name: str, path: str, description: str, kind: str = "string", priori
 
 
 PRINTER_COLUMNS: tuple[Schema, ...] = (
-    _column("Ready", ".status.readyNodes", "Nodes that serve clients / nodes wanted."),
-    _column("Service", ".status.service.status", "Status of the service in CCF's words."),
-    _column("Phase", ".status.phase", "Where the network is in its life."),
-    _column("Recoveries", ".status.recoveries", "Disaster recoveries it has come through.", kind="integer"),
-    _column("TxID", ".status.highWaterMark.txID", "Greatest committed TxID seen."),
-    _column("Age", ".metadata.creationTimestamp", "Time since it was created.", kind="date"),
-    _column("Verdict", ".status.quorum.verdict", "What is proven about quorum.", priority=1),
-    _column("Reason", ".status.reason", "Why it is in this phase.", priority=1),
-    _column("Message", ".status.message", "The same in a sentence.", priority=1),
+    _column("Ready", ".status.readyNodes", "Number of serving nodes / number of desired nodes."),
+    _column("Service", ".status.service.status", "Service status that CCF reports."),
+    _column("Phase", ".status.phase", "Lifecycle phase of the network."),
+    _column("Recoveries", ".status.recoveries", "Number of completed disaster recoveries.", kind="integer"),
+    _column("TxID", ".status.highWaterMark.txID", "Highest committed TxID that the operator has seen."),
+    _column("Age", ".metadata.creationTimestamp", "Time since the object was created.", kind="date"),
+    _column("Verdict", ".status.quorum.verdict", "The operator's assessment of the quorum.", priority=1),
+    _column("Reason", ".status.reason", "Reason for the current phase.", priority=1),
+    _column("Message", ".status.message", "Human-readable explanation of the reason.", priority=1),
 )
-"""What `kubectl get ccf` shows; those with priority 1 only with `-o wide`."""
+"""The columns of `kubectl get ccf`. Columns with priority 1 appear only with `-o wide`."""
 
 UNSEEN_STATUS: Schema = {"observedGeneration": -1}
-"""The status of a network that the operator has not looked at: kstatus takes an object without any for finished."""
+"""The default status before the first reconcile. Without a status, kstatus would report the network as ready."""
 
-_ONE_OWNER: Schema = {"x-kubernetes-map-type": "atomic"}
-"""A network's status is written as a whole. Who owns each field of it would be a third of every read and write."""
+_ATOMIC: Schema = {"x-kubernetes-map-type": "atomic"}
+"""Makes the status atomic. Managed fields for each status field would be a third of every read and write."""
 
 DECISION_COLUMNS: tuple[Schema, ...] = (
-    _column("Network", ".spec.network", "The network it is about."),
-    _column("Action", ".spec.action", "What is decided."),
-    _column("Volume", ".spec.volume", "The volume it is about, if any."),
-    _column("State", ".status.state", "What became of it."),
-    _column("Age", ".metadata.creationTimestamp", "Time since it was made.", kind="date"),
-    _column("Message", ".status.message", "What was done, or why it was refused.", priority=1),
-    _column("Reason", ".spec.reason", "Why it was made.", priority=1),
+    _column("Network", ".spec.network", "Name of the CCFNetwork."),
+    _column("Action", ".spec.action", "Action that the decision requests."),
+    _column("Volume", ".spec.volume", "PVC that the decision applies to, if any."),
+    _column("State", ".status.state", "Whether the decision was applied or refused."),
+    _column("Age", ".metadata.creationTimestamp", "Time since the object was created.", kind="date"),
+    _column("Message", ".status.message", "What the operator did, or why it refused the decision.", priority=1),
+    _column("Reason", ".spec.reason", "Reason that the author gave.", priority=1),
 )
-"""What `kubectl get ccfrecoverydecisions` shows."""
+"""The columns of `kubectl get ccfrecoverydecisions`."""
 
 
 BACKUP_COLUMNS: tuple[Schema, ...] = (
-    _column("Network", ".spec.network", "The network whose ledger it is of."),
-    _column("Complete", '.status.conditions[?(@.type=="Complete")].status', "Whether the copy is there."),
-    _column("Verified", '.status.conditions[?(@.type=="Verified")].status', "Whether it was read back, and is whole."),
-    _column("TxID", ".status.txID", "The last transaction in it."),
-    _column("Last verified", ".status.verifiedAt", "Time since it was last read back.", kind="date"),
-    _column("Bytes", ".status.bytes", "Size of all that it needs.", kind="integer"),
-    _column("Age", ".metadata.creationTimestamp", "Time since it was asked for.", kind="date"),
-    _column("Message", '.status.conditions[?(@.type=="Complete")].message', "How far it is.", priority=1),
+    _column("Network", ".spec.network", "Name of the CCFNetwork to back up."),
+    _column("Complete", '.status.conditions[?(@.type=="Complete")].status', "Whether the backup is stored."),
+    _column(
+        "Verified", '.status.conditions[?(@.type=="Verified")].status', "Whether the backup was verified as intact."
+    ),
+    _column("TxID", ".status.txID", "Last transaction in the backup."),
+    _column("Last verified", ".status.verifiedAt", "Time since the backup was last verified.", kind="date"),
+    _column("Bytes", ".status.bytes", "Total size of the backup in bytes.", kind="integer"),
+    _column("Age", ".metadata.creationTimestamp", "Time since the object was created.", kind="date"),
+    _column("Message", '.status.conditions[?(@.type=="Complete")].message', "Progress of the backup.", priority=1),
 )
-"""What `kubectl get ccfbackups` shows."""
+"""The columns of `kubectl get ccfbackups`."""
 
 SCHEDULE_COLUMNS: tuple[Schema, ...] = (
-    _column("Network", ".spec.network", "The network whose ledger is copied."),
-    _column("Schedule", ".spec.schedule", "When, as in a crontab."),
-    _column("Scheduled", '.status.conditions[?(@.type=="Scheduled")].status', "Whether backups are made."),
-    _column("Last", ".status.lastScheduledAt", "Time since the last one was due.", kind="date"),
-    _column("Verified", ".status.verified.completedAt", "Age of the newest one that is verified.", kind="date"),
-    _column("TxID", ".status.verified.txID", "The last transaction in that."),
-    _column("Age", ".metadata.creationTimestamp", "Time since it was created.", kind="date"),
-    _column("Message", '.status.conditions[?(@.type=="Scheduled")].message', "Why none are made.", priority=1),
+    _column("Network", ".spec.network", "Name of the CCFNetwork to back up."),
+    _column("Schedule", ".spec.schedule", "Schedule in cron format, in UTC."),
+    _column(
+        "Scheduled", '.status.conditions[?(@.type=="Scheduled")].status', "Whether the schedule is creating backups."
+    ),
+    _column("Last", ".status.lastScheduledAt", "Time since the last backup was due.", kind="date"),
+    _column("Verified", ".status.verified.completedAt", "Age of the most recent verified backup.", kind="date"),
+    _column("TxID", ".status.verified.txID", "Last transaction in the most recent verified backup."),
+    _column("Age", ".metadata.creationTimestamp", "Time since the object was created.", kind="date"),
+    _column(
+        "Message",
+        '.status.conditions[?(@.type=="Scheduled")].message',
+        "Why the schedule is not creating backups.",
+        priority=1,
+    ),
 )
-"""What `kubectl get ccfbackupschedules` shows."""
+"""The columns of `kubectl get ccfbackupschedules`."""
 
 
 class _WithFactoryDefaults(GenerateJsonSchema):
-    """Shows also the defaults that a factory makes, where they are more than an empty list or object."""
+    """A schema generator that also includes defaults from factories, except for empty lists and objects."""
 
     def default_schema(self, schema: core_schema.WithDefaultSchema) -> JsonSchemaValue:
         factory: Any = schema.get("default_factory")
@@ -116,20 +128,20 @@ class _WithFactoryDefaults(GenerateJsonSchema):
         if value is NoDefault or value in (None, [], {}):
             return inner
         if isinstance(value, BaseModel):
-            # Every field spelled out: rules are checked on the default itself, before its fields are filled in.
+            # List every field, because the API server validates a default before it applies nested defaults.
             fields = value.model_dump(mode="json", by_alias=True, exclude_none=True)
             value = {name: given for name, given in fields.items() if given not in ([], {})}
         return {**inner, "default": self.encode_default(value)}
 
 
 def structural(model: type[BaseModel], path: str = "", rules: Mapping[str, tuple[Rule, ...]] = RULES) -> Schema:
-    """The structural schema of a model that stands at `path` (`.spec`), with the rules of those places."""
+    """Return the structural schema of the model at `path` (such as `.spec`), with the CEL rules for its fields."""
     document = model.model_json_schema(by_alias=True, mode="validation", schema_generator=_WithFactoryDefaults)
     return _structural(document, document.get("$defs", {}), path, rules)
 
 
 def without_defaults(schema: Schema) -> Schema:
-    """The same schema with nothing filled in by the API server: what a controller reports is only what it wrote."""
+    """Return the schema without defaults, so that a status contains only what the operator wrote."""
     kept = {key: value for key, value in schema.items() if key != "default"}
     if "properties" in kept:
         kept["properties"] = {name: without_defaults(field) for name, field in kept["properties"].items()}
@@ -140,20 +152,20 @@ def without_defaults(schema: Schema) -> Schema:
 
 
 def _resolve(node: Schema, definitions: Schema) -> Schema:
-    """The node with its `$ref` followed and its `| null` dropped; what stands beside them wins."""
-    beside = {key: value for key, value in node.items() if key not in ("$ref", "anyOf", "allOf")}
+    """Resolve the node's `$ref` and drop its null alternative. Sibling keys override those of the target."""
+    siblings = {key: value for key, value in node.items() if key not in ("$ref", "anyOf", "allOf")}
     if "$ref" in node:
         target = definitions[node["$ref"].removeprefix("#/$defs/")]
-        return {**_resolve(target, definitions), **beside}
-    # An absent field and null mean the same; the API server drops a null where the field is not nullable.
+        return {**_resolve(target, definitions), **siblings}
+    # Null is equivalent to an absent field, because the API server drops null from fields that are not nullable.
     choices = [choice for choice in node.get("anyOf") or node.get("allOf") or () if choice != {"type": "null"}]
     if not choices:
         return node
     if len(choices) == 1:
-        return {**_resolve(choices[0], definitions), **beside}
+        return {**_resolve(choices[0], definitions), **siblings}
     if {choice.get("type") for choice in choices} == {"integer", "string"}:
-        return {"x-kubernetes-int-or-string": True, **beside}
-    raise TypeError(f"a structural schema has no choice between {choices}")
+        return {"x-kubernetes-int-or-string": True, **siblings}
+    raise TypeError(f"A structural schema cannot express a union of {choices}.")
 
 
 def _structural(node: Schema, definitions: Schema, path: str, places: Mapping[str, tuple[Rule, ...]]) -> Schema:
@@ -161,7 +173,7 @@ def _structural(node: Schema, definitions: Schema, path: str, places: Mapping[st
     schema: Schema = {}
     if "description" in node:
         schema["description"] = " ".join(node["description"].split())
-    schema |= {key: node[key] for key in _KEPT if key in node}
+    schema |= {key: node[key] for key in _COPIED_KEYWORDS if key in node}
     schema |= {key: value for key, value in node.items() if key.startswith("x-kubernetes-")}
     if node.get("type") == "integer":
         schema["format"] = "int32" if node.get("maximum", _INT32_MAX + 1) <= _INT32_MAX else "int64"
@@ -202,7 +214,7 @@ def _mark_internal(schema: Schema) -> None:
 
 
 def _with_owned_keys(spec: Schema) -> Schema:
-    """The schema of a spec with a field for each key that the operator owns, and the rule that refuses it."""
+    """Return the spec's schema with a field for each operator-owned CCF key, and a rule that rejects that field."""
     spec = deepcopy(spec)
     contents: dict[str, Schema] = {
         "object": {"x-kubernetes-preserve-unknown-fields": True},
@@ -213,15 +225,15 @@ def _with_owned_keys(spec: Schema) -> Schema:
         parent = spec
         for outer in parents:
             parent = parent["properties"][outer]
-        field = {"description": f"Refused: {why_owned(key)}.", "type": kind, **deepcopy(contents.get(kind, {}))}
+        field = {"description": f"Not allowed. {why_owned(key)}", "type": kind, **deepcopy(contents.get(kind, {}))}
         parent["properties"][name] = field
-        rule = Rule(f"!has(self.{name})", f"leave {name} out: {why_owned(key)}")
+        rule = Rule(f"!has(self.{name})", f"Remove the field {name}. {why_owned(key)}")
         parent.setdefault("x-kubernetes-validations", []).append(rule.to_schema())
     return spec
 
 
 def definition(*, deprecated_fields: bool = True) -> Schema:
-    """The CustomResourceDefinition of CCFNetwork. The operator also works with one that lacks the deprecated fields."""
+    """Return the CRD of CCFNetwork. The operator also works with a CRD that lacks the deprecated fields."""
     status = without_defaults(structural(NetworkStatus, ".status"))
     if deprecated_fields:
         status = schema_with_deprecated_fields(status)
@@ -231,11 +243,12 @@ def definition(*, deprecated_fields: bool = True) -> Schema:
         short_names=["ccf"],
         columns=PRINTER_COLUMNS,
         root={
-            "description": "A CCF network: one CCF service over its whole life, disaster recoveries included.",
+            "description": "A CCFNetwork runs one CCF service and manages it through its entire lifecycle, including "
+            "disaster recovery.",
             **_object(
                 labels.KIND,
                 _with_owned_keys(structural(CCFNetworkSpec, ".spec")),
-                {**status, **_ONE_OWNER, "default": UNSEEN_STATUS},
+                {**status, **_ATOMIC, "default": UNSEEN_STATUS},
             ),
             "x-kubernetes-validations": [rule.to_schema() for rule in RULES[""]],
         },
@@ -248,14 +261,15 @@ def definition(*, deprecated_fields: bool = True) -> Schema:
 
 
 def decision_definition() -> Schema:
-    """The CustomResourceDefinition of CCFRecoveryDecision."""
+    """Return the CRD of CCFRecoveryDecision."""
     return _definition(
         kind=labels.DECISION_KIND,
         plural=labels.DECISION_PLURAL,
         short_names=["ccfrd"],
         columns=DECISION_COLUMNS,
         root={
-            "description": "A person's decision about a recovery of a CCF network: made once, kept as a record.",
+            "description": "A CCFRecoveryDecision is an administrator's decision about the disaster recovery of a "
+            "CCFNetwork. It cannot be changed, and it remains as a record.",
             **_object(
                 labels.DECISION_KIND,
                 structural(CCFRecoveryDecisionSpec, ".spec", DECISION_RULES),
@@ -266,14 +280,15 @@ def decision_definition() -> Schema:
 
 
 def backup_definition() -> Schema:
-    """The CustomResourceDefinition of CCFBackup."""
+    """Return the CRD of CCFBackup."""
     return _definition(
         kind=labels.BACKUP_KIND,
         plural=labels.BACKUP_PLURAL,
         short_names=["ccfb"],
         columns=BACKUP_COLUMNS,
         root={
-            "description": "One copy of a CCF network's ledger, in a place that outlives the cluster.",
+            "description": "A CCFBackup is one copy of a CCFNetwork's ledger in storage that outlives the cluster. "
+            "Deleting the object does not delete the copy.",
             **_object(
                 labels.BACKUP_KIND,
                 structural(CCFBackupSpec, ".spec", BACKUP_RULES),
@@ -284,14 +299,15 @@ def backup_definition() -> Schema:
 
 
 def schedule_definition() -> Schema:
-    """The CustomResourceDefinition of CCFBackupSchedule."""
+    """Return the CRD of CCFBackupSchedule."""
     return _definition(
         kind=labels.SCHEDULE_KIND,
         plural=labels.SCHEDULE_PLURAL,
         short_names=["ccfbs"],
         columns=SCHEDULE_COLUMNS,
         root={
-            "description": "When a CCF network's ledger is copied, and how many of the copies stay.",
+            "description": "A CCFBackupSchedule backs up the ledger of a CCFNetwork periodically and deletes old "
+            "backups.",
             **_object(
                 labels.SCHEDULE_KIND,
                 structural(CCFBackupScheduleSpec, ".spec", SCHEDULE_RULES),
@@ -302,7 +318,7 @@ def schedule_definition() -> Schema:
 
 
 def definitions() -> tuple[Schema, ...]:
-    """All CustomResourceDefinitions."""
+    """Return all CRDs."""
     return definition(), decision_definition(), backup_definition(), schedule_definition()
 
 
@@ -311,7 +327,7 @@ def _object(kind: str, spec: Schema, status: Schema) -> Schema:
         "type": "object",
         "required": ["spec"],
         "properties": {
-            "apiVersion": {"type": "string", "description": "Version of this API."},
+            "apiVersion": {"type": "string", "description": "API group and version of this object."},
             "kind": {"type": "string", "description": kind},
             "metadata": {"type": "object"},
             "spec": spec,

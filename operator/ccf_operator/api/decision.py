@@ -1,7 +1,7 @@
-"""A CCFRecoveryDecision: what a person decides about a disaster recovery, once, in an object that stays as a record.
+"""These models define CCFRecoveryDecision, which records one decision of an administrator about a disaster recovery.
 
-Its `token` is the one that the network's status shows for what is being decided, so a decision can never apply to
-another recovery, nor to another loss, than the one its author has seen.
+A decision contains a token from the network's status. The token ensures that the decision applies only to the recovery
+and the possible data loss that its author saw.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from ccf_operator.api.references import OBJECT_NAME_PATTERN
 
 
 class Action(StrEnum):
-    """What is decided."""
+    """The actions that a decision can request."""
 
     APPROVE = "Approve"
     ABORT = "Abort"
@@ -33,11 +33,11 @@ class Action(StrEnum):
 
 
 EARLIER_IGNORE = "Disown"
-"""Earlier word for Ignore: decisions stay as a record, so it is still read."""
+"""The deprecated name of Ignore. It is still accepted, because existing decisions remain as records."""
 
 
 class DecisionState(StrEnum):
-    """What became of a decision; there is none until the operator has looked at it."""
+    """The outcome of a decision. A decision has no state until the operator processes it."""
 
     APPLIED = "Applied"
     REFUSED = "Refused"
@@ -54,35 +54,41 @@ class RefusedDecision(Exception):
 
 
 class CCFRecoveryDecisionSpec(ApiModel):
-    """What a person decides."""
+    """The decision. The spec cannot be changed after creation."""
 
-    network: NetworkName = Field(description="Name of the CCFNetwork, in this namespace.")
+    network: NetworkName = Field(description="Name of the CCFNetwork. It must be in the same namespace.")
     token: Token = Field(
-        description="The token that the status of the network shows for what is decided: status.attempt.token, "
-        "status.start.token, status.paused.token, status.orphanedVolumes.token or status.recoveryToken. A decision "
-        "with another token is refused."
+        description="Token that identifies the situation you are deciding about. Copy it from the network's "
+        "status.attempt.token, status.start.token, status.paused.token, status.orphanedVolumes.token or "
+        "status.recoveryToken. The operator refuses a decision whose token does not match."
     )
     action: Action = Field(
         json_schema_extra={"enum": [*Action, EARLIER_IGNORE]},
-        description="Approve: recover the best ledger in spite of what may be missing, as status.attempt.possibleLoss "
-        "says (in mode Manual also where nothing is). Abort: end the attempt, remove all that it made and begin no "
-        "other before a Resume; or call off a Start before nodes are ended. Exclude: leave a volume out of this "
-        "attempt. Pin: choose this volume's ledger, if it recovers. Adopt: recover the network whose volumes were "
-        "found. Ignore, or by its earlier name Disown: leave the orphaned volumes alone for ever and start a "
-        "new service. Start: recover the service now, once, in any mode; where its quorum is not lost for good, all "
-        "its nodes are ended first.",
+        description="Action to take. Approve: recover the best ledger and accept the data loss in "
+        "status.attempt.possibleLoss. Manual mode requires approval even if no data can be lost. Abort: stop the "
+        "attempt, remove what it created and pause recovery. Abort also cancels a Start before any node is "
+        "terminated. Resume: allow new attempts after an Abort. Exclude: leave a volume out of this attempt. Pin: "
+        "choose the ledger on this volume, if it can be recovered. Adopt: recover the network from the orphaned "
+        "volumes. Ignore (deprecated name: Disown): permanently ignore the orphaned volumes and start a new service. "
+        "Start: run one recovery now, in any mode. Unless the quorum is already permanently lost, Start first "
+        "terminates all nodes.",
     )
     volume: VolumeName | None = Field(
         default=None,
-        description="The PersistentVolumeClaim to Exclude or Pin; with Adopt, one that shows which service is meant "
-        "where volumes of several were found.",
+        description="Name of the PVC to Exclude or Pin. With Adopt, if the orphaned volumes belong to several "
+        "services, a PVC of the service to recover.",
     )
-    reason: Reason | None = Field(default=None, description="Why, for the record: it is kept in the network's history.")
+    reason: Reason | None = Field(
+        default=None, description="Your reason for the decision. It is recorded in the network's history."
+    )
 
 
 class CCFRecoveryDecisionStatus(StatusModel):
-    """What became of the decision."""
+    """The outcome of the decision."""
 
-    state: DecisionState | None = Field(default=None, description="Absent until the operator has looked at it.")
-    message: str = Field(default="", description="What was done, or why it was refused.")
-    at: Moment | None = Field(default=None, description="When.")
+    state: DecisionState | None = Field(
+        default=None,
+        description="Whether the operator applied or refused the decision. Absent until the operator processes it.",
+    )
+    message: str = Field(default="", description="What the operator did, or why it refused the decision.")
+    at: Moment | None = Field(default=None, description="Time when the operator processed the decision.")

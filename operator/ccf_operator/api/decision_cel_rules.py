@@ -1,4 +1,4 @@
-"""The CEL rules of a CCFRecoveryDecision, by their place in the object (see `api.cel_rules`)."""
+"""This module holds the CEL rules of CCFRecoveryDecision, keyed by field path as in `api.cel_rules`."""
 
 from __future__ import annotations
 
@@ -6,14 +6,14 @@ from ccf_operator.api.cel_rules import Rule
 
 DECISION_RULES: dict[str, tuple[Rule, ...]] = {
     ".spec": (
-        Rule("self == oldSelf", "a decision is made once and stays as a record: create another CCFRecoveryDecision"),
+        Rule("self == oldSelf", "The spec of a CCFRecoveryDecision cannot be changed. Create a new decision instead."),
         Rule(
             "!(self.action in ['Exclude', 'Pin']) || has(self.volume)",
-            "say which volume: add volume: <name of the PersistentVolumeClaim>",
+            "The actions Exclude and Pin require a volume. Add volume: <name of the PVC>.",
         ),
         Rule(
             "!has(self.volume) || self.action in ['Exclude', 'Pin', 'Adopt']",
-            "only Exclude, Pin and Adopt are about a volume: leave volume out, or write another action",
+            "Only the actions Exclude, Pin and Adopt accept a volume. Remove volume, or use one of these actions.",
         ),
     ),
 }

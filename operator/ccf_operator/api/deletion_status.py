@@ -1,4 +1,4 @@
-"""What the status of a CCFNetwork says is being taken away underneath it."""
+"""These models report that objects which a CCFNetwork depends on are being deleted or are missing."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from ccf_operator.api.base import OpenEnum, StatusModel
 
 
 class DeletionReason(OpenEnum):
-    """What goes or is gone: reasons of condition Recoverable."""
+    """The kind of object that is being deleted or is missing. These are reasons of the Recoverable condition."""
 
     NAMESPACE_TERMINATING = "NamespaceTerminating"
     CLAIMS_TERMINATING = "ClaimsTerminating"
@@ -17,11 +17,16 @@ class DeletionReason(OpenEnum):
     VOLUMES_MISSING = "VolumesMissing"
     MACHINES_TERMINATING = "MachinesTerminating"
     OTHER = "Other"
-    """A word that this version does not know."""
+    """A value that this release does not know."""
 
 
 class ReportedDeletion(StatusModel):
-    """What an event has told of; another follows when something else goes."""
+    """The deletion that the last event reported. The operator publishes a new event when more objects are affected."""
 
-    reason: DeletionReason = Field(description="What is gravest of it: the reason of condition Recoverable.")
-    objects: list[str] = Field(description="Names of all that goes or is gone, and of the volumes that go along.")
+    reason: DeletionReason = Field(
+        description="The most serious deletion. It is also the reason of the Recoverable condition."
+    )
+    objects: list[str] = Field(
+        description="Names of the objects that are being deleted or are missing, and of the volumes that are lost "
+        "with them."
+    )

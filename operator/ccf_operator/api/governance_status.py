@@ -1,4 +1,4 @@
-"""What the status of a CCFNetwork says of its members while something is awaited of them."""
+"""These models report the progress of governance while a CCFNetwork waits for its members to act."""
 
 from __future__ import annotations
 
@@ -8,45 +8,59 @@ from ccf_operator.api.base import Moment, StatusModel
 
 
 class ProposalStatus(StatusModel):
-    """A proposal of a member that is open."""
+    """An open governance proposal."""
 
-    id: str = Field(description="CCF's id of the proposal.")
-    state: str = Field(description="Its state in CCF's words: Open.")
-    actions: list[str] = Field(description="What it would do, one sentence for each action.")
-    opens: bool = Field(default=False, description="Whether it would open the very service that the operator offers.")
-    proposer: str = Field(description="Who made it: name of the member where the spec has it, else its id, shortened.")
-    ballots: list[str] = Field(default_factory=list, description="Members whose ballots are in.")
-    missing: list[str] = Field(default_factory=list, description="Active members whose ballots are not in.")
+    id: str = Field(description="CCF proposal ID.")
+    state: str = Field(description="State of the proposal as CCF reports it, which is Open.")
+    actions: list[str] = Field(description="What the proposal does, with one sentence for each action.")
+    opens: bool = Field(
+        default=False,
+        description="Whether the proposal opens exactly the service that the operator asks the members to open.",
+    )
+    proposer: str = Field(
+        description="Member that submitted the proposal: its name in the spec, or otherwise its shortened member ID."
+    )
+    ballots: list[str] = Field(default_factory=list, description="Members that have voted.")
+    missing: list[str] = Field(default_factory=list, description="Active members that have not voted.")
 
 
 class SharesStatus(StatusModel):
-    """Recovery shares, as the members' plugins have reported them: CCF tells only whoever submits one."""
+    """The submitted recovery shares, as members' plugins report them. CCF reports the count only to a submitter."""
 
-    submitted: int = Field(default=0, description="How many are in, by the last report.")
-    threshold: int | None = Field(default=None, description="How many are needed.")
-    reported_by: list[str] = Field(default_factory=list, description="Members who have reported that theirs are in.")
-    at: Moment | None = Field(default=None, description="When the last report was made.")
+    submitted: int = Field(default=0, description="Number of submitted shares, according to the last report.")
+    threshold: int | None = Field(default=None, description="Number of shares that the recovery requires.")
+    reported_by: list[str] = Field(
+        default_factory=list, description="Members that have reported submitting their share."
+    )
+    at: Moment | None = Field(default=None, description="Time of the last report.")
 
 
 class MembersStatus(StatusModel):
-    """The members of the service."""
+    """A summary of the members of the service."""
 
-    active: int = Field(description="How many have acknowledged the service's state, and can propose and vote.")
-    total: int = Field(description="How many there are.")
-    not_active: list[str] = Field(default_factory=list, description="Those that have not.")
-    recovery: list[str] = Field(default_factory=list, description="Active members that have a recovery share.")
+    active: int = Field(
+        description="Number of active members. An active member has acknowledged the service's state and can propose "
+        "and vote."
+    )
+    total: int = Field(description="Total number of members.")
+    not_active: list[str] = Field(default_factory=list, description="Members that are not active yet.")
+    recovery: list[str] = Field(default_factory=list, description="Active members that hold a recovery share.")
 
 
 class GovernanceStatus(StatusModel):
-    """What the members of a service have done, as its primary says: absent while nothing is awaited of them."""
+    """The state of governance as the primary reports it. It is present only while the members need to act."""
 
-    service: str = Field(description="SHA-256 of the public key of the service they are members of.")
-    recovery_threshold: int | None = Field(default=None, description="How many recovery shares are needed.")
-    members: MembersStatus = Field(description="The members.")
-    open_proposals: int = Field(default=0, description="How many proposals are open.")
+    service: str = Field(description="SHA-256 digest of the public key of the service that this information describes.")
+    recovery_threshold: int | None = Field(
+        default=None, description="Number of recovery shares that a recovery requires."
+    )
+    members: MembersStatus = Field(description="Summary of the members of the service.")
+    open_proposals: int = Field(default=0, description="Number of open proposals.")
     proposals: list[ProposalStatus] = Field(
-        default_factory=list, description="Open proposals, first those that open the service; at most ten."
+        default_factory=list, description="Up to ten open proposals. Proposals that open the service are listed first."
     )
     shares: SharesStatus | None = Field(
-        default=None, description="Recovery shares; only while the service waits for them."
+        default=None,
+        description="Submitted recovery shares, as reported by the members' `kubectl ccf` plugins. Set only while the "
+        "service waits for shares.",
     )

@@ -1,4 +1,4 @@
-"""What the status of a CCFNetwork says of the images that its nodes are made of."""
+"""These models record which CCF version each image of a CCFNetwork contains."""
 
 from __future__ import annotations
 
@@ -8,38 +8,47 @@ from ccf_operator.api.base import Internal, Moment, OpenEnum, StatusModel
 
 
 class ImageProblem(OpenEnum):
-    """Why nobody knows which version of CCF an image holds."""
+    """Why the operator could not determine the CCF version of an image."""
 
     NOT_STARTED = "NotStarted"
-    """The pod that asks it has not started for too long, or was ended from outside; it is tried on."""
+    """The probe pod did not start in time, or something else terminated it. The operator retries."""
     NOT_READ = "NotRead"
-    """What it said could not be read; it is tried on."""
+    """The operator could not read the output of the probe pod. The operator retries."""
     SAYS_NOTHING = "SaysNothing"
-    """It does not say what it holds."""
+    """The image does not report a version."""
     OTHER = "Other"
-    """A word that this version does not know."""
+    """A value that this release does not know."""
 
 
 class ImageRecord(StatusModel):
-    """An image, and the version of CCF in it. Without `version` and `problem` it is being found out."""
+    """An image and its CCF version. If both `version` and `problem` are absent, the probe is still running."""
 
-    image: str = Field(description="The image, as the spec names it.")
-    digest: str | None = Field(default=None, description="Digest of the image that was asked, where it is known.")
-    version: str | None = Field(default=None, description="The version of CCF that it holds, such as 7.0.22.")
-    at: Moment = Field(description="When that was found out; without `version`, since when it is asked for.")
+    image: str = Field(description="Image reference as it appears in the spec.")
+    digest: str | None = Field(default=None, description="Digest of the image that was probed, if known.")
+    version: str | None = Field(default=None, description="CCF version in the image, such as 7.0.22.")
+    at: Moment = Field(
+        description="Time when the version was determined. If `version` is absent, the time when probing began."
+    )
     other_digests: Internal[list[str]] = Field(
         default_factory=list,
-        description="Other digests that pods of nodes have shown, and for which it was asked again.",
+        description="Other digests that node pods reported for this image. The operator probed the image again for "
+        "each of them.",
     )
     asked_again_at: Internal[Moment | None] = Field(
-        default=None, description="Since when it is asked again, for its tag may have moved; `version` holds meanwhile."
+        default=None,
+        description="Time when the operator began to probe the image again because its tag may have moved. `version` "
+        "remains in effect until the probe finishes.",
     )
     previous_version: Internal[str | None] = Field(
-        default=None, description="What it held before its tag moved, until all nodes of it tell what it holds now."
+        default=None,
+        description="CCF version before the tag moved. It is kept until all nodes with this image report the new "
+        "version.",
     )
     problem: ImageProblem | None = Field(
         default=None,
-        description="Why it could not be found out. NotStarted: the pod that asks the image does not start; NotRead: "
-        "what it said could not be read; SaysNothing: it does not say.",
+        description="Why the version is unknown. NotStarted: the probe pod does not start. NotRead: the operator "
+        "could not read the pod's output. SaysNothing: the image does not report a version.",
     )
-    detail: str = Field(default="", description="The same in the words of whoever says so.")
+    detail: str = Field(
+        default="", description="Details of the problem, as reported by the component that detected it."
+    )

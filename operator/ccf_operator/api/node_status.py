@@ -1,4 +1,4 @@
-"""What the status of a CCFNetwork records of each node."""
+"""These models record each CCF node in the status of a CCFNetwork."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from ccf_operator.model.node_command import Command as Command
 
 
 class EndEvidence(StrEnum):
-    """Why a node is known to have ended; nothing else proves it."""
+    """The only kinds of evidence that prove that a node has terminated."""
 
     CONTAINER_TERMINATED = "ContainerTerminated"
     NEVER_STARTED = "NeverStarted"
@@ -21,7 +21,7 @@ class EndEvidence(StrEnum):
 
 
 class SilenceCause(StrEnum):
-    """Why a node whose container runs does not answer the operator, as far as the connection to it tells."""
+    """The connection error that explains why a running node does not respond to the operator."""
 
     REFUSED = "Refused"
     TIMED_OUT = "TimedOut"
@@ -33,353 +33,417 @@ class SilenceCause(StrEnum):
 
 
 class PodState(StrEnum):
-    """How far the pod of a node has come."""
+    """The lifecycle state of a node's pod."""
 
     NOT_CREATED = "NotCreated"
     UNSCHEDULED = "Unscheduled"
     ATTACHING = "Attaching"
-    """It has a machine; its volumes and its network are being made ready there."""
+    """The pod is scheduled, and the kubelet is preparing its volumes and network."""
     PULLING = "Pulling"
-    """An image of it is being pulled, or cannot be."""
+    """An image is being pulled, or the pull is failing."""
     CREATING = "Creating"
-    """A container of it is being created, or cannot be."""
+    """A container is being created, or its creation is failing."""
     STAGING = "Staging"
-    """Its init container runs."""
+    """The init container is running."""
     STAGED = "Staged"
-    """Its init container has done its work, and the node has not started."""
+    """The init container has succeeded, and CCF has not started yet."""
     RUNNING = "Running"
     ENDED = "Ended"
     REJECTED = "Rejected"
-    """It is over, and no container of it was reported to have ended."""
+    """The pod has finished, but the kubelet did not report that any container terminated."""
 
 
 class StopReason(OpenEnum):
     """Why the operator stops a node."""
 
     REPLACED = "Replaced"
-    """It had not started, and is made anew from a corrected spec."""
+    """The node had not started, and it is recreated from a corrected spec."""
     NOT_STARTED = "NotStarted"
-    """Its pod is not waited for any longer."""
+    """The node's pod did not start in time."""
     NOT_JOINED = "NotJoined"
-    """It ended before it was a part of the service."""
+    """The node terminated before it joined the service."""
     TARGET_GONE = "TargetGone"
-    """Whom it joins through has gone."""
+    """The node that it was joining through is gone."""
     ROLLED_BACK = "RolledBack"
-    """What made it a part of the service was rolled back."""
+    """The transaction that added the node to the service was rolled back."""
     VOLUME_GONE = "VolumeGone"
-    """It can never have its volume."""
+    """The node's volume is permanently unavailable."""
     POD_GONE = "PodGone"
-    """Its pod went before its end was seen: it stays on record, for it may run."""
+    """The pod disappeared before its termination was seen. The record is kept, because the node may still be running.
+    """
     POD_OVER = "PodOver"
-    """Its pod was rejected or evicted, and its end is not reported: it stays on record, too."""
+    """The pod was rejected or evicted, and no termination was reported. The record is kept, as for POD_GONE."""
     NOT_NEEDED = "NotNeeded"
-    """The spec wants fewer nodes."""
+    """The spec requests fewer nodes."""
     RETIRED = "Retired"
-    """The members have removed it."""
+    """The members removed the node from the service."""
     GONE = "Gone"
-    """It has ended and is no part of the service."""
+    """The node has terminated and is not part of the service."""
     FENCED = "Fenced"
-    """Its volume is to be recovered from."""
+    """A recovery needs the node's volume."""
     EXCLUDED = "Excluded"
-    """A person has left its volume out of the recovery."""
+    """An administrator excluded the node's volume from the recovery."""
     ENDED = "Ended"
-    """Something else than its ledger keeps it from recovering its volume."""
+    """The candidate cannot recover its volume, for a reason unrelated to the ledger."""
     LOSER = "Loser"
-    """Another candidate was chosen."""
+    """The operator chose another candidate."""
     ABANDONED = "Abandoned"
-    """The attempt it was made for was called off."""
+    """The node's attempt was cancelled."""
     SUPERSEDED = "Superseded"
-    """The attempt it was made for could lead nowhere; another follows."""
+    """The node's attempt could not succeed, and a new attempt follows."""
     RECOVERY_STARTED = "RecoveryStarted"
-    """A person has started a recovery of its service."""
+    """An administrator started a recovery of the node's service."""
     DELETED = "Deleted"
     """The network is being deleted."""
     OTHER = "Other"
-    """A word that this version does not know."""
+    """A value that this release does not know."""
 
 
 class NeverRan(StrEnum):
-    """Why a node never ran, where the operator has found that out by itself."""
+    """Why a node never ran, in the cases that the operator detects itself."""
 
     STAGE_FAILED = "StageFailed"
-    """Its init container failed; the exit code and the message are those of `stage`."""
+    """The init container failed. The exit code and the message come from `stage`."""
     NEVER_CREATED = "NeverCreated"
-    """It was given up before its pod was made."""
+    """The operator abandoned the node before its pod was created."""
     NEVER_BOUND = "NeverBound"
-    """Its pod was deleted before it had a machine."""
+    """The pod was deleted before it was scheduled."""
 
 
 class Ended(StatusModel):
-    """The proof that a node has ended."""
+    """The proof that a node has terminated."""
 
-    evidence: EndEvidence = Field(description="What proves it.")
-    at: Moment = Field(description="When the proof was seen.")
-    exit_code: int | None = Field(default=None, description="Exit code of the container `ccf`.")
-    reason: str | None = Field(default=None, description="Reason the kubelet gave, or the same as `neverRan`.")
-    never_ran: NeverRan | None = Field(
-        default=None, description="Why the node never ran, where the operator has found that out by itself."
+    evidence: EndEvidence = Field(description="Kind of evidence that proves the termination.")
+    at: Moment = Field(description="Time when the operator saw the evidence.")
+    exit_code: int | None = Field(
+        default=None,
+        description="Exit code of the `ccf` container. If `neverRan` is StageFailed, the exit code of the init "
+        "container.",
     )
-    message: str | None = Field(default=None, description="The end of what the container said.")
+    reason: str | None = Field(
+        default=None, description="Termination reason that the kubelet reported, or the value of `neverRan`."
+    )
+    never_ran: NeverRan | None = Field(
+        default=None,
+        description="Why the node never ran. StageFailed: its init container failed. NeverCreated: its pod was never "
+        "created. NeverBound: its pod was deleted before it was scheduled.",
+    )
+    message: str | None = Field(default=None, description="Last part of the container's output.")
     disruption: str | None = Field(
         default=None,
-        description="Why Kubernetes has ended its pod: the reason of the pod's condition `DisruptionTarget`, such as "
-        "`EvictionByEvictionAPI` or `PreemptionByScheduler`.",
+        description="Why Kubernetes terminated the pod. This is the reason of the pod's `DisruptionTarget` condition, "
+        "such as `EvictionByEvictionAPI` or `PreemptionByScheduler`.",
     )
     disk_kept: bool = Field(
         default=False,
-        description="Whether the machine was seen to go on running (same boot id) when the process had ended, "
-        "so that what the process had written is on the disk.",
+        description="Whether the Kubernetes node was still running, with the same boot ID, after the process "
+        "terminated. If so, everything that the process wrote is on the disk.",
     )
     out_of_memory: bool = Field(
-        default=False, description="Whether its container was killed, for it needed more memory than its limit."
+        default=False, description="Whether the container was killed because it exceeded its memory limit."
     )
     unseen: Internal[bool] = Field(
         default=False,
-        description="Whether a node that was never seen to start may have run all the same, for the operator was away.",
+        description="Whether the node may have run even though the operator never saw it start, because the operator "
+        "was not watching.",
     )
 
     @model_validator(mode="before")
     @classmethod
-    def _read_why_it_never_ran(cls, said: Any) -> Any:
-        """Earlier operators write it as the reason, and nothing else: it is read from there, and written to both."""
-        if not isinstance(said, dict):
-            return said
-        why = said.get("neverRan", said.get("never_ran"))
+    def _sync_never_ran(cls, data: Any) -> Any:
+        """Copy the value between `neverRan` and `reason`, because previous operator releases store only `reason`."""
+        if not isinstance(data, dict):
+            return data
+        why = data.get("neverRan", data.get("never_ran"))
         if why is not None:
-            return {"reason": str(why), **said}
-        if said.get("evidence") == EndEvidence.NEVER_STARTED and said.get("reason") in set(NeverRan):
-            return {**said, "neverRan": said["reason"]}
-        return said
+            return {"reason": str(why), **data}
+        if data.get("evidence") == EndEvidence.NEVER_STARTED and data.get("reason") in set(NeverRan):
+            return {**data, "neverRan": data["reason"]}
+        return data
 
 
 class Machine(StatusModel):
-    """The Kubernetes Node a pod was bound to."""
+    """The Kubernetes node that a pod was scheduled on."""
 
-    name: str = Field(description="Name of the Kubernetes Node.")
-    uid: Internal[str | None] = Field(default=None, description="UID of the Kubernetes Node.")
-    boot_id: Internal[str | None] = Field(default=None, description="Boot id the machine had when the pod ran on it.")
+    name: str = Field(description="Name of the Kubernetes node.")
+    uid: Internal[str | None] = Field(default=None, description="UID of the Kubernetes node.")
+    boot_id: Internal[str | None] = Field(
+        default=None, description="Boot ID of the Kubernetes node while the pod ran on it."
+    )
 
 
 class Silence(StatusModel):
-    """A node whose container runs and that the operator hears nothing of. That proves nothing about the node."""
+    """The details of a running node that does not respond to the operator. This does not prove that the node has
+    failed.
+    """
 
-    since: Moment = Field(description="Since when.")
-    cause: SilenceCause | None = Field(default=None, description="Why, as far as the connection to it tells.")
-    address: str = Field(default="", description="Where it is asked: IP:port.")
-    words: str = Field(default="", description="The cause in words.")
+    since: Moment = Field(description="Time when the node stopped responding.")
+    cause: SilenceCause | None = Field(default=None, description="Kind of connection error.")
+    address: str = Field(default="", description="Address (IP:port) at which the operator tries to reach the node.")
+    words: str = Field(default="", description="Human-readable description of the connection error.")
     machine_ready: bool | None = Field(
-        default=None, description="Whether its Kubernetes Node is Ready; absent where that cannot be read."
+        default=None, description="Whether the Kubernetes node is Ready. Absent if the operator cannot read its state."
     )
 
 
 class StageProgress(StatusModel):
-    """How much the init container `stage` has read."""
+    """The progress of a container that reads or copies a ledger, such as the `stage` init container."""
 
-    done: int = Field(description="Bytes it has read.")
-    total: int = Field(description="Bytes it has to read, as far as is known.")
-    at: Moment = Field(description="When it was last seen to have come further.")
+    done: int = Field(description="Number of bytes read so far.")
+    total: int = Field(description="Total number of bytes to read, as far as known.")
+    at: Moment = Field(description="Time when the operator last saw progress.")
 
 
 class LedgerHistory(StatusModel):
-    """How a node is spared the ledger before a snapshot."""
+    """The settings that let a node start from a snapshot instead of replaying or copying the ledger before it."""
 
     least_snapshot: int | None = Field(
-        default=None, description="Seqno before which a snapshot is not used; absent: none is."
+        default=None,
+        description="Lowest sequence number of a snapshot that the node can use. If absent, the node uses no snapshot.",
     )
     recent_snapshot: int = Field(
-        default=0, description="Seqno before which a joiner uses a snapshot only if no later one can be had."
+        default=0,
+        description="A joining node uses a snapshot before this sequence number only if no later snapshot is "
+        "available.",
     )
-    required: bool = Field(default=False, description="Whether a joiner may not start before that.")
+    required: bool = Field(
+        default=False, description="Whether a joining node must start from a snapshot at or after `leastSnapshot`."
+    )
     lineage: list[int] = Field(
-        default_factory=list, description="Of a joiner: generations of its volume that hold a ledger."
+        default_factory=list,
+        description="For a joining node, the generations of its volume that already hold a ledger.",
     )
     service: str | None = Field(
         default=None,
-        description="Public key of the service whose ledger that is; absent: of an earlier one, or its candidate has "
-        "not compared it, so that it counts only as far as what the joiner is sent proves it.",
+        description="Key fingerprint of the service that wrote that ledger. Absent if a previous service wrote it, or "
+        "if its candidate did not check it for changes. The node then uses the ledger only as far as the data that it "
+        "receives confirms it.",
     )
     until: RecordedTxID | None = Field(
-        default=None, description="The TxID up to which it is part of the ledger joined; absent: as far as committed."
+        default=None,
+        description="TxID up to which that ledger is part of the joined service's ledger. If absent, all of its "
+        "committed transactions are.",
     )
-    joins: str | None = Field(default=None, description="Public key of the service joined.")
+    joins: str | None = Field(default=None, description="Key fingerprint of the service that the node joins.")
     backfill: bool | None = Field(
-        default=None, description="Whether a joiner may start from a snapshot alone, before its volume has the rest."
+        default=None,
+        description="Whether a joining node can start from a snapshot alone, before the earlier ledger is on its "
+        "volume.",
     )
     compare_ms: int | None = Field(
         default=None,
-        description="Of a candidate: milliseconds for which files that were verified before are compared before CCF "
-        "starts; absent: all of them are.",
+        description="For a candidate, the time in milliseconds to spend checking previously verified files for "
+        "changes before CCF starts. If absent, all files are checked first.",
     )
 
 
 class Backfill(StatusModel):
-    """The ledger before the snapshot that a node starts from is copied to its volume while it runs."""
+    """The state of a backfill, which copies the ledger before a node's snapshot to its volume while the node runs."""
 
-    read: StageProgress | None = Field(default=None, description="How much of it has been received and verified.")
-    failures: int = Field(default=0, description="How many pods that were to copy it have failed.")
-    failed_at: Internal[Moment | None] = Field(
-        default=None, description="When the last of these was seen to have failed."
+    read: StageProgress | None = Field(
+        default=None, description="How much of the earlier ledger has been received and verified."
     )
-    message: str | None = Field(default=None, description="Why it has.")
+    failures: int = Field(default=0, description="Number of backfill pods that have failed.")
+    failed_at: Internal[Moment | None] = Field(default=None, description="Time when the operator saw the last failure.")
+    message: str | None = Field(default=None, description="Why the last backfill pod failed.")
     no_room: bool | None = Field(
-        default=None, description="It has failed because the volume is full, and no pod has come further since."
+        default=None,
+        description="Whether the backfill failed because the volume is full and has made no progress since.",
     )
-    missing_bytes: int | None = Field(default=None, description="How many bytes more it needed, where that is known.")
+    missing_bytes: int | None = Field(
+        default=None, description="Additional free space, in bytes, that the backfill needed, if known."
+    )
 
 
 class UnhealthyReason(OpenEnum):
-    """What is wrong with a node that runs and answers."""
+    """Why a node is unhealthy even though it is running and responding."""
 
     LAGGING = "Lagging"
-    """It lacks what is committed, and does not come nearer."""
+    """The node lacks committed transactions and is not catching up."""
     LEDGER_DAMAGED = "LedgerDamaged"
-    """The ledger on its volume has rotted."""
+    """The ledger on the node's volume is corrupted."""
     CLOCK_SKEWED = "ClockSkewed"
-    """The clock of its machine is wrong."""
+    """The clock of the Kubernetes node is wrong."""
     OTHER = "Other"
-    """A word that this version does not know."""
+    """A value that this release does not know."""
 
 
 class Unhealthy(StatusModel):
-    """What a node is replaced for, if it lasts."""
+    """A problem for which the operator replaces a node if it persists."""
 
-    reason: UnhealthyReason = Field(description="What is wrong.")
-    since: Moment = Field(description="Since when.")
-    lag: int = Field(default=0, description="How many committed transactions it lacked then.")
+    reason: UnhealthyReason = Field(
+        description="Kind of problem. Lagging: the node is not catching up with the primary. LedgerDamaged: its "
+        "ledger is corrupted. ClockSkewed: the clock of its Kubernetes node is wrong."
+    )
+    since: Moment = Field(description="Time when the problem was first seen.")
+    lag: int = Field(default=0, description="Number of committed transactions that the node lacked at that time.")
 
 
 class NodeRecord(StatusModel):
-    """One CCF node: one pod, one process, one node id."""
+    """The record of one CCF node. Each node has exactly one pod, one process and one CCF node ID."""
 
-    name: str = Field(description="Name of the node, its pod and its configuration ConfigMap.")
-    volume: str = Field(description="Name of the PersistentVolumeClaim that holds its ledger.")
-    generation: int = Field(description="The generation of the volume it writes.")
-    command: Command = Field(description="How it was started.")
-    attempt: int | None = Field(default=None, description="The attempt it was created for.")
-    join_target: Internal[str | None] = Field(default=None, description="The node it joins through.")
+    name: str = Field(description="Name of the node. Its pod and its ConfigMap have the same name.")
+    volume: str = Field(description="Name of the PVC that holds the node's ledger.")
+    generation: int = Field(
+        description="Generation of the volume that the node writes. A generation is a directory that only one node "
+        "ever writes."
+    )
+    command: Command = Field(description="CCF command that the node was started with.")
+    attempt: int | None = Field(
+        default=None, description="Number of the recovery attempt that the node was created for."
+    )
+    join_target: Internal[str | None] = Field(
+        default=None, description="Name of the node that this node joins through."
+    )
     join_address: Internal[str | None] = Field(
-        default=None, description="host:port of the interface it joins through, fixed when it was planned."
+        default=None,
+        description="Address (host:port) that this node joins through. It is fixed when the node is planned.",
     )
     join_port: int | None = Field(
         default=None,
-        description="Port of its own interface for nodes that join and for snapshots, fixed when it was planned. "
-        "Absent: it has none, for an earlier operator has planned it.",
+        description="Port on which this node accepts join requests and serves snapshots. It is fixed when the node is "
+        "planned. Absent if a previous operator release planned the node without this port.",
     )
     closed_endpoints: list[str] | None = Field(
         default=None,
-        description="Paths that it refuses at the clients' port, fixed when it was planned. Absent: not known, or "
-        "none, for an earlier operator has planned it.",
+        description="Paths that the node rejects on the client port. They are fixed when the node is planned. Absent "
+        "if they are unknown, or if a previous operator release planned the node without closing any.",
     )
     service_certificate: Internal[str | None] = Field(
-        default=None, description="PEM: of a joiner, the service it joins; of a candidate, the service it recovers."
+        default=None, description="Certificate (PEM) of the service that the node joins or, for a candidate, recovers."
     )
-    planned_at: Moment = Field(description="When it was planned.")
-    pod_uid: Internal[str | None] = Field(default=None, description="UID of its pod, once created.")
-    machine: Machine | None = Field(default=None, description="Where it runs.")
+    planned_at: Moment = Field(
+        description="Time when the operator planned the node. The operator records a node before it creates the pod."
+    )
+    pod_uid: Internal[str | None] = Field(
+        default=None, description="UID of the node's pod. Set after the pod is created."
+    )
+    machine: Machine | None = Field(default=None, description="The Kubernetes node that the pod was scheduled on.")
     started_at: Moment | None = Field(
-        default=None, description="When the kubelet was first seen to report that its container `ccf` runs."
+        default=None, description="Time when the operator first saw the `ccf` container running."
     )
     pod_ip: str | None = Field(
         default=None,
         alias="podIP",
-        description="Last IP address of its pod: it is asked there if its pod is rejected.",
+        description="Last known IP address of the pod. If the pod is rejected, the operator checks this address for a "
+        "running node.",
     )
     node_id: str | None = Field(
-        default=None, description="CCF node id: SHA-256 of its public key, fixed at the first contact."
+        default=None,
+        description="CCF node ID, which is the SHA-256 digest of the node's public key. It is recorded when the node "
+        "first responds.",
     )
-    ccf_version: str | None = Field(default=None, description="CCF's version, as the node says.")
+    ccf_version: str | None = Field(default=None, description="CCF version that the node reports.")
     image_version: Internal[str | None] = Field(
         default=None,
-        description="The version of CCF that its image was known to hold when it was planned: its configuration is "
-        "made for that one. Absent where nobody knew.",
+        description="CCF version of the image when the node was planned. The node's configuration is written for this "
+        "version. Absent if the version was unknown.",
     )
     snapshot_interval_ms: Internal[int | None] = Field(
         default=None,
-        description="After how many milliseconds it makes a snapshot by itself when it leads, fixed when it was "
-        "planned. Absent: it makes them by number of transactions only.",
+        description="Interval in milliseconds at which the node creates snapshots while it is the primary. It is "
+        "fixed when the node is planned. If absent, only the number of transactions triggers snapshots.",
     )
     least_ledger_bytes: Internal[int | None] = Field(
         default=None,
-        description="Of a joiner: how large the ledger was known to be when it was planned. It does not start on a "
-        "volume without room for what it lacks of that.",
+        description="For a joining node, the known size of the ledger in bytes when the node was planned. The node "
+        "does not start if its volume has no space for the part that it lacks.",
     )
-    certificate_expires_at: Moment | None = Field(default=None, description="When the certificate it shows runs out.")
+    certificate_expires_at: Moment | None = Field(
+        default=None, description="Expiry time of the certificate that the node presents."
+    )
     joined_at: Moment | None = Field(
-        default=None, description="When it was first seen as a caught-up, trusted part of its service."
+        default=None, description="Time when the node was first seen to be trusted and caught up with its service."
     )
-    unhealthy: Unhealthy | None = Field(default=None, description="What it is replaced for, if it lasts.")
+    unhealthy: Unhealthy | None = Field(
+        default=None, description="A problem for which the operator replaces the node if it persists."
+    )
     silence: Silence | None = Field(
-        default=None, description="Set while its container runs and it does not answer the operator."
+        default=None,
+        description="Set while the node's container is running but the node does not respond to the operator.",
     )
     unregistered_since: Internal[Moment | None] = Field(
         default=None,
-        description="Of a joiner that runs and answers the operator: since when the service's primary has not heard of "
-        "it, so that it may not reach whom it joins through.",
+        description="For a responsive joining node, the time since which the primary has had no record of it. The "
+        "node may be unable to reach the node that it joins through.",
     )
     rolled_back_since: Moment | None = Field(
         default=None,
-        description="Of a joiner that says it has joined: since when, pass after pass, the service's primary has "
-        "known nothing of it. What made it a part of the service was rolled back, and it never asks again.",
+        description="For a node that reports that it has joined, the time since which the primary has continuously "
+        "had no record of it. The transaction that added the node was rolled back, and CCF does not retry the join.",
     )
     state: PodState | None = Field(
         default=None,
-        description="How far its pod has come. Attaching: volumes and network are made ready; Pulling, Creating: an "
-        "image or a container is awaited; Staging: the init container runs; Staged: that has ended well, and CCF has "
-        "not started; Rejected: it is over and no container was reported to have ended.",
+        description="State of the node's pod. Attaching: its volumes and network are being prepared. Pulling: it is "
+        "waiting for an image. Creating: it is waiting for a container. Staging: the init container is running. "
+        "Staged: the init container has succeeded, and CCF has not started yet. Rejected: the pod has finished, but "
+        "no container was reported as terminated.",
     )
-    state_since: Moment | None = Field(default=None, description="Since when.")
+    state_since: Moment | None = Field(default=None, description="Time when the pod entered its current state.")
     staged: StageProgress | None = Field(
-        default=None, description="How far its init container has come, while that runs and says so."
+        default=None, description="Progress of the init container. Set while it is running and reports progress."
     )
-    tries: Internal[int] = Field(default=0, description="How many nodes before it, in its place, never started.")
+    tries: Internal[int] = Field(
+        default=0, description="Number of earlier nodes that were planned in this node's place and never started."
+    )
     image: str | None = Field(
         default=None,
-        description="Image of its container `ccf`, fixed when it was planned. Absent where an earlier operator has "
-        "planned it.",
+        description="Image of the `ccf` container. It is fixed when the node is planned. Absent if a previous "
+        "operator release planned the node.",
     )
     entrypoint: Internal[list[str]] = Field(
-        default_factory=list, description="Command of its container `ccf` without the operator's arguments, fixed too."
+        default_factory=list,
+        description="Command of the `ccf` container, without the arguments that the operator adds. It is fixed when "
+        "the node is planned.",
     )
     spec_digest: Internal[str | None] = Field(
         default=None,
-        description="Digest of all of the spec that its objects are made of: they are made of that or not at all. "
-        "While it has not started, it is replaced when that changes.",
+        description="Digest of the spec fields that determine the node's objects. The operator creates the objects "
+        "only from a spec with this digest. If the digest changes before the node starts, the node is replaced.",
     )
     revision: Internal[str | None] = Field(
         default=None,
-        description="Digest of all of the spec that nodes are replaced for, once they run, when it changes.",
+        description="Digest of the spec fields whose change causes a running node to be replaced.",
     )
     stage_image: Internal[str | None] = Field(
-        default=None, description="Image of its init container, fixed when it was planned."
+        default=None, description="Image of the init container. It is fixed when the node is planned."
     )
-    serving: bool = Field(default=False, description="Whether it serves clients, or will once its `backfill` is over.")
-    stop: StopReason | None = Field(default=None, description="Why the operator stops it; absent while it should run.")
+    serving: bool = Field(
+        default=False,
+        description="Whether the node serves clients, or will serve them as soon as its `backfill` is complete.",
+    )
+    stop: StopReason | None = Field(
+        default=None, description="Why the operator is stopping the node. Absent while the node should keep running."
+    )
     history: Internal[LedgerHistory | None] = Field(
         default=None,
-        description="How it is spared the ledger before a snapshot. Absent: a joiner copies all of the ledger.",
+        description="Settings that let the node start from a snapshot. If absent, a joining node copies the entire "
+        "ledger.",
     )
     backfill: Backfill | None = Field(
         default=None,
-        description="Present while its volume may lack the ledger before its snapshot. It gets no clients then, and "
-        "nothing can be recovered from that volume.",
+        description="Set while the node's volume may lack the ledger before its snapshot. Until the backfill has "
+        "copied that ledger, the node receives no client traffic and its volume cannot be used for recovery.",
     )
     started_from: Internal[str | None] = Field(
         default=None,
-        description="Of a first node: digest of the spec and the files it was started from. Another one is started "
-        "only when they have changed.",
+        description="For the first node of a service, a digest of the spec and the files that it started from. If the "
+        "node fails, the operator starts another one only after they change.",
     )
-    ended: Ended | None = Field(default=None, description="The proof of its end.")
+    ended: Ended | None = Field(default=None, description="Proof that the node has terminated.")
     alive_evidence: str | None = Field(
         default=None,
-        description="What has shown that it still runs though somebody had said that it does not. Word of its machine "
-        "is not taken until it has been withdrawn and is given anew, or a person ends the attempt.",
+        description="Evidence that the node is still running even though it was declared terminated. The operator "
+        "then distrusts such a declaration about its Kubernetes node until it is withdrawn and made again, or until "
+        "you abort the attempt.",
     )
     released: Internal[bool] = Field(
-        default=False, description="Its end is recorded and the pod's finalizer has been removed."
+        default=False,
+        description="Whether the node's termination is recorded and the finalizer of its pod has been removed.",
     )
-    note: str | None = Field(default=None, description="What a person should know about it.")
+    note: str | None = Field(default=None, description="Additional information about the node for administrators.")
 
     @property
     def serves_whole_ledger(self) -> bool:
-        """Whether it serves, and its volume awaits no backfill."""
+        """Return whether the node is serving and its volume needs no backfill."""
         return self.serving and self.backfill is None

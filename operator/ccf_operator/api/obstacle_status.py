@@ -1,4 +1,4 @@
-"""What the status of a CCFNetwork says is in the way, in the words of whoever says so."""
+"""These models report the problems that block a CCFNetwork, with the message of the component that reported each."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from ccf_operator.api.base import Moment, StatusModel
 
 
 class ObstacleSource(StrEnum):
-    """Who says that something cannot be done."""
+    """The component that reported an obstacle."""
 
     API_SERVER = "APIServer"
     STORAGE = "Storage"
@@ -21,9 +21,9 @@ class ObstacleSource(StrEnum):
 
 
 class ObstacleReason(StrEnum):
-    """What is in the way, as far as the operator knows what to do about it: kubelets and others may say more.
+    """The obstacle reasons for which the operator has advice. The kubelet and other sources can report more.
 
-    What each means is in `domain.presentation.obstacle_advice`.
+    `domain.presentation.obstacle_advice` explains each reason.
     """
 
     WEBHOOK_FAILED = "WebhookFailed"
@@ -80,35 +80,41 @@ class ObstacleReason(StrEnum):
 
 
 class UnexpectedAnswer(StatusModel):
-    """An answer of a CCF node that the operator cannot use, and that is not normal for the node's situation."""
+    """A response from a CCF node that the operator cannot use, and that is not normal for the node's situation."""
 
     node: str = Field(description="Name of the node and its pod.")
     endpoint: str = Field(description="Method and path of the request, such as `GET /node/state`.")
     status_code: int | None = Field(default=None, description="HTTP status code. Absent if the node did not respond.")
     code: str = Field(default="", description="CCF's error code, such as `FrontendNotOpen`, if there is one.")
-    message: str = Field(default="", description="CCF's message, or why the operator cannot use the answer. Shortened.")
-    since: Moment = Field(description="Since when the node has answered unexpectedly, on any endpoint.")
+    message: str = Field(
+        default="",
+        description="CCF's message, or why the operator cannot use the response. Long messages are truncated.",
+    )
+    since: Moment = Field(description="Time since which the node has responded unexpectedly, on any endpoint.")
 
 
 class Obstacle(StatusModel):
-    """Something that keeps the network from what it should be, in the words of whoever says so."""
+    """A problem that prevents the network from reaching its desired state."""
 
-    source: ObstacleSource = Field(description="Who says so.")
-    object: str = Field(description="What it is about, as `Kind name`.")
-    reason: str = Field(description="One CamelCase word that says what is in the way.")
-    message: str = Field(default="", description="The words of the source, shortened.")
-    culprit: str | None = Field(default=None, description="The machine or container in the way, where it is one.")
-    missing_bytes: int | None = Field(
-        default=None, description="Of a volume that is too full: how many bytes more must be free, where that is known."
+    source: ObstacleSource = Field(description="Component that reported the problem.")
+    object: str = Field(description="Affected object, in the form `Kind name`.")
+    reason: str = Field(description="Cause of the problem, as one CamelCase word.")
+    message: str = Field(default="", description="Message from the source. Long messages are truncated.")
+    culprit: str | None = Field(
+        default=None, description="Name of the Kubernetes node or the container that causes the problem, if any."
     )
-    since: Moment = Field(description="Since when it stands.")
+    missing_bytes: int | None = Field(
+        default=None,
+        description="For a volume that is too full, the additional free space that is needed in bytes, if known.",
+    )
+    since: Moment = Field(description="Time when the problem was first seen.")
 
     @property
     def object_kind(self) -> str:
-        """The kind in `object`."""
+        """Return the kind of the affected object."""
         return self.object.partition(" ")[0]
 
     @property
     def object_name(self) -> str:
-        """The name in `object`."""
+        """Return the name of the affected object."""
         return self.object.partition(" ")[2]

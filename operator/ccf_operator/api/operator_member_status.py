@@ -1,4 +1,4 @@
-"""What the operator does as a member of the consortium, as the status of a CCFNetwork has it."""
+"""These models report what the operator does as a consortium member."""
 
 from __future__ import annotations
 
@@ -8,41 +8,49 @@ from ccf_operator.api.base import Internal, Moment, RecordedTxID, StatusModel
 
 
 class LastSigned(StatusModel):
-    """What the operator has signed last; written before it is sent, so that it is never sent again without a pause."""
+    """The last message that the operator signed. It is recorded before sending, so that every retry is delayed."""
 
-    token: Internal[str] = Field(description="Stands for exactly this message to exactly this service.")
-    what: list[str] = Field(description="What it says, one sentence each.")
-    at: Moment = Field(description="When it was last signed.")
-    tries: Internal[int] = Field(default=1, description="How often it was signed; each time the next one waits longer.")
-    refusal: str | None = Field(default=None, description="What CCF had against it, in CCF's words.")
+    token: Internal[str] = Field(description="Identifier of this exact message to this exact service.")
+    what: list[str] = Field(description="What the message does. Each item is one sentence.")
+    at: Moment = Field(description="Time when the message was last signed.")
+    tries: Internal[int] = Field(
+        default=1,
+        description="Number of times that the message was signed. The delay before a retry increases each time.",
+    )
+    refusal: str | None = Field(default=None, description="Error with which CCF rejected the message.")
 
 
 class AwaitedProposal(StatusModel):
-    """A proposal of what is due about nodes, which members must vote for."""
+    """A proposal to trust or remove nodes that is waiting for the members' votes."""
 
-    id: str = Field(description="CCF's id of the proposal.")
-    what: list[str] = Field(description="What it would do, one sentence for each action.")
-    ballots: int = Field(description="How many members have voted.")
+    id: str = Field(description="CCF proposal ID.")
+    what: list[str] = Field(description="What the proposal does, with one sentence for each action.")
+    ballots: int = Field(description="Number of members that have voted.")
 
 
 class ProposedSnapshot(StatusModel):
-    """The last snapshot that the operator has proposed, or asked the primary for."""
+    """The last snapshot that the operator proposed or requested from the primary."""
 
-    at: Moment = Field(description="When.")
-    committed: RecordedTxID = Field(description="TxID that was committed by then.")
+    at: Moment = Field(description="Time of the request.")
+    committed: RecordedTxID = Field(description="Committed TxID at the time of the request.")
 
 
 class OperatorMemberStatus(StatusModel):
-    """The member of `spec.governance.operatorMember`."""
+    """The state of the member that `spec.governance.operatorMember` configures."""
 
     member_id: str | None = Field(
-        default=None, description="CCF's id of the member: SHA-256 of the certificate in the Secret."
+        default=None, description="CCF member ID, which is the SHA-256 digest of the certificate in the Secret."
     )
     usable: bool = Field(
-        default=False, description="Whether the operator proposes what is due, so that no member has to."
+        default=False,
+        description="Whether the operator can submit the necessary proposals, so that no other member has to.",
     )
     proposal: AwaitedProposal | None = Field(
-        default=None, description="What is proposed about nodes and waits for the members' votes."
+        default=None, description="The proposal to trust or remove nodes that is waiting for the members' votes."
     )
-    last_signed: LastSigned | None = Field(default=None, description="What the operator has signed last.")
-    snapshot: Internal[ProposedSnapshot | None] = Field(default=None, description="The last snapshot it has proposed.")
+    last_signed: LastSigned | None = Field(
+        default=None, description="The last governance message that the operator signed."
+    )
+    snapshot: Internal[ProposedSnapshot | None] = Field(
+        default=None, description="The last snapshot that the operator proposed."
+    )

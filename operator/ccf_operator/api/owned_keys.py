@@ -1,7 +1,8 @@
-"""The keys of CCF's configuration that the operator owns, why, and the fields by which a spec is told so.
+"""This module lists the CCF configuration keys that the operator controls, and explains why users cannot set them.
 
-An API server says no more than "unknown field" of what its definition lacks, or drops it. So the definition has a field
-wherever somebody would write such a key, and a rule that refuses it. No model has them: they never reach the operator.
+The API server either drops an undefined field or reports only "unknown field". To give a useful message, the CRD
+defines a field wherever a user might write such a key, with a rule that rejects it. The models do not have these
+fields, because they never reach the operator.
 """
 
 from __future__ import annotations
@@ -13,43 +14,48 @@ from pydantic.alias_generators import to_camel
 
 INTERFACE: Final = "network.rpc_interfaces.*"
 HTTP: Final = f"{INTERFACE}.http_configuration"
-"""Places in CCF's configuration: any of a node's interfaces, and its limits of HTTP."""
+"""Paths in CCF's configuration: INTERFACE matches any RPC interface of a node, and HTTP matches its HTTP limits."""
 
 OWNED: Final[Mapping[str, str]] = {
-    "network": "nodes find each other by names and ports that the operator makes; limits of the clients' interface are "
-    "in `clientInterface`",
-    "network.node_to_node_tls_interface": "no release of CCF uses it yet",
-    "network.acme": "CCF 7 has left it out: have an ingress get such certificates",
-    f"{INTERFACE}.endorsement.acme_configuration": "CCF 7 has left it out: have an ingress get such certificates",
-    HTTP: "it is of HTTP/2, and the interfaces speak HTTP/1.1",
-    INTERFACE: "clients, members, joiners and the operator all rely on them",
-    f"{INTERFACE}.redirections": "whoever asks any node gets an answer: backups pass on what only the primary can do",
-    "command.type": "what a node is for changes over its network's life",
-    "command.service_certificate_file": "it is on the volume, or names the service that is joined",
-    "command.join": "what a joiner starts from is laid out for it, with all that came before, so that each volume can "
-    "be recovered alone",
-    "command.recover": "the operator chooses what is recovered",
-    "sealing_recovery": "the operator chooses what is recovered: nodes that choose by themselves can choose a ledger "
-    "that lacks what others have committed",
-    "enclave": "the application is an argument of `command`: `--enclave-file`",
-    "enclave.type": "it is always Release",
-    "node_certificate": "its keys are in `certificates`, beside those of the service's",
-    "node_data_json_file": "it names the pod",
-    "node_client_interface": "a pod has one network interface",
-    "pending_node_timeout": "it is always 0s, because otherwise each join retry grows the ledger",
-    "ledger": "each node writes a generation of its own",
-    "ledger.max_read_size": "`memory.maxMsgSize` sets it in every supported release",
-    "ledger.max_pending_append_bytes": "`memory.circuitSize` sets it in every supported release",
-    "node_to_node": "`memory.maxMsgSize` sets it in every supported release",
-    "observability": "the export of traces is experimental, and it is neither encrypted nor authenticated",
-    "snapshots": "each node writes a generation of its own, and backups fetch the primary's snapshots",
-    "snapshots.min_tx_count": "when snapshots are made is said by `snapshots.txCount` and `snapshots.timeInterval`",
-    "files_cleanup": "what no recovery needs is removed once the ledger is verified: `storage.retention`, "
-    "`snapshots.keep`",
-    "output_files": "they are on the volume, or not needed",
-    "logging": "the level is an argument, `logLevel`; the format is `logFormat`",
+    "network": "The operator assigns the names and ports that nodes use. Set limits for clients in `clientInterface`.",
+    "network.node_to_node_tls_interface": "No CCF release uses this setting yet.",
+    "network.acme": "CCF 7 removed ACME. Use an ingress instead.",
+    f"{INTERFACE}.endorsement.acme_configuration": "CCF 7 removed ACME. Use an ingress instead.",
+    HTTP: "This is an HTTP/2 setting, and the interfaces use HTTP/1.1.",
+    INTERFACE: "Clients, members, joining nodes and the operator depend on fixed interface settings.",
+    f"{INTERFACE}.redirections": "Backup nodes forward requests to the primary, so that clients can use any node.",
+    "command.type": "The operator decides whether each node starts, joins or recovers the service.",
+    "command.service_certificate_file": "The operator stores this file on the volume, or provides the certificate of "
+    "the service to join.",
+    "command.join": "The operator gives each joining node its snapshot and the earlier ledger, so that any one "
+    "volume is enough for a recovery.",
+    "command.recover": "The operator chooses the ledger to recover.",
+    "sealing_recovery": "The operator chooses the ledger to recover. If the nodes chose, they could choose a ledger "
+    "that lacks committed transactions.",
+    "enclave": "Pass the application with the `--enclave-file` argument in `command`.",
+    "enclave.type": "The enclave type is always Release.",
+    "node_certificate": "Configure node and service certificates in `certificates`.",
+    "node_data_json_file": "The operator uses the node data to record the name of the pod.",
+    "node_client_interface": "A pod has only one network interface.",
+    "pending_node_timeout": "The value is always 0s, because otherwise each join retry grows the ledger.",
+    "ledger": "The operator gives each node its own ledger directory.",
+    "ledger.max_read_size": "Use `memory.maxMsgSize`, which sets this in every supported release.",
+    "ledger.max_pending_append_bytes": "Use `memory.circuitSize`, which sets this in every supported release.",
+    "node_to_node": "Use `memory.maxMsgSize`, which sets this in every supported release.",
+    "observability": "CCF's trace export is experimental, and it is neither encrypted nor authenticated.",
+    "snapshots": "The operator gives each node its own snapshot directory, and backup nodes always fetch the "
+    "primary's snapshots.",
+    "snapshots.min_tx_count": "Use `snapshots.txCount` and `snapshots.timeInterval` to control when snapshots are "
+    "created.",
+    "files_cleanup": "The operator deletes unneeded files after it verifies the ledger. Use `storage.retention` and "
+    "`snapshots.keep`.",
+    "output_files": "The operator writes these files to the volume if they are needed.",
+    "logging": "Use `logLevel` and `logFormat`.",
 }
-"""Keys, or objects with all that is in them and in no field, that the operator sets, or leaves out, by itself."""
+"""The keys that the operator sets or omits, with an explanation in complete sentences.
+
+An entry for an object covers every key in it that has no spec field.
+"""
 
 REFUSED: Final[Mapping[str, str]] = {
     "network": "object",
@@ -85,26 +91,27 @@ REFUSED: Final[Mapping[str, str]] = {
     "output_files": "object",
     "logging": "object",
 }
-"""Keys, or objects with all that is in them, that are refused in a spec, with their types in JSON.
+"""The keys and objects that the API server rejects in a spec, with their JSON types.
 
-CCF's `command` is not among them: `spec.command` is the container's, a list, and no rule sees a value of another type.
+CCF's `command` object is not listed. `spec.command` is the container's command, which is a list, and a CEL rule never
+sees a value of another type.
 """
 
 
 def field_of(key: str) -> str:
-    """Where a key would stand in a spec, such as `ledger.readOnlyDirectories`."""
+    """Return the spec field that would correspond to a key, such as `ledger.readOnlyDirectories`."""
     return ".".join(to_camel(name) for name in key.replace(INTERFACE, "client_interface").split("."))
 
 
 def why_owned(key: str) -> str:
-    """Why the operator sets a key by itself, or leaves it out. Raises KeyError."""
-    for place in _places(key):
+    """Return complete sentences that explain why users cannot set a key. Raises KeyError if the key is not owned."""
+    for place in _enclosing_paths(key):
         if place in OWNED:
             return OWNED[place]
     raise KeyError(key)
 
 
-def _places(key: str) -> list[str]:
-    """The key, and each object that it is in, from the inside out."""
+def _enclosing_paths(key: str) -> list[str]:
+    """Return the key and the path of each object that contains it, innermost first."""
     parts = key.split(".")
     return [".".join(parts[:length]) for length in range(len(parts), 0, -1)]

@@ -1,4 +1,4 @@
-"""The part of a CCFNetwork's spec that says how the pods of its nodes are run."""
+"""These models define the fields of a CCFNetwork's spec that configure the pods of its nodes."""
 
 from __future__ import annotations
 
@@ -11,18 +11,19 @@ from ccf_operator.api.base import ApiModel
 from ccf_operator.api.references import ObjectName
 
 DEFAULT_REQUESTS: dict[str, int | str] = {"cpu": "100m", "memory": "256Mi"}
-"""What a CCF container asks for where the spec says nothing; never zero, so that nodes are not the first evicted.
+"""The default resource requests of the CCF container. They are not zero, so that nodes are not evicted first.
 
-It covers a recovery of a gigabyte from snapshots: 173 MB with entries of 20 KB (docs/performance.md), 235 MB with
-entries of 8 KB (CCF facts §14.5). It does not cover one without: 294 MB, and up to the ledger's size more while a
-joiner copies it. The API server writes it into each spec, so another default would replace the nodes of every network.
+They cover the recovery of a 1 GB ledger from snapshots, which used 173 MB with 20 KB entries (docs/performance.md) and
+235 MB with 8 KB entries (CCF facts §14.5). They do not cover a recovery without snapshots. That used 294 MB for the
+replay, and the primary peaked at 1.8 GB while two joining nodes copied the ledger. The API server writes the default
+into each spec, so changing it would replace the nodes of every network.
 """
 
 SELINUX_LEVEL_PATTERN = r"^s[0-9]+(:c[0-9]+([,.]c[0-9]+)*)?$"
 
 
 class Spread(StrEnum):
-    """Whether nodes must, or only should, be apart."""
+    """Whether spreading the nodes is a scheduling requirement or only a preference."""
 
     REQUIRED = "Required"
     PREFERRED = "Preferred"
@@ -35,8 +36,8 @@ def _resources_schema(schema: dict[str, Any]) -> None:
         "additionalProperties": {"anyOf": [{"type": "integer"}, {"type": "string", "maxLength": 32}]},
     }
     schema["properties"] = {
-        "limits": {**quantities, "description": "The most it may use."},
-        "requests": {**quantities, "description": "What is kept free for it.", "default": dict(DEFAULT_REQUESTS)},
+        "limits": {**quantities, "description": "Maximum resources that the container can use."},
+        "requests": {**quantities, "description": "Resources to reserve.", "default": dict(DEFAULT_REQUESTS)},
     }
     del schema["additionalProperties"]
 
@@ -45,74 +46,84 @@ def _tolerations_schema(schema: dict[str, Any]) -> None:
     text = {"type": "string"}
     schema["items"] = {
         "type": "object",
-        "description": "A toleration, as in a Pod.",
+        "description": "A toleration, in the same format as in a pod spec.",
         "properties": {
-            "key": {**text, "description": "Key of the taint; absent with operator Exists: every taint."},
-            "operator": {"enum": ["Exists", "Equal"], **text, "description": "How the value is compared."},
-            "value": {**text, "description": "Value of the taint, with operator Equal."},
+            "key": {**text, "description": "Taint key. Omit it with operator Exists to match all taints."},
+            "operator": {"enum": ["Exists", "Equal"], **text, "description": "Exists matches any value."},
+            "value": {**text, "description": "Taint value to match if the operator is Equal."},
             "effect": {
                 "enum": ["NoSchedule", "PreferNoSchedule", "NoExecute"],
                 **text,
-                "description": "Effect of the taint; absent: every effect.",
+                "description": "Taint effect to match. If absent, all effects match.",
             },
-            "tolerationSeconds": {"type": "integer", "description": "For how long, with effect NoExecute."},
+            "tolerationSeconds": {"type": "integer", "description": "Seconds to tolerate a NoExecute taint."},
         },
     }
 
 
 class SELinuxOptions(ApiModel):
-    """What a machine with SELinux lets pods do with each other's files."""
+    """The SELinux settings that let the pods of a network read each other's files."""
 
     level: Annotated[str, StringConstraints(pattern=SELINUX_LEVEL_PATTERN, max_length=64)] = Field(
-        description="The level of all pods of the network, such as `s0:c123,c456`."
+        description="SELinux level of all pods of the network, such as `s0:c123,c456`."
     )
 
 
 class SecurityProfile(ApiModel):
-    """A profile that confines the processes of a pod. `Unconfined` is none: pods pass PodSecurity `restricted`."""
+    """A seccomp or AppArmor profile. `Unconfined` is not allowed, so that pods meet the `restricted` standard."""
 
     type: Literal["RuntimeDefault", "Localhost"] = Field(
-        description="The container runtime's own, or one that is installed on every machine."
+        description="Kind of profile. RuntimeDefault: the container runtime's default profile. Localhost: a profile "
+        "that is installed on every Kubernetes node."
     )
     localhost_profile: Annotated[str, StringConstraints(min_length=1, max_length=4095)] | None = Field(
-        default=None, description="Which one, with type Localhost."
+        default=None, description="Name of the profile. Required if type is Localhost, and not allowed otherwise."
     )
 
 
-_IS_RUN_AS_USER = "Refused: `pods.runAsUser` is the user, the group and the owner of the volumes."
+_USE_RUN_AS_USER = "Not allowed. Use `pods.runAsUser`, which sets the user, the group and the volume owner."
 
 
 class SecurityContext(ApiModel):
-    """What is added to the security context of all pods of the network, as in a Pod."""
+    """Additional pod security context settings for all pods of the network."""
 
-    seccomp_profile: SecurityProfile | None = Field(default=None, description="Absent: RuntimeDefault.")
+    seccomp_profile: SecurityProfile | None = Field(
+        default=None, description="Seccomp profile of the pods. Defaults to RuntimeDefault."
+    )
     app_armor_profile: SecurityProfile | None = Field(
-        default=None, description="Absent: as the machine has it. A machine without AppArmor rejects pods with one."
+        default=None,
+        description="AppArmor profile of the pods. If absent, the Kubernetes node's default applies. A Kubernetes "
+        "node without AppArmor rejects pods that set a profile.",
     )
     supplemental_groups_policy: Literal["Merge", "Strict"] | None = Field(
-        default=None, description="Strict: processes are in no group that only the image's `/etc/group` names."
+        default=None,
+        description="How supplemental groups are determined. Merge adds the groups from the image's `/etc/group`. "
+        "Strict does not.",
     )
-    run_as_user: int | None = Field(default=None, description=_IS_RUN_AS_USER)
-    run_as_group: int | None = Field(default=None, description=_IS_RUN_AS_USER)
-    fs_group: int | None = Field(default=None, description=_IS_RUN_AS_USER)
-    run_as_non_root: bool | None = Field(default=None, description="Refused: no pod ever runs as root.")
+    run_as_user: int | None = Field(default=None, description=_USE_RUN_AS_USER)
+    run_as_group: int | None = Field(default=None, description=_USE_RUN_AS_USER)
+    fs_group: int | None = Field(default=None, description=_USE_RUN_AS_USER)
+    run_as_non_root: bool | None = Field(default=None, description="Not allowed. The pods never run as root.")
     supplemental_groups: list[int] | None = Field(
-        default=None, max_length=64, description="Refused: see `pods.supplementalGroups`."
+        default=None, max_length=64, description="Not allowed. Use `pods.supplementalGroups`."
     )
-    se_linux_options: dict[str, Any] | None = Field(default=None, description="Refused: see `pods.seLinuxOptions`.")
+    se_linux_options: dict[str, Any] | None = Field(default=None, description="Not allowed. Use `pods.seLinuxOptions`.")
 
 
 class TopologySpread(ApiModel):
-    """How evenly nodes are spread over what shares the value of a machine's label."""
+    """A constraint that spreads CCF nodes across topology domains, such as racks."""
 
     topology_key: Annotated[str, StringConstraints(min_length=1, max_length=317)] = Field(
-        description="Label of the Kubernetes Nodes. `topology.kubernetes.io/zone` takes the place of zoneSpread."
+        description="Label of the Kubernetes nodes that defines the topology domains. A constraint for "
+        "`topology.kubernetes.io/zone` overrides zoneSpread."
     )
-    max_skew: int = Field(default=1, ge=1, le=9, description="How many more nodes there may be in one than in another.")
+    max_skew: int = Field(
+        default=1, ge=1, le=9, description="Maximum difference in the number of CCF nodes between two domains."
+    )
     when_unsatisfiable: Literal["DoNotSchedule", "ScheduleAnyway"] = Field(
         default="ScheduleAnyway",
-        description="DoNotSchedule: a node waits for its place. Candidates of a recovery follow their volumes in any "
-        "case.",
+        description="What happens if the constraint cannot be met. DoNotSchedule: the pod stays pending. "
+        "ScheduleAnyway: the pod is scheduled. Recovery candidates always run where their volumes are.",
     )
 
 
@@ -122,73 +133,80 @@ LabelValue = Annotated[str, StringConstraints(max_length=63)]
 
 
 class Pods(ApiModel):
-    """How the pods of the nodes are run."""
+    """Settings of the pods that run the CCF nodes."""
 
     resources: dict[str, dict[str, int | str]] = Field(
         default_factory=lambda: {"requests": dict(DEFAULT_REQUESTS)},
-        description="Requests and limits of the container that runs CCF. The default is enough for a gigabyte of "
-        "ledger with snapshots; a primary from which a joiner copies all of the ledger needs up to its size more.",
+        description="Resource requests and limits of the CCF container. The default is enough for a 1 GB ledger if "
+        "nodes start from snapshots. Without snapshots, the primary needs additional memory up to the size of the "
+        "ledger for each joining node that copies it. A peak of 1.8 GB was measured with a 1 GB ledger and two "
+        "joining nodes.",
         json_schema_extra=_resources_schema,
     )
     node_selector: dict[str, str] = Field(
-        default_factory=dict, description="Labels of the Kubernetes Nodes that may run a node."
+        default_factory=dict, description="Labels that a Kubernetes node must have to run the pods."
     )
     tolerations: list[dict[str, Any]] = Field(
         default_factory=list,
         max_length=64,
-        description="Taints that do not keep nodes away, besides those the operator tolerates of itself.",
+        description="Tolerations of the pods, in addition to those that the operator adds.",
         json_schema_extra=_tolerations_schema,
     )
-    priority_class_name: ObjectName | None = Field(default=None, description="Priority class of the pods.")
+    priority_class_name: ObjectName | None = Field(default=None, description="PriorityClass of the pods.")
     service_account_name: ObjectName | None = Field(
-        default=None, description="Service account of the pods; they never get its token."
+        default=None, description="ServiceAccount of the pods. Its token is never mounted."
     )
     run_as_user: int = Field(
         default=1000,
         ge=1,
         le=2_147_483_647,
-        description="User and group id that CCF runs as; never root. Fixed once the service exists, for its files are "
-        "for that user alone.",
+        description="User ID and group ID that CCF runs as. It cannot be root. It cannot be changed after the service "
+        "is created, because only this user can read the ledger files.",
     )
     se_linux_options: SELinuxOptions | None = Field(
         default=None,
-        description="Where machines enforce SELinux, a pod can read the volume of another only at the same level, as "
-        "scrubbing and the history of joiners need. OpenShift gives all pods of a namespace one level; elsewhere "
-        "choose one for each network.",
+        description="SELinux level of the pods. If SELinux is enforced, pods can read each other's volumes only at "
+        "the same level. Scrubbing and copying the ledger to joining nodes require this. OpenShift assigns one level "
+        "to each namespace. On other clusters, choose a level for each network.",
     )
     labels: dict[str, LabelValue] = Field(
         default_factory=dict,
         max_length=32,
-        description="More labels of all pods of the network, for policies and meshes.",
+        description="Additional labels for all pods of the network, for example for policies or a service mesh.",
     )
     annotations: dict[str, MetadataValue] = Field(
         default_factory=dict,
         max_length=32,
-        description="More annotations of all pods of the network, for meshes and autoscalers, such as "
-        '`karpenter.sh/do-not-disrupt: "true"`.',
+        description="Additional annotations for all pods of the network, for example for a service mesh or an "
+        'autoscaler: `karpenter.sh/do-not-disrupt: "true"`.',
     )
     runtime_class_name: ObjectName | None = Field(
-        default=None, description="Runtime class of the nodes' pods, such as one for confidential containers."
+        default=None, description="RuntimeClass of the node pods, for example one for confidential containers."
     )
     supplemental_groups: list[Annotated[int, Field(ge=1, le=2_147_483_647)]] = Field(
         default_factory=list,
         max_length=16,
-        description="More groups that CCF runs in, such as the one that may open a machine's attestation device.",
+        description="Additional group IDs of the CCF process, for example the group that can open the attestation "
+        "device.",
     )
     security_context: SecurityContext | None = Field(
-        default=None, description="Profiles that policies or confidential runtimes ask for, of all pods of the network."
+        default=None,
+        description="Additional security settings for all pods of the network, such as profiles that a policy or a "
+        "confidential runtime requires.",
     )
     topology_spread_constraints: list[TopologySpread] = Field(
         default_factory=list,
         max_length=8,
-        description="How nodes are spread, besides hostSpread and zoneSpread.",
+        description="Constraints that spread the CCF nodes, in addition to hostSpread and zoneSpread.",
         json_schema_extra={"x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": ["topologyKey"]},
     )
     host_spread: Spread = Field(
-        default=Spread.REQUIRED, description="Whether two nodes must be, or only should be, on different machines."
+        default=Spread.REQUIRED,
+        description="Whether running each CCF node on a different Kubernetes node is required or only preferred.",
     )
     zone_spread: Spread = Field(
-        default=Spread.PREFERRED, description="Whether nodes must be, or only should be, spread over zones."
+        default=Spread.PREFERRED,
+        description="Whether spreading the CCF nodes across zones is required or only preferred.",
     )
 
     @field_validator("resources")
@@ -196,5 +214,5 @@ class Pods(ApiModel):
     def _with_requests(cls, given: dict[str, dict[str, int | str]]) -> dict[str, dict[str, int | str]]:
         unknown = given.keys() - {"requests", "limits"}
         if unknown:
-            raise ValueError(f"{sorted(unknown)[0]} is neither requests nor limits")
+            raise ValueError(f"The key {sorted(unknown)[0]} is unknown. Use requests or limits.")
         return given if "requests" in given else {**given, "requests": dict(DEFAULT_REQUESTS)}

@@ -1,6 +1,6 @@
-"""The reasons that a CCFNetwork gives for its phase and its conditions.
+"""This module defines the reasons for the phase and the conditions of a CCFNetwork.
 
-They are part of the API: people write alerts for them, and none is ever renamed.
+Reasons are part of the API. Users write alerts for them, so a reason is never renamed.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from pydantic import BeforeValidator, WithJsonSchema
 
 
 class Reason(StrEnum):
-    """Why a network is in its phase: `status.reason`, and the reason of Ready, Reconciling, Stalled and Progressing."""
+    """Why a network is in its phase. `status.reason`, Ready, Reconciling, Stalled and Progressing use it."""
 
     INPUTS_MISSING = "InputsMissing"
     PROBING_IMAGE = "ProbingImage"
@@ -61,18 +61,18 @@ class Reason(StrEnum):
     DELETED = "Deleted"
 
 
-def _known(word: object) -> Reason | None:
-    if isinstance(word, Reason):  # the plugin passes an unknown reason as an instance that is no member
-        return word
-    return next((reason for reason in Reason if reason == word), None)
+def _known_reason(value: object) -> Reason | None:
+    if isinstance(value, Reason):  # the plugin passes an unknown reason as an instance that is not an enum member
+        return value
+    return next((reason for reason in Reason if reason == value), None)
 
 
-KnownReason = Annotated[Reason | None, BeforeValidator(_known), WithJsonSchema({"type": "string"})]
-"""A reason in a status, where a word that this version does not know, or none, is read as None."""
+KnownReason = Annotated[Reason | None, BeforeValidator(_known_reason), WithJsonSchema({"type": "string"})]
+"""A reason in a status. An empty value, or one that this release does not know, is read as None."""
 
 
 class MemberReason(StrEnum):
-    """Why the operator can or cannot act as the member that the spec names: reason of OperatorMemberUsable."""
+    """The reasons of the OperatorMemberUsable condition, which explain whether the operator can act as its member."""
 
     USABLE = "Usable"
     NOT_ASKED = "ServiceNotAsked"

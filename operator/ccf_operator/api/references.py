@@ -1,4 +1,4 @@
-"""References to other objects of the namespace."""
+"""These models refer to other objects in the same namespace."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ DataKey = Annotated[str, StringConstraints(pattern=DATA_KEY_PATTERN, min_length=
 
 
 class LocalRef(ApiModel):
-    """A reference to an object of the same namespace."""
+    """A reference to an object in the same namespace."""
 
     name: ObjectName = Field(description="Name of the object, in the namespace of the network.")
 
 
 class DataKeyRef(LocalRef):
-    """A reference to one key of a ConfigMap or a Secret of the same namespace."""
+    """A reference to one key of a ConfigMap or a Secret in the same namespace."""
 
-    key: DataKey = Field(description="Key of the object.")
+    key: DataKey = Field(description="Key in the ConfigMap or Secret.")

@@ -1,4 +1,4 @@
-"""What the status of a CCFNetwork asks somebody to do next, for programs; `nextStep` says the same to people."""
+"""These models describe the next required action in a machine-readable form. `nextStep` is the human-readable form."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ class Actor(StrEnum):
     """Who must act."""
 
     MEMBERS = "Members"
-    """The members of the consortium, or those of them who hold recovery shares."""
+    """The consortium members, or only those that hold recovery shares."""
     PERSON = "Person"
-    """Whoever looks after the network."""
+    """An administrator of the network."""
 
 
 class ActionKind(OpenEnum):
-    """What is asked for."""
+    """The kinds of action that a network can require."""
 
     OPEN_SERVICE = "OpenService"
     ACCEPT_SERVICE = "AcceptService"
@@ -43,33 +43,41 @@ class ActionKind(OpenEnum):
 
 
 class RequiredAction(StatusModel):
-    """What somebody must do next."""
+    """The action that an administrator or the members must take next."""
 
-    actor: Actor = Field(description="Who must act: the members, or a person who looks after the network.")
+    actor: Actor = Field(
+        description="Who must act. Members: the consortium members. Person: an administrator of the network."
+    )
     kind: ActionKind = Field(
-        description="What is asked for. AllowCode: propose and vote to allow the code of new nodes; EndRollout: "
-        "correct the spec, or go back to the image of before; Decide: make a CCFRecoveryDecision; "
-        "FixInputs: correct the spec or what it refers to; FixNetwork: let the operator and the nodes "
-        "reach one another; ReleaseMachines: find out whether the machines of silent nodes still run, and "
-        "say it of those that are gone for good; EndNodes: delete their pods; KeepVolumes: stop volumes "
-        "from being taken away, or give them back; RemoveObstacle: do something about the first of "
-        "status.obstacles; FreeNames: delete or rename what has the names that the network needs; "
-        "RestoreStatus: put a newer copy of the status back; RecreateNetwork: delete the network and "
-        "create it again."
+        description="Kind of action. OpenService: open the new service. AcceptService: accept the recovered service. "
+        "SubmitShares: submit recovery shares. TrustOrRemoveNodes: propose to trust or remove nodes. VoteOnProposal: "
+        "vote on an open proposal. AllowCode: propose and vote to allow the code of new nodes. EndRollout: correct "
+        "the spec, or return to the previous image. Decide: create a CCFRecoveryDecision. FixInputs: correct the spec "
+        "or the objects that it refers to. FixNetwork: restore connectivity between the operator and the nodes. "
+        "ReleaseMachines: check the Kubernetes nodes of unresponsive CCF nodes, and declare those that are "
+        "permanently lost. EndNodes: delete the pods of the nodes. KeepVolumes: prevent the deletion of volumes, or "
+        "restore them. RemoveObstacle: resolve the first item of status.obstacles. FreeNames: delete or rename the "
+        "objects whose names the network needs. RestoreStatus: restore a newer copy of the status. RecreateNetwork: "
+        "delete the network and create it again."
     )
     targets: list[str] = Field(
         default_factory=list,
-        description="What it is about, where that has names: nodes, other objects as `Kind name`, or a proposal.",
+        description="What the action applies to: node names, other objects in the form `Kind name`, or a proposal ID.",
     )
     errno: str | None = Field(
-        default=None, description="With RemoveObstacle, of a volume that is full or too full: `ENOSPC`."
+        default=None,
+        description="Set to `ENOSPC` if the kind is RemoveObstacle and a volume does not have enough free space.",
     )
     missing_bytes: int | None = Field(
-        default=None, description="With RemoveObstacle, of a volume that is too full: how many bytes more must be free."
+        default=None,
+        description="Additional free space that is needed, in bytes. Set if the kind is RemoveObstacle and a volume "
+        "is too full.",
     )
-    decision: Action | None = Field(default=None, description="With Decide: what `command` decides.")
+    decision: Action | None = Field(
+        default=None, description="Action of the CCFRecoveryDecision that `command` creates. Set if the kind is Decide."
+    )
     command: str | None = Field(
         default=None,
-        description="A complete command for it, where there is one. `nextStep` has the others, and what to know "
-        "before one is used.",
+        description="Complete command that performs the action, if there is one. Read `nextStep` for warnings and "
+        "alternatives before you run it.",
     )

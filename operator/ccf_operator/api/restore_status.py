@@ -1,4 +1,4 @@
-"""What the status of a CCFNetwork says of volumes that it does not know, and of its own age."""
+"""These models report orphaned volumes, their adoption, and evidence that the status itself is outdated."""
 
 from __future__ import annotations
 
@@ -9,66 +9,82 @@ from ccf_operator.api.node_status import StageProgress
 
 
 class OrphanedVolume(StatusModel):
-    """A volume of an earlier network of this name."""
+    """A volume that a previous network with the same name left behind."""
 
-    name: str = Field(description="Name of the PersistentVolumeClaim.")
-    uid: str = Field(description="UID of the claim.")
-    service: str | None = Field(default=None, description="Public key of the service whose ledger it holds, if known.")
-    recovery_count: int | None = Field(default=None, description="CCF's count of recoveries of that service.")
-    shows: str = Field(default="", description="What is known of it, in a sentence.")
-    reading_since: Moment | None = Field(
-        default=None, description="Since when it is to be read; unset while pods may still write to it, or once it is."
+    name: str = Field(description="Name of the PVC.")
+    uid: str = Field(description="UID of the PVC.")
+    service: str | None = Field(
+        default=None, description="Key fingerprint of the service whose ledger is on the volume, if known."
     )
-    read: StageProgress | None = Field(default=None, description="How far the pod that reads it has come.")
-    being_read: bool = Field(default=False, description="Whether a decision has to wait for what it holds.")
+    recovery_count: int | None = Field(
+        default=None, description="Number of recoveries that CCF recorded for that service."
+    )
+    shows: str = Field(default="", description="Human-readable summary of what is known about the volume.")
+    reading_since: Moment | None = Field(
+        default=None,
+        description="Time when the operator requested a scan of the volume. Absent while pods may still write to the "
+        "volume, and after the scan.",
+    )
+    read: StageProgress | None = Field(default=None, description="Progress of the pod that scans the volume.")
+    being_read: bool = Field(
+        default=False, description="Whether a decision must wait until the volume has been scanned."
+    )
 
 
 class OrphanedVolumes(StatusModel):
-    """Volumes of an earlier network of this name: a person says whether it is recovered from them or left alone."""
+    """The volumes of a previous network with the same name. An administrator must adopt or ignore them."""
 
     token: str | None = Field(
         default=None,
-        description="What a CCFRecoveryDecision about them must name; unset while a volume is being read, or a pod may "
-        "still write to one.",
+        description="Token that a CCFRecoveryDecision about these volumes must contain. Absent while a volume is "
+        "being scanned, or while a pod may still write to one.",
     )
-    volumes: list[OrphanedVolume] = Field(description="The volumes.")
+    volumes: list[OrphanedVolume] = Field(description="The orphaned volumes.")
     to_choose_from: list[str] = Field(
         default_factory=list,
-        description="Where more than one service may be meant, a volume of each: Adopt must name one. Else empty.",
+        description="If the volumes belong to several services, one volume of each service. An Adopt decision must "
+        "then name one of them. Otherwise, this list is empty.",
     )
 
 
 class Adopted(StatusModel):
-    """An earlier network that a person has given to this one; forgotten once its service is open again."""
+    """A previous network that an administrator adopted. This record is removed when its service is open again."""
 
     decision: str = Field(description="Name of the CCFRecoveryDecision.")
-    at: Moment = Field(description="When.")
-    network_uids: Internal[list[str]] = Field(default_factory=list, description="UIDs of the network objects it had.")
-    node_volumes: dict[str, str] = Field(default_factory=dict, description="Volume of each of its CCF node ids.")
+    at: Moment = Field(description="Time of the adoption.")
+    network_uids: Internal[list[str]] = Field(
+        default_factory=list, description="UIDs of the CCFNetwork objects that the adopted network had."
+    )
+    node_volumes: dict[str, str] = Field(
+        default_factory=dict, description="PVC name for each CCF node ID of the adopted network."
+    )
     possible_loss: list[str] = Field(
         default_factory=list,
-        description="Services that were open later than the adopted one and whose ledgers no volume shows; one "
-        "sentence each.",
+        description="Services that were opened after the adopted one and whose ledgers are not on any volume. Each "
+        "item is one sentence.",
     )
     disks_kept: Internal[list[str]] = Field(
-        default_factory=list, description="CCF node ids whose processes' writes are known to be on their volumes."
+        default_factory=list,
+        description="CCF node IDs of the nodes whose writes are all known to have reached their volumes.",
     )
 
 
 class OutdatedEvidence(StatusModel):
-    """Something that is newer than the status."""
+    """An observation that is newer than the status."""
 
-    where: str = Field(description="Where it was found.")
-    what: str = Field(description="What was found.")
+    where: str = Field(description="Where the operator found the newer information.")
+    what: str = Field(description="What the operator found.")
 
 
 class Outdated(StatusModel):
-    """The status is older than volumes, claims or running pods show: nothing is decided from it."""
+    """Evidence from volumes, PVCs or running pods that the status is outdated. The operator then does not act on it."""
 
-    since: Moment = Field(description="Since when that is seen.")
-    evidence: list[OutdatedEvidence] = Field(default_factory=list, description="What is newer, and where.")
-    next_node: Internal[int] = Field(description="Number of the next node as the status had it.")
-    next_volume: Internal[int] = Field(description="Number of the next volume as the status had it.")
+    since: Moment = Field(description="Time when the operator detected that the status is outdated.")
+    evidence: list[OutdatedEvidence] = Field(
+        default_factory=list, description="Observations that are newer than the status."
+    )
+    next_node: Internal[int] = Field(description="Number of the next node according to the outdated status.")
+    next_volume: Internal[int] = Field(description="Number of the next volume according to the outdated status.")
     next_generations: Internal[dict[str, int]] = Field(
-        default_factory=dict, description="The next generation of each volume as the status had it."
+        default_factory=dict, description="Next generation of each volume according to the outdated status."
     )

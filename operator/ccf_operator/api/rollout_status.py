@@ -1,4 +1,4 @@
-"""What the status of a CCFNetwork says of a rollout: the replacement of nodes by others, one at a time."""
+"""These models report the progress of a rollout, which replaces the nodes of a CCFNetwork one at a time."""
 
 from __future__ import annotations
 
@@ -10,157 +10,181 @@ from ccf_operator.api.base import Internal, Moment, OpenEnum, StatusModel
 
 
 class RolloutPhase(StrEnum):
-    """What a rollout does, or waits for."""
+    """What a rollout is doing or waiting for."""
 
     STARTING_NODE = "StartingNode"
-    """A new node is being started."""
+    """A new node is starting."""
     REPLACING_NODE = "ReplacingNode"
-    """The members, or the operator's member, are to trust the new node and remove an old one."""
+    """The members, or the operator member, must trust the new node and remove an old one."""
     CATCHING_UP = "CatchingUp"
     """A node that is part of the service has not caught up with the primary yet."""
     STOPPING_NODE = "StoppingNode"
-    """An old node is no part of the service any more, and is being stopped."""
+    """An old node has left the service and is being stopped."""
     WAITING = "Waiting"
-    """Something else comes first: a node that is missing, or a recovery. It goes on by itself."""
+    """A missing node or a recovery takes priority. The rollout continues automatically afterwards."""
     PAUSED = "Paused"
-    """The spec says so."""
+    """`spec.rollout.paused` is true."""
     STOPPED = "Stopped"
-    """The new nodes fail, and those that had joined are replaced where there is a way back. A person decides."""
+    """The new nodes fail, and an administrator must act. New nodes that have joined are rolled back if possible."""
     COMPLETE = "Complete"
-    """No node is left that is to be replaced."""
+    """No nodes remain to be replaced."""
 
 
 class Revision(StatusModel):
-    """What nodes are made of."""
+    """The image, command and settings from which nodes are created."""
 
-    image: str = Field(description="Image of the container `ccf`.")
-    command: list[str] = Field(default_factory=list, description="Its command, without the operator's arguments.")
+    image: str = Field(description="Image of the `ccf` container.")
+    command: list[str] = Field(
+        default_factory=list,
+        description="Command of the `ccf` container, without the arguments that the operator adds.",
+    )
     digest: Internal[str | None] = Field(
         default=None,
-        description="Digest of all of the spec that nodes are replaced for. Absent where an earlier operator has "
-        "planned them.",
+        description="Digest of the spec fields whose change causes nodes to be replaced. Absent if a previous "
+        "operator release planned the nodes.",
     )
 
     def is_same(self, other: Revision) -> bool:
-        """Whether nodes of both are alike, as far as is known."""
+        """Return whether two revisions are the same. If a digest is missing, compare only the image and the command."""
         if self.digest is not None and other.digest is not None:
             return self.digest == other.digest
         return (self.image, self.command) == (other.image, other.command)
 
 
 class CurrentRevision(Revision):
-    """What all nodes were last made of: a rollout that fails, or is aborted, goes back to it."""
+    """The last revision that all nodes ran. A failed or aborted rollout returns to it."""
 
-    settings: Internal[str] = Field(description="The fields of the spec that nodes are replaced for, as JSON.")
+    settings: Internal[str] = Field(description="The spec fields whose change causes nodes to be replaced, as JSON.")
 
 
 class FallbackReason(OpenEnum):
-    """Why nodes are not made of what the spec asks for."""
+    """Why new nodes use the fallback instead of the image in the spec."""
 
     NOT_TRIED = "NotTried"
-    """No node of it has joined the network yet."""
+    """No node with the spec's image has joined the network yet."""
     REFUSED = "Refused"
-    """The version of CCF in it is not known, cannot go on with the ledger, or cannot be configured so."""
+    """The image's CCF version is unknown, is incompatible with the ledger, or does not support the spec's settings."""
     FAILED = "Failed"
-    """Its nodes do not start, or give up."""
+    """Nodes with the spec's image do not start, or exit with an error."""
     OTHER = "Other"
-    """A word that this version does not know."""
+    """A value that this release does not know."""
 
 
 class FallbackFailure(OpenEnum):
-    """Why nodes of an image that the network has run do not start any more."""
+    """Why nodes no longer start with an image that the network has run before."""
 
     IMAGE_UNAVAILABLE = "ImageUnavailable"
-    """It cannot be pulled."""
+    """The image cannot be pulled."""
     GIVES_UP = "GivesUp"
-    """Its nodes give up, and what those that do not recover would lack something."""
+    """Nodes with the image exit with an error, and a recovery from the remaining candidates would lose data."""
     OTHER = "Other"
-    """A word that this version does not know."""
+    """A value that this release does not know."""
 
 
 class Fallback(StatusModel):
-    """An image that the network has run, for new nodes as long as no node of the spec's has joined."""
+    """An image that the network has run before. New nodes use it until a node with the spec's image has joined."""
 
-    image: str = Field(description="Image of the container `ccf`.")
-    command: list[str] = Field(default_factory=list, description="Its command, without the operator's arguments.")
+    image: str = Field(description="Image of the `ccf` container.")
+    command: list[str] = Field(
+        default_factory=list,
+        description="Command of the `ccf` container, without the arguments that the operator adds.",
+    )
     settings: Internal[str | None] = Field(
         default=None,
-        description="Those of `currentRevision`, after a rollout has failed or where the spec's do not fit this image; "
-        "absent: the spec's.",
+        description="Settings from `currentRevision`. They are used after a rollout fails, or if the fallback image "
+        "does not support the spec's settings. If absent, the spec's settings are used.",
     )
-    instead_of: Revision = Field(description="The image and the command that the spec asks for.")
+    instead_of: Revision = Field(description="The image and the command in the spec.")
     reason: FallbackReason = Field(
-        description="Why these are not relied on. NotTried: no node of them has joined yet; Refused: their version of "
-        "CCF is not known, cannot go on with the ledger, or cannot be configured as the spec says; Failed: their nodes "
-        "do not start, or give up."
+        description="Why the spec's image is not used. NotTried: no node with that image has joined yet. Refused: its "
+        "CCF version is unknown, is incompatible with the ledger, or does not support the spec's settings. Failed: "
+        "its nodes do not start, or exit with an error."
     )
-    message: str = Field(default="", description="The same in a sentence.")
+    message: str = Field(default="", description="Human-readable explanation of `reason`.")
     failure: FallbackFailure | None = Field(
         default=None,
-        description="Why nodes of the fallback do not do either. Then those of the spec are tried, unless they are "
-        "Refused or have Failed.",
+        description="Why nodes with the fallback image also fail. ImageUnavailable: the image cannot be pulled. "
+        "GivesUp: its nodes exit with an error. The operator then tries the spec's image, unless `reason` is Refused "
+        "or Failed.",
     )
 
     @property
     def is_used(self) -> bool:
-        """Whether new nodes are made of it, but for those that a rollout tries."""
+        """Return whether new nodes use the fallback. Nodes that a rollout creates to try the spec are an exception."""
         return self.failure is None or self.reason is not FallbackReason.NOT_TRIED
 
     @property
     def made_of(self) -> Revision:
-        """Its image and command."""
+        """Return the fallback's image and command as a revision."""
         return Revision(image=self.image, command=self.command)
 
 
 class RolloutFailure(StatusModel):
-    """Why a rollout has stopped by itself."""
+    """Why a rollout stopped automatically."""
 
-    node: str | None = Field(default=None, description="The new node that failed last, if it was one.")
-    message: str = Field(description="What is known of it.")
-    revision: Internal[str] = Field(description="Digest of the revision that failed: of another one it says nothing.")
+    node: str | None = Field(
+        default=None, description="Name of the new node that failed last, if a node failure stopped the rollout."
+    )
+    message: str = Field(description="Human-readable description of the failure.")
+    revision: Internal[str] = Field(
+        description="Digest of the revision that failed. The failure does not apply to other revisions."
+    )
     resumed_at: Internal[str | None] = Field(
-        default=None, description="`spec.rollout.resumedAt` then: the rollout goes on once that is another."
+        default=None,
+        description="Value of `spec.rollout.resumedAt` at the time of the failure. The rollout resumes when that "
+        "field changes.",
     )
     storage_class: Internal[str | None] = Field(
         default=None,
-        description="`spec.storage.storageClassName` then, where nothing else was new: the rollout goes on once that "
-        "is another.",
+        description="Value of `spec.storage.storageClassName` at the time of the failure, if it was the only change. "
+        "The rollout resumes when that field changes.",
     )
 
 
 class RolloutStatus(StatusModel):
-    """The last rollout, in progress or complete."""
+    """The current or most recent rollout."""
 
-    previous: Revision = Field(alias="from", description="What the nodes were made of that it replaces.")
-    to: Revision = Field(description="What the spec asks for.")
+    previous: Revision = Field(alias="from", description="Revision of the nodes that the rollout replaces.")
+    to: Revision = Field(description="Revision that the spec requests.")
     from_storage_class: str | None = Field(
-        default=None, description="Storage class of the old nodes' volumes, where the spec has named another."
+        default=None, description="StorageClass of the old nodes' volumes. Set if the spec requests a different class."
     )
-    generation: int | None = Field(default=None, description="Generation of the spec when it began.")
-    total: int = Field(description="How many nodes the service should have.")
-    done: int = Field(default=0, description="How many of its nodes need not be replaced, or not any more.")
-    phase: RolloutPhase = Field(description="What it does, or waits for.")
-    paused: bool = Field(default=False, description="Whether it stands still until a person acts.")
-    message: str = Field(default="", description="The same in a sentence, with what it waits for.")
-    rollback: bool = Field(default=False, description="Whether it goes back to what the nodes were before.")
+    generation: int | None = Field(default=None, description="Value of `metadata.generation` when the rollout began.")
+    total: int = Field(description="Desired number of nodes.")
+    done: int = Field(default=0, description="Number of nodes that are already replaced or need no replacement.")
+    phase: RolloutPhase = Field(
+        description="Current phase of the rollout. ReplacingNode: governance must trust the new node and remove an "
+        "old one. Waiting: a missing node or a recovery takes priority. Paused: the spec pauses the rollout. Stopped: "
+        "the new nodes fail, and you must act."
+    )
+    paused: bool = Field(
+        default=False, description="Whether the rollout makes no progress until an administrator acts."
+    )
+    message: str = Field(
+        default="", description="Human-readable description of what the rollout is doing or waiting for."
+    )
+    rollback: bool = Field(default=False, description="Whether the rollout is returning to the previous revision.")
     drained_machines: list[str] = Field(
         default_factory=list,
-        description="Machines that are, or last were, being drained: their nodes are replaced though they are as the "
-        "spec wants them.",
+        description="Kubernetes nodes that are being drained, or were drained last. The rollout replaces the CCF "
+        "nodes on them even if they match the spec.",
     )
-    unhealthy_nodes: list[str] = Field(default_factory=list, description="Nodes that it replaces for being unhealthy.")
-    started_at: Moment = Field(description="When it began, or was resumed.")
+    unhealthy_nodes: list[str] = Field(
+        default_factory=list, description="Nodes that the rollout replaces because they are unhealthy."
+    )
+    started_at: Moment = Field(description="Time when the rollout began or was resumed.")
     remove: list[str] = Field(
         default_factory=list,
-        description="CCF ids of the old nodes that members remove now, together with the trust in the new one if that "
-        "waits for it: `kubectl ccf trust` proposes both.",
+        description="CCF node IDs of the old nodes that the members should remove now. If a new node is waiting to be "
+        "trusted, `kubectl ccf trust` proposes both changes together.",
     )
     waiting: list[str] = Field(
-        default_factory=list, description="CCF ids of new nodes whose turn has not come: members do not trust them yet."
+        default_factory=list,
+        description="CCF node IDs of new nodes that the members should not trust yet, because other nodes come first.",
     )
-    failure: RolloutFailure | None = Field(default=None, description="Why it has stopped by itself.")
+    failure: RolloutFailure | None = Field(default=None, description="Why the rollout stopped automatically.")
 
     @property
     def is_progressing(self) -> bool:
-        """Whether it is neither complete, nor paused, nor stopped."""
+        """Return whether the rollout is not complete, paused or stopped."""
         return self.phase is not RolloutPhase.COMPLETE and not self.paused

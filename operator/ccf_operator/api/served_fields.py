@@ -1,7 +1,7 @@
-"""What a CustomResourceDefinition that is installed lacks of the one this operator was made with.
+"""This module finds the fields that the operator writes but the installed CRD does not support.
 
-An API server drops fields that its definition does not name without a word. A status that comes back without what was
-written into it licenses nothing.
+The API server silently drops fields that the CRD does not define. The operator must not act on a status that was stored
+incompletely.
 """
 
 from __future__ import annotations
@@ -12,38 +12,38 @@ Schema = dict[str, Any]
 
 
 def lacking(wanted: Schema, served: Schema, path: str) -> list[str]:
-    """Where the schema `served` would not keep, or would refuse, a value that `wanted` allows.
+    """Return the paths at which the schema `served` would drop or reject a value that `wanted` allows.
 
-    Both are structural schemas (OpenAPI v3, as of CustomResourceDefinitions) that stand at `path`. Each place is named
-    once, at its top: below a field that is missing nothing is looked for.
+    Both arguments are structural OpenAPI v3 schemas of the field at `path`. If a field is missing, the fields below it
+    are not listed. A path has a note in parentheses if its type or its enum differs.
     """
     if served.get("type", wanted.get("type")) != wanted.get("type"):
-        return [f"{path} (it is of type {served['type']}, not {wanted.get('type')})"]
-    missing = _refused_words(wanted, served)
-    found = [f"{path} (it may not be {', '.join(missing)})"] if missing else []
+        return [f"{path} (has type {served['type']} instead of {wanted.get('type')})"]
+    missing = _missing_enum_values(wanted, served)
+    found = [f"{path} (does not allow {', '.join(missing)})"] if missing else []
     below = served.get("properties") or {}
-    anything = bool(served.get("x-kubernetes-preserve-unknown-fields"))
+    preserves_unknown = bool(served.get("x-kubernetes-preserve-unknown-fields"))
     for name, field in (wanted.get("properties") or {}).items():
         if name in below:
             found += lacking(field, below[name], f"{path}.{name}")
-        elif not anything:
+        elif not preserves_unknown:
             found.append(f"{path}.{name}")
     for key in ("items", "additionalProperties"):
         if isinstance(wanted.get(key), dict):
             if isinstance(served.get(key), dict):
                 found += lacking(wanted[key], served[key], f"{path}[]")
-            elif not anything:
+            elif not preserves_unknown:
                 found.append(f"{path}[]")
     return found
 
 
-def _refused_words(wanted: Schema, served: Schema) -> list[str]:
+def _missing_enum_values(wanted: Schema, served: Schema) -> list[str]:
     allowed = served.get("enum")
-    return [] if allowed is None else [str(word) for word in wanted.get("enum") or () if word not in allowed]
+    return [] if allowed is None else [str(value) for value in wanted.get("enum") or () if value not in allowed]
 
 
 def not_kept(wrote: Any, kept: Any, path: str) -> list[str]:
-    """Where two JSON values differ, the one that was written and the one that came back; each place at its top."""
+    """Return the topmost paths at which the JSON value that the API server stored differs from the one written."""
     if isinstance(wrote, dict) and isinstance(kept, dict):
         return [
             place

@@ -1,4 +1,4 @@
-"""What the status of a CCFNetwork says of its CCF service: identity, consensus configuration, quorum."""
+"""These models record the identity, the consensus configuration and the quorum of a CCFNetwork's service."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from ccf_operator.api.base import Internal, Moment, OpenEnum, RecordedTxID, Stat
 
 
 class Verdict(StrEnum):
-    """What the observations prove about quorum."""
+    """The operator's assessment of the quorum, based on what it has observed."""
 
     UNKNOWN = "Unknown"
     HEALTHY = "Healthy"
@@ -20,115 +20,138 @@ class Verdict(StrEnum):
 
 
 class Participation(OpenEnum):
-    """How a node of the configuration takes part in the service."""
+    """How a node in the consensus configuration takes part in the service."""
 
     PRIMARY = "Primary"
     BACKUP = "Backup"
-    """It follows a primary."""
+    """The node follows a primary."""
     NO_PRIMARY = "NoPrimary"
-    """It answers, and knows of no primary."""
+    """The node responds but knows no primary."""
     NOT_JOINED = "NotJoined"
-    """It answers, and takes no part yet."""
+    """The node responds but has not joined yet."""
     SILENT = "Silent"
-    """It does not answer."""
+    """The node does not respond."""
     NOT_REPORTED = "NotReported"
-    """It does not answer, and its kubelet does not say whether it still runs."""
+    """The node does not respond, and its kubelet does not report whether it is running."""
     ENDED = "Ended"
     NO_RECORD = "NoRecord"
-    """The operator does not know it."""
+    """The operator has no record of the node."""
     OTHER = "Other"
-    """A word that this version does not know."""
+    """A value that this release does not know."""
 
 
 class LedgerVersions(StatusModel):
-    """The versions of CCF that are known to have written a ledger, such as 7.0.22."""
+    """The CCF versions that are known to have written to a ledger."""
 
-    oldest: str = Field(description="The oldest.")
-    newest: str = Field(description="The newest: no node of an older major version recovers the ledger.")
-    running: str = Field(description="The oldest of the trusted nodes that answered last.")
-    running_since: Internal[int] = Field(default=0, description="Seqno after which no older one has written.")
+    oldest: str = Field(description="Oldest CCF version that has written to the ledger, such as 7.0.22.")
+    newest: str = Field(
+        description="Newest CCF version that has written to the ledger. An older major version cannot recover the "
+        "ledger."
+    )
+    running: str = Field(description="Oldest CCF version among the trusted nodes that responded most recently.")
+    running_since: Internal[int] = Field(
+        default=0, description="Sequence number after which no version older than `running` has written to the ledger."
+    )
 
 
 class ServiceStatus(StatusModel):
-    """The CCF service as the operator knows it to be open (or, before the first opening, as it was created)."""
+    """The CCF service that the operator last saw open. Before the first opening, the service as it was created."""
 
-    status: str | None = Field(default=None, description="Service status in CCF's words.")
-    certificate: str | None = Field(default=None, description="PEM of the current service certificate.")
-    public_key: str | None = Field(default=None, description="SHA-256 of the service's public key (DER), hex.")
+    status: str | None = Field(default=None, description="Service status that CCF reports, such as Opening or Open.")
+    certificate: str | None = Field(default=None, description="Current service certificate (PEM).")
+    public_key: str | None = Field(
+        default=None,
+        description="Key fingerprint of the service: the SHA-256 digest of its public key (DER), in hexadecimal. "
+        "Other status fields identify a service by this value.",
+    )
     first_public_key: str | None = Field(
         default=None,
-        description="The same of the service that began the ledger: it stays through all recoveries and restores. "
-        "Absent before the first of them, and where it is not known.",
+        description="Key fingerprint of the service that started the ledger. It stays the same across recoveries and "
+        "restores. Absent before the first recovery or restore, or if it is unknown.",
     )
     previous_certificate: str | None = Field(
-        default=None, description="PEM of the service certificate before the last recovery."
+        default=None, description="Service certificate (PEM) from before the last recovery."
     )
     overlap_ended: Internal[bool] = Field(
-        default=False, description="Whether clients are not told any more to trust the previous certificate, too."
+        default=False,
+        description="Whether the previous certificate has been removed from the bundle that clients trust.",
     )
-    recovery_count: int = Field(default=0, description="CCF's own count of recoveries.")
+    recovery_count: int = Field(default=0, description="Number of recoveries that CCF reports for the service.")
     create_tx_id: RecordedTxID | None = Field(
-        default=None, alias="createTxID", description="TxID the service was created at."
+        default=None, alias="createTxID", description="TxID at which the service was created."
     )
-    opened_at: Moment | None = Field(default=None, description="When it was first seen open.")
+    opened_at: Moment | None = Field(default=None, description="Time when the operator first saw the service open.")
     versions: LedgerVersions | None = Field(
         default=None,
-        description="Versions of CCF that have written its ledger; absent where no node has told its version.",
+        description="CCF versions that have written to the ledger. Absent if no node has reported its version.",
     )
     adopted_from: list[str] | None = Field(
-        default=None, description="UIDs of the CCFNetworks from whose volumes, or backups, it goes on."
+        default=None, description="UIDs of the CCFNetworks from whose volumes or backups this service was recovered."
     )
     approved_loss: str | None = Field(
         default=None,
-        description="What a person has approved to be missing from it, where that is so: views and TxIDs of the lost "
-        "range may then be used again, with other content.",
+        description="Possible data loss that an administrator approved for this service, if any. The views and TxIDs "
+        "of the lost transactions can be reused for different transactions.",
     )
 
     @property
     def first_key(self) -> str | None:
-        """Key of the service that began the ledger, be it this one; None where it is not known."""
+        """Return the key fingerprint of the service that started the ledger (possibly this one), or None if unknown."""
         return self.first_public_key or (self.public_key if self.recovery_count == 0 else None)
 
 
 class HighWaterMark(StatusModel):
-    """The greatest committed TxID seen while the service was open."""
+    """The highest committed TxID that the operator saw while the service was open."""
 
-    tx_id: RecordedTxID = Field(alias="txID", description="view.seqno")
-    service: str = Field(description="Public key of the service it belongs to.")
-    seen_at: Moment = Field(description="When it was seen.")
+    tx_id: RecordedTxID = Field(alias="txID", description="The TxID, in the form view.seqno.")
+    service: str = Field(description="Key fingerprint of the service that committed the transaction.")
+    seen_at: Moment = Field(description="Time when the operator saw this TxID.")
 
 
 class Configuration(StatusModel):
-    """A committed consensus configuration."""
+    """A committed consensus configuration, which is the set of nodes that vote."""
 
-    seqno: int = Field(description="Where in the ledger it was set.")
-    nodes: list[str] = Field(description="CCF node ids.")
+    seqno: int = Field(description="Sequence number at which the configuration was set.")
+    nodes: list[str] = Field(description="CCF node IDs in the configuration.")
     pending: list[list[str]] = Field(
-        default_factory=list, description="Configurations that were set after it and had not committed when last seen."
+        default_factory=list,
+        description="Later configurations that were not yet committed when the operator last saw them.",
     )
-    service: str = Field(description="Public key of the service it belongs to.")
-    seen_at: Moment = Field(description="When this configuration was first seen.")
+    service: str = Field(description="Key fingerprint of the service that the configuration belongs to.")
+    seen_at: Moment = Field(description="Time when the operator first saw this configuration.")
 
 
 class QuorumEvidence(StatusModel):
-    """What was observed of one node of the configuration."""
+    """What the operator observed about one node in the consensus configuration."""
 
-    node: str = Field(description="Name of the node, or its CCF node id where the name is not known.")
+    node: str = Field(description="Name of the node, or its CCF node ID if the name is unknown.")
     state: Participation | None = Field(
-        default=None, description="How it takes part in the service. Absent where an earlier operator has written this."
+        default=None,
+        description="How the node takes part in the service. Silent: it does not respond. NotReported: it does not "
+        "respond, and its kubelet does not report on it. Ended: it has terminated. NoRecord: the operator does not "
+        "know it. Absent if a previous operator release wrote this item.",
     )
-    primary: str | None = Field(default=None, description="CCF node id of the node that it takes for the primary.")
-    # Not required: the API server would refuse what an earlier operator writes until that is replaced.
-    observation: str = Field(default="", description="The same in words, with what is known of it.")
-    at: Moment = Field(description="Since when.")
-    detail: str = Field(default="", description="What else is known, where it does not answer.")
+    primary: str | None = Field(default=None, description="CCF node ID of the primary, according to this node.")
+    # This field is optional, so that a previous operator release can still write the status during an upgrade.
+    observation: str = Field(default="", description="Human-readable description of the node's state.")
+    at: Moment = Field(description="Time since which the node has been in this state.")
+    detail: str = Field(default="", description="Additional information about a node that does not respond.")
 
 
 class QuorumStatus(StatusModel):
-    """The verdict and its evidence."""
+    """The operator's assessment of the quorum, with its evidence."""
 
-    verdict: Verdict = Field(default=Verdict.UNKNOWN, description="What the observations prove.")
-    since: Moment | None = Field(default=None, description="Since when.")
-    unseen_since: Moment | None = Field(default=None, description="Since when no quorum has been seen.")
-    message: str = Field(default="", description="The verdict in a sentence.")
-    evidence: list[QuorumEvidence] = Field(default_factory=list, description="What it rests on.")
+    verdict: Verdict = Field(
+        default=Verdict.UNKNOWN,
+        description="Assessment of the quorum. Healthy: the service has a quorum and no node is missing. Degraded: it "
+        "has a quorum, but nodes are missing. Suspected: no quorum is visible, but its loss is not proven. Lost: the "
+        "loss of quorum is proven. Unknown: there is no assessment yet.",
+    )
+    since: Moment | None = Field(default=None, description="Time when the verdict last changed.")
+    unseen_since: Moment | None = Field(
+        default=None, description="Time since which the operator has not seen a quorum."
+    )
+    message: str = Field(default="", description="Human-readable explanation of the verdict.")
+    evidence: list[QuorumEvidence] = Field(
+        default_factory=list, description="Observations that support the verdict, one for each node."
+    )

@@ -1,8 +1,8 @@
-"""The spec of a CCFNetwork: what a user asks for.
+"""These models define the spec of a CCFNetwork.
 
-The limits here are those the API server enforces by the CRD (`api.crd`); a spec that comes from it always parses.
-Every default is written once, here or in `ccf_settings` and `pod_settings`, and ends up in the CRD: `image`, `members`
-and `constitution` suffice.
+The CRD (`api.crd`) enforces the same limits as the models, so a spec from the API server always parses. Each default is
+defined once, here or in `ccf_settings` or `pod_settings`, and is copied into the CRD. Only `image`, `members` and
+`constitution` are required.
 """
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ class RecoveryMode(StrEnum):
 
 
 class RecoveryRole(StrEnum):
-    """What a member is to recovery (CCF facts §3, `recovery_role`)."""
+    """The role of a member in recovery (CCF facts §3, `recovery_role`)."""
 
     PARTICIPANT = "Participant"
     OWNER = "Owner"
@@ -64,306 +64,337 @@ class RecoveryRole(StrEnum):
 
 
 class AccessMode(StrEnum):
-    """How a volume may be mounted."""
+    """The supported access modes of a node's PVC."""
 
     READ_WRITE_ONCE = "ReadWriteOnce"
     READ_WRITE_ONCE_POD = "ReadWriteOncePod"
 
 
 class EnvironmentVariable(ApiModel):
-    """A variable of the environment that CCF runs in."""
+    """An environment variable of the CCF container."""
 
     name: Annotated[str, StringConstraints(pattern=VARIABLE_NAME_PATTERN, max_length=253)] = Field(
         description="Name of the variable."
     )
     value: Annotated[str, StringConstraints(max_length=4096)] = Field(
-        description="Its value: no secret, for CCF logs its environment when it starts."
+        description="Value of the variable. Do not use it for secrets, because CCF logs its environment at startup."
     )
 
 
 class ConfigMapKeyRef(ApiModel):
-    """A reference to one key of a ConfigMap of the same namespace."""
+    """A reference to one key of a ConfigMap in the same namespace."""
 
     name: ObjectName = Field(description="Name of the ConfigMap, in the namespace of the network.")
-    key: DataKey = Field(description="Key of the ConfigMap.")
+    key: DataKey = Field(description="Key in the ConfigMap.")
 
 
 class PemSource(ApiModel):
-    """Where a PEM text is: in a ConfigMap, or here. Exactly one of the two."""
+    """The source of PEM data. Set exactly one of configMapKeyRef and value."""
 
-    config_map_key_ref: ConfigMapKeyRef | None = Field(default=None, description="The PEM is in this ConfigMap.")
+    config_map_key_ref: ConfigMapKeyRef | None = Field(
+        default=None, description="ConfigMap key that holds the PEM data. Use it instead of value."
+    )
     value: Annotated[str, StringConstraints(min_length=1, max_length=16384)] | None = Field(
-        default=None, description="The PEM itself."
+        default=None, description="Inline PEM data. Use it instead of configMapKeyRef."
     )
 
     @model_validator(mode="after")
     def _one_of(self) -> Self:
         if (self.config_map_key_ref is None) == (self.value is None):
-            raise ValueError("give exactly one of configMapKeyRef and value")
+            raise ValueError("Set exactly one of configMapKeyRef and value.")
         return self
 
 
 class Member(ApiModel):
-    """A member of the consortium that the service starts with."""
+    """An initial member of the consortium."""
 
     name: Annotated[str, StringConstraints(pattern=MEMBER_NAME_PATTERN, max_length=63)] = Field(
-        description="What the operator calls the member; CCF itself knows it by its certificate."
+        description="Name that the operator uses for the member. CCF identifies the member by its certificate."
     )
-    certificate: PemSource = Field(description="The member's identity certificate.")
+    certificate: PemSource = Field(description="The member's identity certificate (PEM).")
     encryption_public_key: PemSource | None = Field(
         default=None,
-        description="The member's RSA public key, to which its recovery share is encrypted. A member without one takes "
-        "no part in recovery.",
+        description="The member's RSA public key (PEM), which CCF uses to encrypt the member's recovery share. A "
+        "member without this key does not take part in recovery.",
     )
     data: dict[str, Any] | None = Field(
-        default=None, description="Free-form data that the constitution may look at (CCF's member_data)."
+        default=None,
+        description="Arbitrary data about the member that the constitution can read. CCF calls it member_data.",
     )
     recovery_role: RecoveryRole | None = Field(
         default=None,
-        description="What the member is to recovery: Participant (one share of many; CCF's default for a member with "
-        "an encryption key), Owner (a share that suffices alone) or NonParticipant.",
+        description="Role of the member in recovery. Participant: holds one of the shares that count towards the "
+        "threshold. This is CCF's default for a member with an encryption key. Owner: holds a share that can recover "
+        "the service alone. NonParticipant: holds no share.",
     )
 
     @property
     def takes_part_in_recovery(self) -> bool:
-        """Whether it holds one of the shares that the recovery threshold counts."""
+        """Return whether the member holds a share that counts towards the recovery threshold."""
         return self.encryption_public_key is not None and self.recovery_role in (None, RecoveryRole.PARTICIPANT)
 
 
 class Constitution(ApiModel):
-    """The JavaScript that governs the service."""
+    """The JavaScript code that governs the service."""
 
-    config_map_ref: LocalRef = Field(description="The ConfigMap whose keys hold the files of the constitution.")
+    config_map_ref: LocalRef = Field(description="ConfigMap that holds the constitution, with one key for each file.")
     files: list[DataKey] = Field(
         default_factory=list,
         max_length=64,
-        description="Keys of the ConfigMap, concatenated in this order. Empty: every key that ends in .js, sorted.",
+        description="Keys of the ConfigMap to concatenate, in order. If empty, all keys that end in .js are used in "
+        "alphabetical order.",
     )
 
 
 class Retention(StrEnum):
-    """What is kept on volumes of what earlier nodes wrote."""
+    """Which files of previous nodes are kept on a volume."""
 
     KEEP_ALL = "KeepAll"
     KEEP_LINEAGES = "KeepLineages"
 
 
 class Storage(ApiModel):
-    """The volume of each node."""
+    """Settings of the volume that holds each node's ledger."""
 
     size: Quantity = Field(
         default="10Gi",
-        description="Size of the volumes. Raised, those that exist grow where their storage class allows it; it cannot "
-        "be lowered once the service exists.",
+        description="Size of each node's PVC. If you increase it, the operator expands existing PVCs whose "
+        "StorageClass allows expansion. You cannot decrease it after the service is created.",
     )
     storage_class_name: ObjectName | None = Field(
-        default=None, description="Storage class of the volumes; the cluster's default class if absent."
+        default=None,
+        description="StorageClass of the PVCs. Defaults to the cluster's default class. Changing it starts a rollout "
+        "onto new volumes.",
     )
     access_mode: AccessMode = Field(
         default=AccessMode.READ_WRITE_ONCE,
-        description="With ReadWriteOncePod, where the storage driver knows it, two pods can never hold one volume. The "
-        "price: no ledger is verified while its node runs, no node starts from a snapshot, each joiner writes the "
-        "whole ledger anew, nothing is ever removed, and backups must be VolumeSnapshots.",
+        description="Access mode of the PVCs. It cannot be changed after the service is created. ReadWriteOncePod "
+        "guarantees that only one pod mounts a volume, if the storage driver supports it. It has these costs: ledgers "
+        "are not verified while their nodes run, nodes do not start from snapshots, each joining node copies the "
+        "entire ledger, no files are deleted, and backups must be VolumeSnapshots.",
     )
     scrub_interval: Duration = Field(
         default=Duration("24h"),
-        description="How often the ledger on each volume is read whole and verified, beside the node that writes it "
-        "if there is one. 0s: never; nor are `ReadWriteOncePod` volumes, whatever this says.",
+        description="How often each volume is scrubbed. Scrubbing reads and verifies the entire ledger in a separate "
+        "pod, while the node keeps running. Set 0s to disable it. `ReadWriteOncePod` volumes are never scrubbed.",
     )
     retention: Retention = Field(
         default=Retention.KEEP_ALL,
-        description="KeepAll: whatever nodes have written stays. KeepLineages: once the ledger on a volume has been "
-        "verified whole, what it does not need is removed there: what nodes wrote that were not chosen, or that later "
-        "ones have a copy of. That takes scrubbing: it is refused with `scrubInterval: 0s` or `ReadWriteOncePod`.",
+        description="Which files of previous nodes to keep on a volume. KeepAll: keep everything. KeepLineages: after "
+        "the current ledger is verified as intact, delete the files that it does not need. These are the files of "
+        "candidates that were not chosen, and files that later nodes have a copy of. KeepLineages requires scrubbing, "
+        "so you cannot use it with `scrubInterval: 0s` or `ReadWriteOncePod`.",
     )
 
 
 class SnapshotPolicy(StrEnum):
-    """What a recovery does without the VolumeSnapshot of a volume."""
+    """Whether a recovery can use a volume whose VolumeSnapshot could not be taken."""
 
     BEST_EFFORT = "BestEffort"
     REQUIRED = "Required"
 
 
 class SnapshotBefore(ApiModel):
-    """A VolumeSnapshot of each surviving volume, after its node has ended and before its candidate starts."""
+    """Settings for a VolumeSnapshot of each surviving volume, taken after its node terminates and before recovery."""
 
     class_name: ObjectName | None = Field(
-        default=None, description="Their VolumeSnapshotClass; the default class of the volumes' driver if absent."
+        default=None,
+        description="Name of the VolumeSnapshotClass. Defaults to the default class of the volumes' CSI driver.",
     )
     policy: SnapshotPolicy = Field(
         default=SnapshotPolicy.BEST_EFFORT,
-        description="BestEffort: a candidate starts once the snapshot is taken, is refused, or the deadline is over. "
-        "Required: only once it is ready to use; after the deadline a person is told. No volume is left out of a "
-        "recovery for want of its snapshot.",
+        description="How long a candidate waits for its VolumeSnapshot. BestEffort: until the snapshot is taken or "
+        "rejected, or until the deadline passes. Required: until the snapshot is ready to use. After the deadline, "
+        "the status asks you to intervene. A missing snapshot never excludes a volume from the recovery.",
     )
-    deadline: Duration = Field(default=Duration("2m"), description="How long each is waited for.")
+    deadline: Duration = Field(
+        default=Duration("2m"),
+        description="How long to wait for each VolumeSnapshot. `policy` determines what happens afterwards.",
+    )
 
 
 class Recovery(ApiModel):
-    """What is done when the majority is gone for good."""
+    """Settings of disaster recovery, which runs when a majority of the nodes is permanently lost."""
 
     mode: RecoveryMode = Field(
         default=RecoveryMode.AUTOMATIC,
-        description="Automatic: recover once the loss is proven. Manual: propose it and wait for approval. Disabled: "
-        "say what is lost and do nothing.",
+        description="What the operator does when the loss of quorum is proven. Automatic: recover the service, and "
+        "require approval only if data may be lost. Manual: prepare the recovery, and always require approval. "
+        "Disabled: only report the loss.",
     )
     quorum_loss_window: Duration = Field(
         default=Duration("30s"),
-        description="How long no quorum must have been seen before the suspicion is announced. A proven loss is acted "
-        "on at once; a suspicion never is.",
+        description="How long the operator must see no quorum before it reports the verdict Suspected. A suspected "
+        "loss never starts a recovery. A proven loss starts one immediately, without waiting for this window.",
     )
     start_deadline: Duration = Field(
         default=Duration("10m"),
-        description="How long a candidate may wait for its pod and its machine, and how long the pod of any node may "
-        "stay in each of the states before its node starts, until another takes its place.",
+        description="How long a recovery candidate can wait for its pod to be created and scheduled. It is also how "
+        "long the pod of any node can stay in each state before CCF starts. After that time, the operator replaces "
+        "the pod.",
     )
     candidate_deadline: Duration = Field(
         default=Duration("10m"),
-        description="How long a candidate may run without progress, while its init container reads the ledger as well "
-        "as from the start of its container. CCF 7.0.12 and later report no progress during the replay. Such a "
-        "candidate may take six times this long, plus once more for every 100,000 transactions, while it answers.",
+        description="How long a recovery candidate can run without progress. It applies both while the init container "
+        "reads the ledger and after CCF starts. CCF 7.0.12 and later report no progress during the replay. While such "
+        "a candidate responds, it can take six times this deadline, plus one more deadline for every 100,000 "
+        "transactions.",
     )
     compare_before_start: Duration = Field(
         default=Duration("3s"),
-        description="For how long a candidate compares the files that were verified before with their digests, before "
-        "CCF starts. The rest is compared by a pod beside it while CCF replays the ledger, and the choice waits for "
-        "both. The default is about what such a pod takes to start; `0s` leaves all of it to that.",
+        description="How long a recovery candidate checks previously verified files against their digests before CCF "
+        "starts. A separate pod checks the remaining files while CCF replays the ledger, and the operator waits for "
+        "both before it chooses a winner. The default is about the startup time of that pod. With `0s`, that pod "
+        "checks all files.",
     )
     trust_machine_disks: bool = Field(
         default=False,
-        description="Whether what a node had written counts as kept though its machine went down with it. CCF does not "
-        "sync its ledger to the disk, so say yes only where the disks outlive a power cut with all they were given.",
+        description="If true, the operator assumes that everything a CCF node wrote reached its volume, even if the "
+        "Kubernetes node crashed. CCF does not sync its ledger to disk, so enable this only if your storage keeps all "
+        "writes after a power failure.",
     )
     snapshot_before: SnapshotBefore | None = Field(
-        default=None, description="Take a VolumeSnapshot of each volume before a recovery uses it; none if absent."
+        default=None,
+        description="If set, the operator takes a VolumeSnapshot of each volume before a recovery uses the volume.",
     )
 
 
 class Restore(ApiModel):
-    """A backup to go on from: it is put on a volume, and a person approves that what came after it is lost."""
+    """A backup to restore. The operator copies it to a volume, and you approve the loss of all later transactions."""
 
-    source: RestoreSource = Field(description="Where the backup is.")
-    backup: ObjectName | None = Field(default=None, description="Its name; the newest one if absent.")
+    source: RestoreSource = Field(
+        description="Location of the backup. Set exactly one of s3, persistentVolumeClaim and volumeSnapshot."
+    )
+    backup: ObjectName | None = Field(
+        default=None, description="Name of the backup to restore. Defaults to the most recent backup."
+    )
 
 
 class Certificates(ApiModel):
-    """How long certificates made at the start of a node or a service last."""
+    """Settings of the certificates that CCF creates when a node or a service starts."""
 
-    node_validity_days: int = Field(default=365, ge=1, le=365, description="Days a node's certificate is valid.")
+    node_validity_days: int = Field(
+        default=365, ge=1, le=365, description="Initial validity period of a node certificate, in days."
+    )
     subject_name: Annotated[str, StringConstraints(pattern=SUBJECT_NAME_PATTERN, max_length=256)] | None = Field(
-        default=None, description="Subject of the nodes' certificates; CCF's default is `CN=CCF Node`."
+        default=None, description="Subject name of the node certificates. CCF's default is `CN=CCF Node`."
     )
     subject_alt_names: list[
         Annotated[str, StringConstraints(pattern=ALTERNATIVE_NAME_PATTERN, min_length=1, max_length=300)]
     ] = Field(
         default_factory=list,
         max_length=32,
-        description="More names that the nodes' certificates are good for, as `dNSName:…` or `iPAddress:…`: those of a "
-        "load balancer or an ingress. The nodes' own and the Service's are always there.",
+        description="Additional subject alternative names for the node certificates, for example those of a load "
+        "balancer or an ingress. Use the form `dNSName:<name>` or `iPAddress:<address>`. The names of the node and of "
+        "the Service are always included.",
     )
-    service_validity_days: int = Field(default=365, ge=1, le=365, description="Days the service certificate is valid.")
+    service_validity_days: int = Field(
+        default=365, ge=1, le=365, description="Initial validity period of the service certificate, in days."
+    )
     curve_id: Literal["Secp384R1", "Secp256R1"] | None = Field(
-        default=None, description="Curve of the nodes' keys; CCF's default is Secp384R1."
+        default=None, description="Elliptic curve of the node keys. CCF's default is Secp384R1."
     )
 
 
 class ServiceIdentity(ApiModel):
-    """What clients are told of the service, in the ConfigMap `<network>-service-identity`."""
+    """Settings of the ConfigMap `<network>-service-identity`, which publishes the service certificate to clients."""
 
     overlap: Duration | None = Field(
         default=None,
-        description="How long after a recovery the previous service's certificate stays in bundle.pem: until the next "
-        "recovery if absent, not at all if 0s.",
+        description="How long the previous service certificate stays in bundle.pem after a recovery. If absent, it "
+        "stays until the next recovery. With 0s, it is removed immediately.",
     )
 
 
 class OperatorMember(ApiModel):
-    """A member of the consortium whose key the operator may use."""
+    """A consortium member whose signing key the operator can use."""
 
     secret_ref: LocalRef = Field(
-        description="A Secret of type kubernetes.io/tls (tls.crt, tls.key) with the certificate and the signing key of "
-        "a member that has no encryption key. The operator needs the right to get this one Secret (chart value "
-        "operatorMembers)."
+        description="Secret of type kubernetes.io/tls with the member's certificate (tls.crt) and signing key "
+        "(tls.key). The member must not have an encryption key. To let the operator read the Secret, list it in the "
+        "chart value operatorMembers."
     )
 
 
 class Governance(ApiModel):
-    """What the operator does in the service's governance; by itself nothing."""
+    """The operator's role in the governance of the service. By default, it has none."""
 
     operator_member: OperatorMember | None = Field(
         default=None,
-        description="With it the operator proposes, as this member, to trust nodes that join, to remove those that "
-        "have ended, and to open the service after a recovery. It never votes. May be given and taken away at any "
-        "time.",
+        description="If set, the operator submits proposals as this member: to trust joining nodes, to remove "
+        "terminated nodes, and to open the service after a recovery. The operator never votes. You can set or remove "
+        "this field at any time.",
     )
 
 
 class Evictions(StrEnum):
-    """When a machine that is drained may evict a node."""
+    """When a drain can evict a CCF node."""
 
     ONE_AT_A_TIME = "OneAtATime"
-    """At once, while all nodes are well and no machine with one of them is seen to be drained."""
+    """One node can be evicted if all nodes are healthy and the operator has not detected a drain that affects one."""
     AFTER_REPLACEMENT = "AfterReplacement"
-    """Never before another node has taken its place."""
+    """A node can be evicted only after another node has replaced it."""
 
 
 class Rollout(ApiModel):
-    """The replacement of nodes that are made of something else than the spec says by now."""
+    """Settings of rollouts, which replace nodes that no longer match the spec."""
 
     paused: bool = Field(
         default=False,
-        description="Whether nodes stay as they are, whatever the spec says of new ones. Nodes that have ended are "
-        "replaced all the same.",
+        description="If true, the operator does not replace running nodes, even if they do not match the spec. It "
+        "still replaces nodes that have terminated.",
     )
     replace: list[ObjectName] = Field(
         default_factory=list,
         max_length=16,
-        description="Names of nodes to replace by new ones, though nothing may have changed. No name is ever used "
-        "again, so one may stay here.",
+        description="Names of nodes to replace even if they match the spec. Node names are never reused, so you do "
+        "not need to remove a name afterwards.",
         json_schema_extra={"x-kubernetes-list-type": "set"},
     )
     resumed_at: Annotated[str, StringConstraints(max_length=64)] | None = Field(
         default=None,
-        description="A rollout that has stopped by itself tries again when this changes; a time, by convention.",
+        description="Change this value to retry a rollout that stopped after a failure. By convention, it is a "
+        "timestamp.",
     )
     allow_downgrade: bool = Field(
         default=False,
-        description="Whether nodes may join, or recover the ledger, with an older release of CCF than has written it. "
-        "Never with an older major version. A rollout that is not complete can be taken back without this.",
+        description="If true, nodes can join or recover the service with an older CCF release than the one that wrote "
+        "the ledger. An older major version is never allowed. You do not need this to revert an incomplete rollout.",
     )
     evictions: Evictions = Field(
         default=Evictions.ONE_AT_A_TIME,
-        description="What evictions may take away. OneAtATime: one node while all are well, as tools need that refuse "
-        "to begin under a budget that allows nothing; but none once a machine with a node is seen to be drained, until "
-        "another has taken its place, and none of one or two nodes. AfterReplacement: none before that. "
-        "With either, one may go where no new node can take its place.",
+        description="When the PodDisruptionBudget allows a CCF node to be evicted. OneAtATime: one node can be "
+        "evicted while all nodes are healthy, because some upgrade tools do not start if no disruption is allowed. "
+        "After the operator detects a drain, it blocks evictions until it has replaced the affected node. This mode "
+        "allows no early eviction in a network of one or two nodes. AfterReplacement: a node can be evicted only "
+        "after it is replaced. In both modes, one node can be evicted if no replacement is possible.",
     )
 
 
 def _peers_schema(schema: dict[str, Any]) -> None:
     schema["items"] = {
         "type": "object",
-        "description": "A peer, as in a NetworkPolicy: an ipBlock, or one or both selectors.",
+        "description": "A NetworkPolicy peer. Set either ipBlock, or one or both selectors.",
         "properties": {
-            "podSelector": {"type": "object", "description": "Labels of pods; empty: all."},
+            "podSelector": {"type": "object", "description": "Selects pods by label. If empty, it selects all pods."},
             "namespaceSelector": {
                 "type": "object",
-                "description": "Labels of their namespaces; absent: the network's own namespace; empty: all.",
+                "description": "Selects namespaces by label. If absent, it selects the network's namespace. If "
+                "empty, it selects all namespaces.",
             },
-            "ipBlock": {"type": "object", "description": "Addresses outside the cluster: `cidr`, and `except`."},
+            "ipBlock": {"type": "object", "description": "Selects external IP ranges with `cidr` and `except`."},
         },
     }
 
 
 class NetworkPolicy(ApiModel):
-    """What the NetworkPolicy says that the operator makes, where the chart's `networkPolicies.enabled` is set."""
+    """Settings of the NetworkPolicy that the operator creates if the chart value `networkPolicies.enabled` is true."""
 
     clients: list[dict[str, Any]] | None = Field(
         default=None,
         max_length=64,
-        description="Who may use the clients' interface. Absent: everybody. Empty: only who is let in by policies of "
-        "your own.",
+        description="Peers that can connect to the client interface. If absent, all sources can connect. If empty, "
+        "only your own NetworkPolicies can allow clients.",
         json_schema_extra=_peers_schema,
     )
 
@@ -372,127 +403,173 @@ _BY_NAME: dict[str, Any] = {"x-kubernetes-list-type": "map", "x-kubernetes-list-
 
 
 class CCFNetworkSpec(ApiModel):
-    """What a CCF network should be."""
+    """The desired state of the CCF network."""
 
-    nodes: int = Field(default=3, ge=1, le=9, description="How many nodes the service should have. Odd numbers serve.")
+    nodes: int = Field(
+        default=3,
+        ge=1,
+        le=9,
+        description="Desired number of CCF nodes. Use an odd number, because an even number tolerates no more "
+        "failures than the odd number below it.",
+    )
     image: Annotated[str, StringConstraints(pattern=IMAGE_PATTERN, min_length=1, max_length=1024)] = Field(
-        description="The CCF application image. Every node must run the same CCF binary, else it cannot join."
+        description="Container image of the CCF application. Changing it starts a rollout, during which nodes with "
+        "the old and the new image run together. A node can join only if the members have allowed its code."
     )
     ccf_version: Annotated[str, StringConstraints(pattern=CCF_VERSION_PATTERN, max_length=32)] | None = Field(
         default=None,
-        description="The version of CCF in the image, such as 7.0.22, where the image does not tell it. Nodes are "
-        "configured for it.",
+        description="CCF version in the image, such as 7.0.22. Set it only if the image does not report its version. "
+        "The operator writes the node configuration for this version.",
     )
     image_pull_policy: Literal["Always", "IfNotPresent", "Never"] | None = Field(
-        default=None, description="When the image is pulled; Kubernetes' own default if absent."
+        default=None, description="Pull policy of the CCF image. If absent, the Kubernetes default applies."
     )
     image_pull_secrets: list[LocalRef] = Field(
         default_factory=list,
         max_length=16,
-        description="Secrets for pulling the image.",
+        description="Secrets with credentials for pulling the image.",
         json_schema_extra=_BY_NAME,
     )
     command: list[Annotated[str, StringConstraints(min_length=1, max_length=4096)]] = Field(
         default_factory=lambda: ["/opt/ccf/bin/js_generic"],
         min_length=1,
         max_length=64,
-        description="The CCF binary in the image, and arguments; the operator adds --config and --log-level. Not the "
-        "`command` of CCF's configuration: whether a node starts, joins or recovers is for the operator to say.",
+        description="Path of the CCF binary in the image, followed by its arguments. The operator adds --config and "
+        "--log-level. This is not the `command` section of CCF's configuration: the operator decides whether a node "
+        "starts, joins or recovers.",
     )
     env: list[EnvironmentVariable] = Field(
         default_factory=list,
         max_length=64,
-        description="Variables of the environment that the application reads.",
+        description="Environment variables of the CCF container.",
         json_schema_extra=_BY_NAME,
     )
-    enclave: Enclave | None = Field(default=None, description="What an image of CCF 6 was built for.")
+    enclave: Enclave | None = Field(
+        default=None, description="Platform that a CCF 6 image was built for. CCF 7 detects the platform automatically."
+    )
     members: list[Member] = Field(
         min_length=1,
         max_length=64,
-        description="The members the service starts with. Governance changes them later.",
+        description="Initial members of the consortium. After the service is created, this list is immutable, and you "
+        "change the members with governance proposals.",
         json_schema_extra=_BY_NAME,
     )
     constitution: Constitution = Field(
-        description="The constitution the service starts with. Governance changes it later."
+        description="Initial constitution of the service. After the service is created, this field is immutable, and "
+        "you change the constitution with a governance proposal."
     )
     recovery_threshold: int | None = Field(
         default=None,
         ge=1,
         le=254,
-        description="How many members' shares a recovery takes, at the start of the service. Absent: those of all "
-        "members with an encryption key.",
+        description="Initial number of recovery shares that a recovery requires. Defaults to all members that hold a "
+        "share. After the service is created, this field is immutable, and you change the threshold with a governance "
+        "proposal.",
     )
-    storage: Storage = Field(default_factory=Storage, description="The volume of each node.")
-    recovery: Recovery = Field(default_factory=Recovery, description="What is done when the majority is gone for good.")
+    storage: Storage = Field(
+        default_factory=Storage, description="Settings of the volume that holds each node's ledger."
+    )
+    recovery: Recovery = Field(
+        default_factory=Recovery,
+        description="Settings of disaster recovery, which runs when a majority of the nodes is permanently lost.",
+    )
     restore: Restore | None = Field(
         default=None,
-        description="The backup that a new network goes on from. It makes no difference to one that has begun.",
+        description="Backup from which to restore a new network. You must approve the loss of all transactions after "
+        "the backup. This field has no effect on a network that has already started.",
     )
     certificates: Certificates = Field(
-        default_factory=Certificates, description="How long certificates last. Governance renews them."
+        default_factory=Certificates,
+        description="Settings of the node and service certificates. Members renew certificates with governance "
+        "proposals.",
     )
     service_identity: ServiceIdentity = Field(
-        default_factory=ServiceIdentity, description="What clients are told of the service."
+        default_factory=ServiceIdentity,
+        description="Settings of the ConfigMap `<network>-service-identity`, which publishes the service certificate "
+        "to clients.",
     )
     governance: Governance = Field(
-        default_factory=Governance, description="What the operator does in the service's governance."
+        default_factory=Governance,
+        description="The operator's role in the governance of the service. By default, it has none.",
     )
     rollout: Rollout = Field(
-        default_factory=Rollout, description="How nodes are replaced that are made of something older."
+        default_factory=Rollout, description="Settings of rollouts, which replace nodes that no longer match the spec."
     )
-    consensus: Consensus = Field(default_factory=Consensus, description="Times of the consensus protocol.")
-    ledger: Ledger = Field(default_factory=Ledger, description="The files of the ledger.")
-    snapshots: Snapshots = Field(default_factory=Snapshots, description="Snapshots of the service's state.")
+    consensus: Consensus = Field(default_factory=Consensus, description="Settings of the consensus protocol.")
+    ledger: Ledger = Field(default_factory=Ledger, description="Settings of the ledger files.")
+    snapshots: Snapshots = Field(
+        default_factory=Snapshots,
+        description="Settings of CCF snapshots, which let a node start without replaying or copying the entire "
+        "ledger. These are not VolumeSnapshots.",
+    )
     ledger_signatures: LedgerSignatures = Field(
-        default_factory=LedgerSignatures, description="When the ledger is signed."
+        default_factory=LedgerSignatures,
+        description="How often the primary signs the ledger. A transaction commits only after a signature follows it.",
     )
     client_interface: ClientInterface = Field(
-        default_factory=ClientInterface, description="The interface that clients, members and joining nodes use."
+        default_factory=ClientInterface,
+        description="Limits of the interface that clients and members use. They do not apply to the separate "
+        "interfaces for joining nodes and for the operator.",
     )
     network_policy: NetworkPolicy = Field(
-        default_factory=NetworkPolicy, description="Who may reach the nodes over the network."
+        default_factory=NetworkPolicy,
+        description="Settings of the NetworkPolicy that restricts access to the nodes. It exists only if the chart "
+        "value `networkPolicies.enabled` is true.",
     )
     service_subject_name: Annotated[str, StringConstraints(pattern=SUBJECT_NAME_PATTERN, max_length=256)] | None = (
         Field(
             default=None,
-            description="Subject of the service certificate, from the start of the service on; CCF's default is "
-            "`CN=CCF Service`.",
+            description="Subject name of the service certificate. CCF's default is `CN=CCF Service`. It cannot be "
+            "changed after the service is created.",
         )
     )
     service_data: dict[str, Any] | None = Field(
-        default=None, description="Free-form data about the service, given to it when it starts and when it recovers."
+        default=None,
+        description="Arbitrary data about the service. CCF reads it when the service is created and when it is "
+        "recovered.",
     )
     cose_signatures: CoseSignatures | None = Field(
-        default=None, description="Claims of the ledger's COSE signatures, from the start of the service on."
+        default=None,
+        description="CWT claims in the ledger's COSE signatures. They cannot be changed after the service is created.",
     )
     service_configuration: ServiceConfiguration | None = Field(
-        default=None, description="Limits that the service keeps in its ledger, from its start on."
+        default=None,
+        description="Limits that the service stores in its ledger. They cannot be changed after the service is "
+        "created.",
     )
     attestation: Attestation = Field(
-        default_factory=Attestation, description="What a node needs to attest itself on AMD SEV-SNP."
+        default_factory=Attestation,
+        description="Settings for attestation on AMD SEV-SNP. Paths are in the container and can contain environment "
+        "variables.",
     )
-    jwt: Jwt = Field(default_factory=Jwt, description="Issuers of JSON Web Tokens.")
+    jwt: Jwt = Field(default_factory=Jwt, description="Settings for issuers of JSON Web Tokens.")
     worker_threads: int | None = Field(
-        default=None, ge=0, le=64, description="Threads that answer requests, besides the first. Experimental in CCF."
+        default=None,
+        ge=0,
+        le=64,
+        description="Number of threads that process requests in addition to the main thread. This setting is "
+        "experimental in CCF.",
     )
     ignore_first_sigterm: bool = Field(
         default=False,
-        description="A primary whose pod is evicted or deleted names its successor before it ends, which spares "
-        "clients an election. The image must have /bin/sh and sleep. Without effect before CCF 7.",
+        description="If true, a primary hands over to a successor before it exits when its pod is evicted or deleted. "
+        "Clients then do not wait for an election. The image must contain /bin/sh and sleep. This has no effect "
+        "before CCF 7.",
     )
     idle_connection_timeout: Duration | None = Field(
         default=None,
-        description="After how long without a word a client's connection is closed; CCF's default is a minute.",
+        description="Time after which a node closes an idle client connection. CCF's default is 1 minute.",
     )
     client_connection_timeout: Duration | None = Field(
         default=None,
-        description="After how long a node gives up to connect to another; CCF's default is 2 seconds.",
+        description="Timeout for opening a connection to another node. CCF's default is 2 seconds.",
     )
     tick_interval: Duration | None = Field(
-        default=None, description="How often a node looks at its timers; CCF's default is 10 milliseconds."
+        default=None, description="Interval at which a node checks its timers. CCF's default is 10 milliseconds."
     )
     slow_io_logging_threshold: Duration | None = Field(
-        default=None, description="Reads and writes that take longer are logged; CCF's default is 10 milliseconds."
+        default=None,
+        description="A node logs reads and writes that take longer than this. CCF's default is 10 milliseconds.",
     )
     node_to_node_message_limit: int | None = Field(
         default=None,
@@ -502,12 +579,22 @@ class CCFNetworkSpec(ApiModel):
         "CCF's default is 23726566.",
     )
     identity_history_fetch: IdentityHistoryFetch = Field(
-        default_factory=IdentityHistoryFetch, description="How nodes find the identities of earlier services."
+        default_factory=IdentityHistoryFetch,
+        description="How a node fetches the identities of previous services after it joins. It needs them to issue "
+        "receipts for transactions from before a recovery.",
     )
-    memory: Memory = Field(default_factory=Memory, description="Buffers between CCF's threads.")
+    memory: Memory = Field(
+        default_factory=Memory,
+        description="Size limits of CCF's internal buffers and messages. To set the container's memory, use "
+        "`pods.resources`.",
+    )
     historical_cache_soft_limit: DataSize | None = Field(
-        default=None, description="Memory for historical queries and receipts; CCF's default is 512MB."
+        default=None,
+        description="Soft limit on the memory that a node uses to cache historical queries and receipts. CCF's "
+        "default is 512MB.",
     )
-    pods: Pods = Field(default_factory=Pods, description="How the pods of the nodes are run.")
-    log_level: LogLevel = Field(default=LogLevel.INFO, description="How much a CCF node logs.")
-    log_format: LogFormat = Field(default=LogFormat.TEXT, description="Whether a CCF node logs text, or JSON lines.")
+    pods: Pods = Field(default_factory=Pods, description="Settings of the pods that run the CCF nodes.")
+    log_level: LogLevel = Field(default=LogLevel.INFO, description="Log level of the CCF nodes.")
+    log_format: LogFormat = Field(
+        default=LogFormat.TEXT, description="Log format of the CCF nodes: plain text, or one JSON object per line."
+    )

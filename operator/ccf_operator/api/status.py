@@ -1,6 +1,7 @@
-"""The status of a CCFNetwork: what is, why, since when, and everything an attempt has decided.
+"""These models define the status of a CCFNetwork.
 
-The operator keeps no other state: whatever it must not forget between two effects is here.
+The status reports the state of the network and records every decision of a recovery attempt. The operator has no other
+persistent state, so everything that it must remember between two effects is stored here.
 """
 
 from __future__ import annotations
@@ -40,7 +41,7 @@ from ccf_operator.api.volume_status import UnusedClaims, VolumeRecord
 
 
 class Phase(StrEnum):
-    """Where the network is in its life."""
+    """The lifecycle phase of a network."""
 
     CREATING = "Creating"
     AWAITING_OPEN = "AwaitingOpen"
@@ -55,13 +56,16 @@ class Phase(StrEnum):
 class Condition(StatusModel):
     """A Kubernetes condition (`metav1.Condition`)."""
 
-    type: str = Field(description="Name of the condition.", max_length=316)
-    status: str = Field(description="True, False or Unknown.", json_schema_extra={"enum": ["True", "False", "Unknown"]})
-    reason: str = Field(description="One CamelCase word that says why.", max_length=1024)
-    message: str = Field(default="", description="A sentence for people.", max_length=32768)
-    last_transition_time: Moment = Field(description="When the status of this condition last changed.")
+    type: str = Field(description="Type of the condition.", max_length=316)
+    status: str = Field(
+        description="Status of the condition: True, False or Unknown.",
+        json_schema_extra={"enum": ["True", "False", "Unknown"]},
+    )
+    reason: str = Field(description="Reason for the status, as one CamelCase word.", max_length=1024)
+    message: str = Field(default="", description="Human-readable explanation of the status.", max_length=32768)
+    last_transition_time: Moment = Field(description="Time when the status of the condition last changed.")
     observed_generation: int | None = Field(
-        default=None, description="The generation of the spec that the condition was set for."
+        default=None, description="Value of `metadata.generation` that the condition is based on."
     )
 
 
@@ -71,14 +75,16 @@ def transition_time(before: Condition | None, status: str, now: datetime) -> dat
 
 
 class AttestedCode(StatusModel):
-    """What a joiner has logged that it attests. Nobody has verified it."""
+    """The code identity that a joining node wrote to its log. The operator has not verified it."""
 
-    host_data: str = Field(description="Its host data, in hexadecimal.")
-    snp_measurement: str | None = Field(default=None, description="On SEV-SNP its measurement, in hexadecimal.")
+    host_data: str = Field(description="Host data of the node, in hexadecimal.")
+    snp_measurement: str | None = Field(
+        default=None, description="Measurement of the node, in hexadecimal. Set only on SEV-SNP."
+    )
 
 
 class RefusedAttestation(OpenEnum):
-    """Which part of what a joiner attests the members have not allowed; Other is mostly its host data."""
+    """The part of a joining node's attestation that the members have not allowed. OTHER is usually the host data."""
 
     UVM_ENDORSEMENT = "UvmEndorsement"
     MEASUREMENT = "Measurement"
@@ -86,59 +92,69 @@ class RefusedAttestation(OpenEnum):
 
 
 class JoinFailures(StatusModel):
-    """Joiners that ended before they were part of the service, since the last one that became so."""
+    """The nodes that terminated before they joined the service, counted since the last successful join."""
 
-    count: int = Field(description="How many times in a row.")
-    last_at: Moment = Field(description="When the last one was seen to have ended.")
-    message: str = Field(default="", description="What is known of its end.")
-    node: str | None = Field(default=None, description="Name of the last one.")
-    said: str | None = Field(default=None, description="Last words of CCF, where the last one gave up by itself.")
+    count: int = Field(description="Number of consecutive join failures.")
+    last_at: Moment = Field(description="Time when the operator saw the last failure.")
+    message: str = Field(default="", description="Human-readable description of the last failure.")
+    node: str | None = Field(default=None, description="Name of the node that failed last.")
+    said: str | None = Field(default=None, description="Last log output of CCF, if the node exited with an error.")
     refused: RefusedAttestation | None = Field(
-        default=None, description="What the members had not allowed of the last one's attestation, if that was it."
+        default=None,
+        description="Part of the node's attestation that the members have not allowed, if that caused the failure. "
+        "Other usually means the host data.",
     )
     attested: AttestedCode | None = Field(
-        default=None, description="Of the last one whose code the members had not allowed, where its log tells."
+        default=None,
+        description="Code identity of the last node whose code the members have not allowed. It comes from the node's "
+        "log and is not verified.",
     )
-    out_of_memory: bool = Field(default=False, description="Whether the last one needed more memory than its limit.")
+    out_of_memory: bool = Field(
+        default=False, description="Whether the node that failed last exceeded its memory limit."
+    )
     full_volume: str | None = Field(
-        default=None, description="The volume that had no room for what the last one was to write, if that was it."
+        default=None, description="Name of the PVC that had too little free space, if that caused the failure."
     )
-    missing_bytes: int | None = Field(default=None, description="How many bytes more it needed, where that is known.")
+    missing_bytes: int | None = Field(
+        default=None, description="Additional free space that the node needed, in bytes, if known."
+    )
     no_snapshot: bool | None = Field(
-        default=None, description="Whether the last one could start only from a snapshot, and got none."
+        default=None, description="Whether the node failed because it required a snapshot and could not get one."
     )
     spec_digest: Internal[str | None] = Field(
         default=None,
-        description="Digest of all of the spec that its objects were made of: when that changes, the next is not "
-        "waited for.",
+        description="Digest of the spec fields from which the failed node was created. If they change, the operator "
+        "retries immediately.",
     )
 
 
 class DecisionRecord(StatusModel):
-    """A CCFRecoveryDecision and what became of it."""
+    """A CCFRecoveryDecision and its outcome."""
 
     name: str = Field(description="Name of the CCFRecoveryDecision.")
-    uid: str = Field(description="Its UID.")
-    action: str = Field(description="What was decided.")
-    volume: str | None = Field(default=None, description="The volume it is about.")
-    manager: str | None = Field(default=None, description="The field manager that created it (kubectl-create, …).")
-    reason: str = Field(default="", description="Why, in its author's words.")
-    state: DecisionState = Field(description="What became of it.")
-    message: str = Field(default="", description="What was done, or why it was refused.")
-    at: Moment = Field(description="When.")
+    uid: str = Field(description="UID of the CCFRecoveryDecision.")
+    action: str = Field(description="Action that the decision requested.")
+    volume: str | None = Field(default=None, description="Name of the PVC that the decision applies to, if any.")
+    manager: str | None = Field(
+        default=None, description="Field manager that created the decision, such as kubectl-create."
+    )
+    reason: str = Field(default="", description="Reason that the author of the decision gave.")
+    state: DecisionState = Field(description="Whether the operator applied or refused the decision.")
+    message: str = Field(default="", description="What the operator did, or why it refused the decision.")
+    at: Moment = Field(description="Time when the operator processed the decision.")
 
 
 class PendingEvent(StatusModel):
-    """An event that was decided on and may not have been published yet; dropped as soon as it is known to be."""
+    """An event that may not have been published yet. The record is removed once the event is known to be published."""
 
-    reason: str = Field(description="Its reason.")
-    message: str = Field(description="Its note.")
-    warning: bool = Field(default=False, description="Whether it is a warning.")
-    at: Moment = Field(description="When what it tells of was decided; no two events have the same.")
+    reason: str = Field(description="Reason of the event.")
+    message: str = Field(description="Message of the event.")
+    warning: bool = Field(default=False, description="Whether the event has the type Warning.")
+    at: Moment = Field(description="Time of the change that the event reports. It is unique for each event.")
 
 
 class Counters(StatusModel):
-    """Numbers that only grow."""
+    """The counters that number nodes, volumes and attempts. They never decrease."""
 
     next_node: int = Field(default=0, description="Number of the next node.")
     next_volume: int = Field(default=0, description="Number of the next volume.")
@@ -146,143 +162,188 @@ class Counters(StatusModel):
 
 
 class CCFStatus(StatusModel):
-    """The CCF that a network runs, for people: nothing is decided by it."""
+    """Information about the CCF release that a network runs. The operator does not base decisions on it."""
 
     version: str = Field(
-        description="Such as 7.0.22: the oldest that a node tells which has not ended; while none does, that of the "
-        "image which new nodes are made of. Of each node: `nodes[].ccfVersion`."
+        description="Oldest CCF version that a live node reports, such as 7.0.22. If no node reports one, the version "
+        "of the image for new nodes. For the version of each node, see `nodes[].ccfVersion`."
     )
 
 
 class NetworkStatus(StatusModel):
-    """The status of a CCFNetwork. A field whose description starts with "Internal:" is the operator's bookkeeping. Do
-    not rely on it in scripts or alerts."""
+    """The observed state of the CCF network. A field whose description starts with "Internal:" is the operator's
+    bookkeeping. Do not rely on it in scripts or alerts.
+    """
 
-    observed_generation: int | None = Field(default=None, description="The generation of the spec this is about.")
-    phase: Phase = Field(default=Phase.CREATING, description="Where the network is in its life.")
-    phase_since: Moment | None = Field(default=None, description="Since when.")
-    reason: str = Field(default="", description="Why it is there, in one CamelCase word.")
-    message: str = Field(default="", description="The same in a sentence.")
-    next_step: str = Field(default="", description="What a person must do next, if anything.")
+    observed_generation: int | None = Field(
+        default=None,
+        description="Value of `metadata.generation` that this status is based on. It is -1 before the first reconcile.",
+    )
+    phase: Phase = Field(default=Phase.CREATING, description="Lifecycle phase of the network.")
+    phase_since: Moment | None = Field(default=None, description="Time when the network entered its current phase.")
+    reason: str = Field(default="", description="Reason for the current phase, as one CamelCase word.")
+    message: str = Field(default="", description="Human-readable explanation of `reason`.")
+    next_step: str = Field(
+        default="", description="What an administrator or the members must do next. Empty if no action is needed."
+    )
     required_action: RequiredAction | None = Field(
-        default=None, description="The same for programs; absent while nobody has to do anything."
+        default=None, description="Machine-readable form of `nextStep`. Absent if no action is needed."
     )
     conditions: list[Condition] = Field(
         default_factory=list,
-        description="Ready, QuorumHealthy, Recoverable, LedgersIntact, RecoveryInProgress, GovernanceRequired, "
-        "ServiceIdentityChanged, CertificatesExpiring, VolumeFilling, VolumesExpanding, VersionOutdated, "
-        "Progressing, Reconciling, Stalled; OperatorMemberUsable where the spec names such a member.",
+        description="Conditions of the network: Ready, QuorumHealthy, Recoverable, LedgersIntact, RecoveryInProgress, "
+        "GovernanceRequired, ServiceIdentityChanged, CertificatesExpiring, VolumeFilling, VolumesExpanding, "
+        "VersionOutdated, Progressing, Reconciling and Stalled. OperatorMemberUsable is present only if the spec "
+        "configures an operator member.",
         json_schema_extra={"x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": ["type"]},
     )
     obstacles: list[Obstacle] = Field(
         default_factory=list,
-        description="What the API server, the scheduler, a kubelet, CCF or the network says is in the way; each is "
-        "gone when it has healed.",
+        description="Problems that block the operator, as reported by the API server, the storage system, the "
+        "scheduler, a kubelet, CCF or the network. An item is removed when the problem is resolved.",
     )
     unexpected_answers: list[UnexpectedAnswer] = Field(
         default_factory=list,
-        description="Current answers of CCF nodes that the operator cannot use, at most three for each node. After one "
-        "minute, the node also appears in `obstacles`.",
+        description="Current responses from CCF nodes that the operator cannot use, at most three for each node. "
+        "After one minute, the node also appears in `obstacles`.",
     )
     deletion: ReportedDeletion | None = Field(
-        default=None, description="What is being taken away underneath the network, or is gone, while it needs that."
+        default=None, description="Objects that the network depends on and that are being deleted or are missing."
     )
-    nodes_total: int = Field(default=0, description="Nodes that run or are being started (for the scale subresource).")
-    ready_nodes: str = Field(default="", description="Nodes that serve clients / nodes wanted.")
-    selector: str = Field(default="", description="Label selector of the network's pods (for the scale subresource).")
-    recoveries: int = Field(default=0, description="Disaster recoveries this network has come through.")
-    ccf: CCFStatus | None = Field(default=None, description="The CCF that it runs; absent while nobody knows which.")
-    service: ServiceStatus = Field(default_factory=ServiceStatus, description="The CCF service.")
-    quorum: QuorumStatus = Field(default_factory=QuorumStatus, description="The verdict about quorum.")
+    nodes_total: int = Field(
+        default=0, description="Number of nodes that are running or starting. The scale subresource uses this field."
+    )
+    ready_nodes: str = Field(
+        default="", description="Number of serving nodes and number of desired nodes, such as 2/3."
+    )
+    selector: str = Field(
+        default="", description="Label selector for the network's pods. The scale subresource uses this field."
+    )
+    recoveries: int = Field(default=0, description="Number of disaster recoveries that this network has completed.")
+    ccf: CCFStatus | None = Field(
+        default=None, description="The CCF release that the network runs. Absent while the version is unknown."
+    )
+    service: ServiceStatus = Field(default_factory=ServiceStatus, description="Identity and state of the CCF service.")
+    quorum: QuorumStatus = Field(
+        default_factory=QuorumStatus, description="The operator's assessment of the quorum, with its evidence."
+    )
     governance: GovernanceStatus | None = Field(
-        default=None, description="What the members have done; only while something is awaited of them."
+        default=None,
+        description="Proposals, votes and recovery shares of the members. Set only while the members need to act.",
     )
-    high_water_mark: HighWaterMark | None = Field(default=None, description="Greatest committed TxID seen.")
-    configuration: Configuration | None = Field(default=None, description="Last committed consensus configuration.")
-    counters: Internal[Counters] = Field(default_factory=Counters, description="Numbers that only grow.")
+    high_water_mark: HighWaterMark | None = Field(
+        default=None, description="Highest committed TxID that the operator has seen."
+    )
+    configuration: Configuration | None = Field(
+        default=None, description="Last committed consensus configuration, which is the set of nodes that vote."
+    )
+    counters: Internal[Counters] = Field(
+        default_factory=Counters, description="Counters that number nodes, volumes and attempts. They never decrease."
+    )
     run_as_user: int | None = Field(
         default=None,
-        description="User that the files on the volumes belong to: pods run as that, whatever the spec says by now.",
+        description="User ID that owns the files on the volumes. Pods run as this user, even if the spec has a "
+        "different value.",
     )
     nodes: list[NodeRecord] = Field(
         default_factory=list,
-        description="The network's nodes.",
+        description="The CCF nodes of the network.",
         json_schema_extra={"x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": ["name"]},
     )
     volumes: list[VolumeRecord] = Field(
         default_factory=list,
-        description="The network's volumes.",
+        description="The volumes of the network.",
         json_schema_extra={"x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": ["name"]},
     )
     images: list[ImageRecord] = Field(
         default_factory=list,
-        description="The images that the spec and the nodes on record name, and the version of CCF in each.",
+        description="The CCF version of each image that the spec or a recorded node uses.",
         json_schema_extra={"x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": ["image"]},
     )
     unused_claims: UnusedClaims | None = Field(
-        default=None, description="Claims that nobody uses any more, as those of joiners that never started."
+        default=None,
+        description="PVCs that hold no ledger and are no longer used, such as those of joining nodes that never "
+        "started.",
     )
     recovery_token: str | None = Field(
         default=None,
-        description="What a CCFRecoveryDecision that starts a recovery of the open service must name, good for one.",
+        description="Token that a CCFRecoveryDecision must contain to start a recovery of the open service. It is "
+        "valid for one recovery.",
     )
     start: Start | None = Field(
-        default=None, description="A recovery that a person has started and whose attempt has not begun yet."
+        default=None, description="A recovery that an administrator has requested and whose attempt has not begun yet."
     )
-    attempt: Attempt | None = Field(default=None, description="The disaster recovery in progress.")
+    attempt: Attempt | None = Field(default=None, description="The disaster recovery attempt that is in progress.")
     prior_networks: list[PriorNetwork] = Field(
         default_factory=list,
-        description="Recovered networks that were lost before it was known whether the members had opened them: at "
-        "most one for each `opening`.",
+        description="Recovered networks that were lost before the operator knew whether the members had opened them. "
+        "There is at most one for each value of `opening`.",
     )
     join_failures: JoinFailures | None = Field(
-        default=None, description="Joiners that failed since the last that joined; the next one waits longer each time."
+        default=None,
+        description="Failures of joining nodes since the last successful join. The delay before a retry increases "
+        "with each failure.",
     )
     rollout: RolloutStatus | None = Field(
-        default=None, description="The replacement of nodes by others, one at a time: the last one there was."
+        default=None, description="The current or most recent rollout. A rollout replaces nodes one at a time."
     )
-    current_revision: CurrentRevision | None = Field(default=None, description="What all nodes were last made of.")
+    current_revision: CurrentRevision | None = Field(
+        default=None, description="The last revision that all nodes ran. A failed or aborted rollout returns to it."
+    )
     fallback: Fallback | None = Field(
         default=None,
-        description="What recoveries, and nodes that replace ended ones, go on with while nobody has seen the spec's "
-        "image run.",
+        description="A previously used image for recoveries and for replacing terminated nodes. It applies until a "
+        "node with the spec's image has joined.",
     )
     paused: Paused | None = Field(
-        default=None, description="No attempt begins until a person resumes recovery or the quorum comes back."
+        default=None,
+        description="Set after an administrator aborts an attempt. No new attempt begins until you resume recovery or "
+        "the quorum returns.",
     )
     outdated: Outdated | None = Field(
-        default=None, description="What shows that this status is older than volumes, claims or running pods."
+        default=None,
+        description="Evidence from volumes, PVCs or running pods that this status is outdated. While it is set, the "
+        "operator does not act on the status.",
     )
     orphaned_volumes: OrphanedVolumes | None = Field(
         default=None,
-        description="Volumes of an earlier network of this name; all of this one's, where the status is out of date.",
+        description="Volumes that a previous network with the same name left behind. If the status is outdated, it "
+        "lists all volumes of this network. You must adopt or ignore them with a CCFRecoveryDecision.",
     )
     ignored: list[str] = Field(
         default_factory=list,
-        description="UIDs of claims that a person has declared to be none of this network's, and keys of services in "
-        "whose place another was started.",
+        description="UIDs of PVCs that an administrator has chosen to ignore, and key fingerprints of services that a "
+        "new service replaced.",
     )
-    adopted: Adopted | None = Field(default=None, description="The earlier network that is being recovered.")
+    adopted: Adopted | None = Field(
+        default=None, description="The previous network that an administrator adopted and that is being recovered."
+    )
     operator_member: OperatorMemberStatus | None = Field(
-        default=None, description="The member whose key the operator has, where the spec names one."
+        default=None, description="State of the operator member. Set if `spec.governance.operatorMember` is configured."
     )
     requested_snapshot: Internal[ProposedSnapshot | None] = Field(
-        default=None, description="The last snapshot that the primary was asked for: by time, by growth, for a rollout."
+        default=None,
+        description="The last snapshot that the operator requested from the primary because of elapsed time, ledger "
+        "growth or a rollout.",
     )
-    decisions: list[DecisionRecord] = Field(default_factory=list, description="The last decisions, newest first.")
-    history: list[AttemptSummary] = Field(default_factory=list, description="The last attempts, newest first.")
+    decisions: list[DecisionRecord] = Field(
+        default_factory=list, description="The most recent CCFRecoveryDecisions, newest first."
+    )
+    history: list[AttemptSummary] = Field(
+        default_factory=list, description="The most recent recovery attempts, newest first."
+    )
     pending_events: Internal[list[PendingEvent]] = Field(
-        default_factory=list, description="Events that may not have been published yet, the oldest first."
+        default_factory=list, description="Events that may not have been published yet, oldest first."
     )
 
     @property
     def active_fallback(self) -> Fallback | None:
-        """The fallback, if new nodes currently use it instead of the spec."""
+        """Return the fallback if new nodes currently use it instead of the spec, otherwise None."""
         return self.fallback if self.fallback is not None and self.fallback.is_used else None
 
     def node(self, name: str) -> NodeRecord | None:
-        """The record of the node with this name."""
-        for node in self.nodes:  # not `next`: a pass asks very often
+        """Return the record of the node with this name, or None."""
+        for node in self.nodes:  # a loop is faster than `next`, and each reconcile calls this very often
             if node.name == name:
                 return node
         return None
@@ -317,12 +378,12 @@ class NetworkStatus(StatusModel):
         return record.name if record is not None else f"node {node_id[:8]}"
 
     def volume(self, name: str) -> VolumeRecord | None:
-        """The record of the volume with this name."""
+        """Return the record of the volume with this name, or None."""
         for volume in self.volumes:
             if volume.name == name:
                 return volume
         return None
 
     def prior_network(self, opening: Opening) -> PriorNetwork | None:
-        """The recovered network that was lost and whose opening is as likely as this."""
+        """Return the prior network with this `opening`, or None."""
         return next((prior for prior in self.prior_networks if prior.opening is opening), None)

@@ -1,4 +1,4 @@
-"""What the status of a CCFNetwork records of each volume."""
+"""These models record each volume in the status of a CCFNetwork."""
 
 from __future__ import annotations
 
@@ -8,14 +8,17 @@ from ccf_operator.api.base import Internal, Moment, OpenEnum, RecordedTxID, Stat
 
 
 class ClaimedGeneration(StatusModel):
-    """A generation that a node has claimed which this status knows nothing of."""
+    """A generation on a volume that belongs to a node which is not recorded in the status."""
 
-    generation: int = Field(description="Its number.")
-    node: str | None = Field(default=None, description="The node that has claimed it, as its manifest says.")
+    generation: int = Field(description="Number of the generation.")
+    node: str | None = Field(
+        default=None,
+        description="Name of the node that claimed the generation, according to the generation's manifest.",
+    )
     recoveries: int | None = Field(
         default=None,
-        description="How many recoveries the service has come through at most whose ledger it may hold; absent: it is "
-        "not known.",
+        description="Upper bound on the recovery count of the service whose ledger the generation may hold. Absent if "
+        "unknown.",
     )
 
 
@@ -23,129 +26,168 @@ class ScrubFailure(OpenEnum):
     """Why a scrubber could not read a volume."""
 
     DISK_ERROR = "DiskError"
-    """The disk or its file system has failed."""
+    """The disk or its file system reported an error."""
     OTHER = "Other"
-    """Anything else."""
+    """The scrubber failed for any other reason."""
 
 
 class LedgerCheck(StatusModel):
-    """What the last scrubbing of a volume has found: all of its committed files are read and verified."""
+    """The result of the last scrub of a volume. A scrub reads and verifies the committed ledger files."""
 
-    at: Moment = Field(description="When it ended.")
-    generation: Internal[int] = Field(description="The generation whose node wrote the ledger meanwhile.")
+    at: Moment = Field(description="Time when the scrub finished.")
+    generation: Internal[int] = Field(description="Generation whose node was writing the ledger during the scrub.")
     without_node: bool | None = Field(
-        default=None, description="True: no node ran on the volume, and `generation` is the last of its lineage."
+        default=None,
+        description="True if no node was running on the volume. The scrub then used the last generation in the "
+        "volume's lineage.",
     )
     whole_at: Moment | None = Field(
         default=None,
-        description="When the ledger was last read from its first entry on, and not from where it had been.",
+        description="Time of the last full scrub, which read the ledger from its first entry instead of continuing "
+        "from an earlier scrub.",
     )
-    committed: Internal[RecordedTxID | None] = Field(default=None, description="TxID that was committed by then.")
-    up_to: RecordedTxID | None = Field(default=None, description="TxID up to which the ledger was found whole.")
+    committed: Internal[RecordedTxID | None] = Field(
+        default=None, description="Committed TxID at the time of the scrub."
+    )
+    up_to: RecordedTxID | None = Field(default=None, description="TxID up to which the ledger was verified as intact.")
     earlier_up_to: RecordedTxID | None = Field(
-        default=None, description="TxID up to which it was found whole before, where that was farther."
+        default=None,
+        description="TxID up to which an earlier scrub verified the ledger. Set only if it is later than `upTo`.",
     )
-    damage: str | None = Field(default=None, description="What is damaged or missing; absent: nothing.")
-    problem: str | None = Field(default=None, description="Why it could not be read, where it could not.")
-    failure: ScrubFailure | None = Field(default=None, description="Of which kind that problem is.")
-    snapshots: int = Field(default=0, description="How many snapshots there are.")
+    damage: str | None = Field(
+        default=None, description="Description of corrupted or missing data. Absent if the scrub found none."
+    )
+    problem: str | None = Field(
+        default=None, description="Why the scrub could not read the volume. Absent if it could."
+    )
+    failure: ScrubFailure | None = Field(
+        default=None,
+        description="Category of `problem`. DiskError means that the disk or its file system reported an error.",
+    )
+    snapshots: int = Field(default=0, description="Number of snapshots that the scrub found.")
     newest_snapshot: int | None = Field(
-        default=None, description="Seqno of the newest snapshot that the ledger proves."
+        default=None, description="Sequence number of the newest snapshot that was verified against the ledger."
     )
-    snapshot_bytes: int | None = Field(default=None, description="Size of the newest snapshot, proven or not.")
+    snapshot_bytes: int | None = Field(
+        default=None, description="Size in bytes of the newest snapshot, whether or not it was verified."
+    )
     proven_snapshots: list[int] = Field(
-        default_factory=list, description="Seqnos of the snapshots that the ledger proves, the newest eight at most."
+        default_factory=list,
+        description="Sequence numbers of the newest snapshots that were verified against the ledger, at most eight.",
     )
     unproven_snapshots: list[int] = Field(
         default_factory=list,
-        description="The same of those that its committed files do not prove: damaged, of another branch, or too new.",
+        description="Sequence numbers of the newest snapshots that could not be verified against the committed "
+        "ledger, at most eight. They are corrupted, from a diverged ledger, or too recent.",
     )
     generations_with_snapshots: list[int] = Field(
         default_factory=list,
-        description="Earlier generations, not of this ledger, in which snapshots are left; the oldest 64.",
+        description="Earlier generations outside the current ledger that still contain snapshots. At most the oldest "
+        "64 are listed.",
     )
     clock_skew_seconds: int | None = Field(
-        default=None, description="How far the clock of its machine was ahead, or behind; absent below five minutes."
+        default=None,
+        description="Clock skew of the Kubernetes node in seconds, positive if its clock was ahead. Absent if the "
+        "skew was less than five minutes.",
     )
-    ledger_bytes: int | None = Field(default=None, description="Size of the ledger's committed files.")
-    free_bytes: int | None = Field(default=None, description="Room that was left on the volume.")
-    size_bytes: int | None = Field(default=None, description="Size of the volume.")
+    ledger_bytes: int | None = Field(default=None, description="Total size of the committed ledger files, in bytes.")
+    free_bytes: int | None = Field(default=None, description="Free space on the volume, in bytes.")
+    size_bytes: int | None = Field(default=None, description="Size of the volume, in bytes.")
     capacity: Internal[str | None] = Field(
-        default=None, description="Size that its claim had then, in Kubernetes' words."
+        default=None, description="Capacity of the PVC at the time of the scrub, as a Kubernetes quantity."
     )
 
 
 class StagedRoom(StatusModel):
-    """The room on a volume when its last node was about to start, as the node's init container has found it."""
+    """The disk space on a volume, as the init container measured it just before the last node started."""
 
-    at: Moment = Field(description="When that was seen.")
-    generation: Internal[int] = Field(description="The generation of that node.")
-    ledger_bytes: int = Field(description="Size of the ledger that the node began with.")
+    at: Moment = Field(description="Time when the operator saw the measurement.")
+    generation: Internal[int] = Field(
+        description="Generation of the node whose init container measured the disk space."
+    )
+    ledger_bytes: int = Field(description="Size in bytes of the ledger that the node started with.")
     free_bytes: int | None = Field(
-        default=None, description="Room that was left; absent where the volume does not tell."
+        default=None, description="Free space on the volume, in bytes. Absent if the file system does not report it."
     )
     capacity: Internal[str | None] = Field(
-        default=None, description="Size that its claim had then, in Kubernetes' words."
+        default=None, description="Capacity of the PVC at the time of the measurement, as a Kubernetes quantity."
     )
 
 
 class UnusedClaims(StatusModel):
-    """Claims without a ledger that nobody uses any more."""
+    """The PVCs that hold no ledger and are no longer used."""
 
-    names: list[str] = Field(description="Names of the PersistentVolumeClaims.")
-    command: str = Field(description="The command that removes them; the operator never does.")
+    names: list[str] = Field(description="Names of the PVCs.")
+    command: str = Field(description="Command that deletes these PVCs. The operator never deletes them.")
 
 
 class VolumeRecord(StatusModel):
-    """One volume: a claim whose generations hold ledgers."""
+    """The record of one PVC. Each node that uses it writes to a new directory, which is called a generation."""
 
-    name: str = Field(description="Name of the PersistentVolumeClaim.")
-    uid: Internal[str | None] = Field(default=None, description="UID of the claim, once seen.")
+    name: str = Field(description="Name of the PVC.")
+    uid: Internal[str | None] = Field(
+        default=None, description="UID of the PVC. Set after the operator has seen the PVC."
+    )
     lineage: list[int] = Field(
         default_factory=list,
-        description="The generations that together hold the ledger of the last open service on this volume.",
+        description="Generations that together hold the ledger of the last open service on this volume. A generation "
+        "is a directory that only one node ever writes.",
     )
     service: str | None = Field(
-        default=None, description="Public key of the open service the lineage last belonged to."
+        default=None, description="Key fingerprint of the open service that the lineage last belonged to."
     )
-    next_generation: int = Field(default=0, description="The generation the next node on this volume writes.")
-    # Statuses, and plans and reports of `stage`, keep the names `doubtful`, `doubts` and `openedLater`: an earlier
-    # operator or `stage`, which a rollback brings back, would pass over others, and forget a service that may have been
-    # opened.
+    next_generation: int = Field(default=0, description="Generation that the next node on this volume will write.")
+    # The status and the plans and reports of `stage` keep the names `doubtful`, `doubts` and `openedLater`. After a
+    # rollback, a previous operator release would ignore new names and forget a service that may have been opened.
     possibly_opened: Internal[list[int]] = Field(
         default_factory=list,
         alias="doubtful",
-        description="Generations of failed attempts whose service members may have opened without having been asked.",
+        description="Generations that failed attempts wrote, and whose service the members may have opened without "
+        "being asked.",
     )
     removed: list[int] = Field(
         default_factory=list,
-        description="Generations whose files were removed, by `spec.storage.retention`; the newest 64.",
+        description="Generations whose files were deleted according to `spec.storage.retention`. At most the newest "
+        "64 are listed.",
     )
     claimed: Internal[list[ClaimedGeneration]] = Field(
         default_factory=list,
-        description="Generations that `stage` has found to be claimed by nodes that this status knows nothing of.",
+        description="Generations that `stage` found to belong to nodes which are not recorded in this status.",
     )
     storage_class: str | None = Field(
-        default=None, description="The storage class that the spec named when it was made, or found; empty: none."
+        default=None,
+        description="StorageClass in the spec when the volume was created or discovered. Empty if the spec named none.",
     )
-    set_aside: str | None = Field(default=None, description="Why no new joiner is given it, where none is.")
+    set_aside: str | None = Field(
+        default=None,
+        description="Why the operator does not assign this volume to new joining nodes. Absent if the volume can be "
+        "reused.",
+    )
     newer_layout: int | None = Field(
         default=None,
         description="The layout version that a node found on the volume, if the operator did not support it. The "
         "operator does not change or reuse such a volume.",
     )
-    unstarted: Internal[int] = Field(default=0, description="How many nodes in a row never started on it.")
-    storage: Internal[str | None] = Field(
-        default=None, description="Digest of the spec's storage that its claim is made of."
+    unstarted: Internal[int] = Field(
+        default=0, description="Number of consecutive nodes that never started on this volume."
     )
-    machine: str | None = Field(default=None, description="The Kubernetes Node on which it was last used.")
-    check: LedgerCheck | None = Field(default=None, description="What its last scrubbing has found.")
-    room: StagedRoom | None = Field(default=None, description="The room that its last node found on it.")
-    note: str | None = Field(default=None, description="What a person should know about it.")
+    storage: Internal[str | None] = Field(
+        default=None, description="Digest of the storage settings from which the PVC is created."
+    )
+    machine: str | None = Field(default=None, description="Kubernetes node on which the volume was last used.")
+    check: LedgerCheck | None = Field(
+        default=None, description="Result of the last scrub, which reads and verifies the committed ledger files."
+    )
+    room: StagedRoom | None = Field(
+        default=None, description="Disk space on the volume just before its last node started."
+    )
+    note: str | None = Field(default=None, description="Additional information about the volume for administrators.")
     persistent_volume: str | None = Field(
-        default=None, description="Name of the PersistentVolume that the claim is or was bound to."
+        default=None, description="Name of the PersistentVolume that the PVC is or was bound to."
     )
     persistent_volume_uid: Internal[str | None] = Field(default=None, description="UID of that PersistentVolume.")
     retained_since: Internal[Moment | None] = Field(
-        default=None, description="Since when it is seen, of a claim that is being deleted, that its volume will stay."
+        default=None,
+        description="For a PVC that is being deleted, the time since which its PersistentVolume is known to be "
+        "retained.",
     )

@@ -1,1 +1,1 @@
-"""What the operator and `stage`, the init container of a node, say to each other."""
+"""This package defines the data that the operator exchanges with its pods, such as the `stage` init container."""

@@ -1,6 +1,7 @@
-"""What the operator tells a pod that copies a ledger to a store, or from one: one JSON object, its argument.
+"""This module defines the orders for pods that copy, verify or restore a backup.
 
-Credentials are none of it: they are in a directory that is mounted from a Secret.
+The operator passes an order as one JSON argument. An order contains no credentials. The pod reads those from a mounted
+Secret.
 """
 
 from __future__ import annotations
@@ -12,13 +13,16 @@ from datetime import UTC, date, datetime
 from typing import Any
 
 AUTHORITIES = "certificate-authorities.pem"
-"""File beside a bucket's credentials: authorities that its certificate may be of."""
+"""The file with additional CA certificates for the bucket's endpoint. It is in the directory of the credentials."""
 
 
 @dataclass(frozen=True)
 class Location:
-    """Where backups are kept: in a bucket, or on a volume that the pod mounts; `prefix` is below it. `endpoint` is a
-    URL, None that of AWS. The rest is said to the store with what it is given, by the names and values of S3."""
+    """The location of backups: a `prefix` in a bucket, or on a volume that the pod mounts if `bucket` is None.
+
+    `endpoint` is a URL, or None for AWS S3. The encryption and Object Lock fields use S3's values and are sent with
+    each upload.
+    """
 
     prefix: str
     bucket: str | None = None
@@ -32,13 +36,13 @@ class Location:
 
 @dataclass(frozen=True)
 class Retention:
-    """Of the backups of one schedule, how many of the newest stay, and of how many of the last days the newest one."""
+    """How many backups of a schedule to keep: the `keep_last` newest, and the newest from each of `keep_daily` days."""
 
     keep_last: int
     keep_daily: int = 0
 
     def kept(self, made_at: Mapping[str, datetime]) -> set[str]:
-        """Names of the backups that stay, of those made at these times; days are of UTC."""
+        """Return the names of the backups to keep, given their creation times. Only UTC days with a backup count."""
         newest_first = sorted(made_at, key=made_at.__getitem__, reverse=True)
         newest_of_day: dict[date, str] = {}
         for name in newest_first:
@@ -48,12 +52,14 @@ class Retention:
 
 @dataclass(frozen=True)
 class CopyOrder:
-    """Copy the ledger that the node of a generation writes, and read the copy back if `verify`: with a `base`, the
-    digest of an earlier manifest, no more of it than is new since that.
+    """An order to back up the ledger that a node writes to `generation`.
 
-    `retention` is of the schedule, if there is one. `progress_deadline`: for how many seconds it may come no further.
-    `awaited_seqno`: a transaction whose chunk is about to be closed, which is waited for a while. `versions`: of CCF,
-    which have written the ledger, as in the network's status.
+    If `verify` is true, the pod verifies the copy. If `base` is the digest of an earlier manifest, it verifies only the
+    data that is new since that backup. `retention` comes from the schedule, if there is one.
+
+    `progress_deadline` is the number of seconds that the pod can make no progress. `awaited_seqno` is a transaction
+    whose ledger file is about to be closed, and the pod waits a limited time for that. `versions` holds the CCF
+    versions that wrote the ledger, as in the network's status.
     """
 
     location: Location
@@ -76,7 +82,9 @@ class CopyOrder:
 
 @dataclass(frozen=True)
 class VerifyOrder:
-    """Read a backup back: from a store, or without a `location` the ledger of a generation on the pod's volume."""
+    """An order to verify a backup. If `location` is None, the pod verifies the ledger of `generation` on its own
+    volume.
+    """
 
     location: Location | None
     backup: str
@@ -86,9 +94,10 @@ class VerifyOrder:
 
 @dataclass(frozen=True)
 class RestoreOrder:
-    """Put a backup on a volume, for a network; `backup` None: the newest one. `progress_deadline` as of a copy.
+    """An order to restore a backup to a network's volume. If `backup` is None, the pod restores the newest backup.
 
-    Without a `location` the volume was made of a VolumeSnapshot, and is only read.
+    If `location` is None, the volume was created from a VolumeSnapshot, and the pod only reads it. `progress_deadline`
+    has the same meaning as in CopyOrder.
     """
 
     location: Location | None
@@ -101,25 +110,25 @@ class RestoreOrder:
 
 
 def dump_order(order: CopyOrder | VerifyOrder | RestoreOrder) -> str:
-    """The order as JSON."""
+    """Return the order as JSON."""
     return json.dumps(asdict(order), separators=(",", ":"))
 
 
 def copy_order(text: str) -> CopyOrder:
-    """What `dump_order` has made of one. Raises ValueError."""
+    """Parse a CopyOrder that `dump_order` wrote. Raises ValueError if it is not JSON or has unknown fields."""
     found = _read(text, CopyOrder)
     retention = Retention(**found["retention"]) if found.get("retention") else None
     return CopyOrder(**{**found, "location": Location(**found["location"]), "retention": retention})
 
 
 def verify_order(text: str) -> VerifyOrder:
-    """What `dump_order` has made of one. Raises ValueError."""
+    """Parse a VerifyOrder that `dump_order` wrote. Raises ValueError if it is not JSON or has unknown fields."""
     found = _read(text, VerifyOrder)
     return VerifyOrder(**{**found, "location": _location(found)})
 
 
 def restore_order(text: str) -> RestoreOrder:
-    """What `dump_order` has made of one. Raises ValueError."""
+    """Parse a RestoreOrder that `dump_order` wrote. Raises ValueError if it is not JSON or has unknown fields."""
     found = _read(text, RestoreOrder)
     return RestoreOrder(**{**found, "location": _location(found)})
 
@@ -132,5 +141,5 @@ def _read(text: str, kind: type[CopyOrder | VerifyOrder | RestoreOrder]) -> dict
     found = json.loads(text)
     known = {field.name for field in fields(kind)}
     if not isinstance(found, dict) or not found.keys() <= known:
-        raise ValueError("an order of another version")
+        raise ValueError("The order has an unknown format. A different operator release may have written it.")
     return found

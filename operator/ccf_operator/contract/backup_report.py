@@ -1,4 +1,7 @@
-"""What a pod says that has made or verified a backup: one JSON object, the termination message of its container."""
+"""This module defines the report of a pod that copied or verified a backup.
+
+The pod writes the report as one JSON object in its container's termination message.
+"""
 
 from __future__ import annotations
 
@@ -11,11 +14,11 @@ from ccf_operator.model.txid import TxID
 
 _LIMIT = 400
 MOST_REMOVED = 20
-"""Backups that one report can name: a termination message has 4096 bytes."""
+"""The maximum number of deleted backups in one report, because a termination message is limited to 4096 bytes."""
 
 
 class Failure(StrEnum):
-    """Why a copy was not made, where it is the store's doing or nobody's: the reason of a backup's condition."""
+    """A storage failure or a timeout that prevented a backup. It becomes the reason of the backup's condition."""
 
     STORE_UNREACHABLE = "StoreUnreachable"
     STORE_FAILING = "StoreFailing"
@@ -27,12 +30,14 @@ class Failure(StrEnum):
 
 @dataclass(frozen=True)
 class BackupReport:
-    """`tx_id` is the last transaction in the backup, None if none was made, and `problem` then says why; it also says
-    what is wrong with one that was made, or with the retention. `failure`: what kind of problem it is, if it has one.
-    `damage`: the ledger on the volume is damaged.
+    """The result of copying or verifying a backup.
 
-    `verified`: the copy was read back and is whole; None: it was not read, or there is none. `bytes` are of the whole
-    backup, `sent_bytes` what had to be sent for it. `removed`: backups that the schedule's retention has ended.
+    `tx_id` is the last transaction in the backup, or None if no backup was created. `problem` explains why none was
+    created, or what is wrong with the backup or its retention. `failure` is the category of that problem, if it has
+    one. `damage` describes corruption of the ledger on the node's volume.
+
+    `verified` is whether the copy was found intact, or None if no copy was verified. `bytes` is the total size of the
+    backup, and `sent_bytes` is the part that was uploaded. `removed` lists the backups that retention deleted.
     """
 
     tx_id: TxID | None = None
@@ -50,7 +55,7 @@ class BackupReport:
 
 
 def dump_report(report: BackupReport) -> str:
-    """The report as JSON, short enough for a termination message."""
+    """Return the report as JSON, shortened to fit in a termination message."""
     short = {name: text[:_LIMIT] for name in ("problem", "damage") if (text := getattr(report, name)) is not None}
     tx_id = str(report.tx_id) if report.tx_id is not None else None
     return json.dumps(
@@ -59,7 +64,7 @@ def dump_report(report: BackupReport) -> str:
 
 
 def parse_report(text: str) -> BackupReport | None:
-    """What `dump_report` has made; None for anything else."""
+    """Parse a report that `dump_report` wrote. Return None for any other text."""
     try:
         found = load_report(text)
         failure = Failure(found["failure"]) if found.get("failure") else None

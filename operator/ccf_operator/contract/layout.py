@@ -1,8 +1,8 @@
-"""Where things are in a node's containers and volume.
+"""This module defines the names and paths in a node's containers and on its volume.
 
-A volume's root holds `gen-<n>` directories. `stage` has the root to write, so that the kubelet never makes a directory
-(a mistyped subPath would be created and look like an empty ledger); CCF has the root read-only and its own generation,
-by subPath, to write.
+The root of a volume holds one `gen-<n>` directory for each generation. `stage` mounts the root read-write and creates
+the directory. If the kubelet created it instead, a wrong subPath would look like an empty ledger. CCF mounts the root
+read-only, and mounts its own generation read-write by subPath.
 """
 
 from __future__ import annotations
@@ -10,85 +10,87 @@ from __future__ import annotations
 import re
 
 STAGE, CCF, SCANNER, SENDER = "stage", "ccf", "scanner", "sender"
-"""Containers: the init container and the CCF process of a node, and the one container of a pod that reads a volume, or
-sends a joiner the history of a ledger."""
+"""Container names: a node's init container, its CCF container, a volume scanner, and a ledger history sender."""
 SCANNERS = frozenset({SCANNER, "explorer"})
-"""The present and the earlier name of the container of a pod that reads a volume."""
+"""The current and the previous name of the container that scans a volume."""
 
 LEDGER, SNAPSHOTS, HISTORY = "ledger", "snapshots", "history"
-"""Directories of a generation: what its node writes, and the committed files of the ledger before that."""
+"""The directories of a generation. The node writes the first two. `history` holds the earlier committed ledger files.
+"""
 
 INCOMING = "incoming.ignored"
-"""Directory of a history: what a backfill has received, and not proven yet. CCF passes over it by its name. Anywhere
-else it would be on another mount, from which no file can be moved."""
+"""The directory in `history` for files that a backfill has received but not yet verified.
+
+CCF ignores it because of its suffix. Any other location would be on a different mount, so files could not be moved.
+"""
 
 VERIFIED = "verified"
-"""Directory of a volume: what its next reader need not read again."""
+"""The directory on a volume that records what has been verified, so that the next reader can skip it."""
 
 STAGE_VOLUME = "/volume"
-"""The volume's root, in `stage`, read-write."""
+"""The read-write mount of the volume's root in the `stage` container."""
 WRITABLE = "/writable"
-"""What a scrubber may change of a volume, by its paths there."""
+"""The directory under which a scrubber mounts the parts of a volume that it can change, at their relative paths."""
 VOLUME = "/ledger/volume"
-"""The volume's root, in `ccf`, read-only."""
+"""The read-only mount of the volume's root in the `ccf` container."""
 CURRENT = "/ledger/current"
-"""The node's generation, in `ccf`, read-write."""
+"""The read-write mount of the node's own generation in the `ccf` container."""
 WORK = "/work"
-"""CCF's working directory: scratch, gone with the pod (CCF facts §3)."""
+"""CCF's working directory. It is temporary and is deleted with the pod (CCF facts §3)."""
 CONFIG = "/config"
-"""The node's ConfigMap."""
+"""The mount of the node's ConfigMap."""
 
 CONFIG_FILE = "config.json"
 STAGE_FILE = "stage.json"
 NODE_DATA_FILE = "node_data.json"
 SERVICE_DATA_FILE = "service_data.json"
 SERVICE_CERTIFICATE_FILE = "service_cert.pem"
-"""Of a joiner: the service it joins."""
+"""The certificate of the service that a joining node joins."""
 PREVIOUS_CERTIFICATE_FILE = "previous_service_cert.pem"
-"""Of a candidate: the service it recovers."""
+"""The certificate of the service that a candidate recovers."""
 
 
 def generation(number: int) -> str:
-    """Directory of a generation, below the volume's root."""
+    """Return the directory of a generation, relative to the volume's root."""
     return f"gen-{number}"
 
 
 def generation_number(directory: str) -> int | None:
-    """The generation whose directory this is; None: none."""
+    """Return the number of the generation with this directory name, or None if it is not such a name."""
     named = re.fullmatch(r"gen-(0|[1-9][0-9]*)", directory)
     return int(named[1]) if named else None
 
 
 def ancestor_ledger(number: int) -> str:
-    """Where CCF reads the ledger of an older generation of its volume."""
+    """Return the path at which CCF reads the ledger of an older generation on its volume."""
     return f"{VOLUME}/{generation(number)}/{LEDGER}"
 
 
 def history(number: int) -> str:
-    """Where CCF reads what came before the ledger that the node of a generation writes."""
+    """Return the path at which CCF reads the ledger files that precede a generation's own files."""
     return f"{VOLUME}/{generation(number)}/{HISTORY}"
 
 
 def in_config(file: str) -> str:
-    """Path of a file of the node's ConfigMap."""
+    """Return the path of a file from the node's ConfigMap."""
     return f"{CONFIG}/{file}"
 
 
 def constitution_file(index: int) -> str:
-    """Key of the constitution's file number `index`; users' own names may clash with ours."""
+    """Return the ConfigMap key of a constitution file. It is numbered, because a user's file name could clash."""
     return f"constitution_{index}.js"
 
 
 def member_certificate(index: int) -> str:
-    """Key of a member's certificate."""
+    """Return the ConfigMap key of a member's certificate."""
     return f"member_{index}_cert.pem"
 
 
 def member_encryption_key(index: int) -> str:
-    """Key of a member's public encryption key."""
+    """Return the ConfigMap key of a member's public encryption key."""
     return f"member_{index}_encryption_key.pem"
 
 
 def member_data(index: int) -> str:
-    """Key of a member's data."""
+    """Return the ConfigMap key of a member's data."""
     return f"member_{index}_data.json"

@@ -1,4 +1,4 @@
-"""Loads the JSON object that a pod leaves as its termination message."""
+"""This module loads the JSON object that a pod writes as its termination message."""
 
 from __future__ import annotations
 
@@ -7,10 +7,10 @@ from typing import Any
 from ccf_operator.model.limits import POD_REPORT, load_json
 
 UNREADABLE = (ValueError, KeyError, TypeError, AttributeError, OverflowError)
-"""What parsing raises for a report of the wrong shape."""
+"""The exceptions that parsing a malformed report can raise."""
 
 
 def load_report(text: str) -> Any:
-    """Parse a report. Raise ValueError if it is not JSON or is past a limit."""
+    """Parse a report. Raises ValueError if it is not JSON or exceeds a limit."""
     POD_REPORT.check(len(text), "the report")
     return load_json(text, "the report")

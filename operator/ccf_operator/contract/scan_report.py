@@ -1,4 +1,7 @@
-"""What `stage scan` says of a volume at its end: one JSON object, the termination message of its container."""
+"""This module defines the report that `stage scan` writes about a volume.
+
+The report is one JSON object in the container's termination message.
+"""
 
 from __future__ import annotations
 
@@ -14,9 +17,10 @@ _PROBLEMS, _PROBLEM_LENGTH = 4, 120
 
 @dataclass(frozen=True)
 class ManifestSummary:
-    """Whose the generations of a volume are, by their manifests.
+    """The owners of a volume's generations, according to their manifests.
 
-    `networks` are UIDs, `volumes` names of claims, `generations` the newest ones, the newest first.
+    `networks` holds CCFNetwork UIDs, `volumes` holds PVC names, and `generations` holds the most recent generations,
+    newest first.
     """
 
     networks: tuple[str, ...] = ()
@@ -26,32 +30,35 @@ class ManifestSummary:
 
 @dataclass(frozen=True)
 class ScanReport:
-    """`annotation`: what the claim may say, None if no generation shows the ledger of a service that was open;
-    `problems`: a sentence for each generation passed over."""
+    """The result of scanning a volume.
+
+    `annotation` is the annotation for the PVC, or None if no generation holds the ledger of a service that was opened.
+    `problems` has one sentence for each generation that was skipped.
+    """
 
     annotation: VolumeAnnotation | None = None
     manifests: ManifestSummary = field(default_factory=ManifestSummary)
     problems: tuple[str, ...] = ()
 
     def to_json(self) -> dict[str, Any]:
-        """The whole report."""
+        """Return the complete report as a JSON object."""
         annotation = json.loads(write_annotation(self.annotation)) if self.annotation is not None else None
         return {"annotation": annotation, "manifests": asdict(self.manifests), "problems": list(self.problems)}
 
 
 def dump_report(report: ScanReport) -> str:
-    """The report as JSON, short enough for a termination message."""
+    """Return the report as JSON, shortened to fit in a termination message."""
     problems = [problem[:_PROBLEM_LENGTH] for problem in report.problems[:_PROBLEMS]]
     return json.dumps({**report.to_json(), "problems": problems}, separators=(",", ":"))
 
 
 def parse_report(text: str) -> ScanReport | None:
-    """What `dump_report` has made; None for anything else."""
+    """Parse a report that `dump_report` wrote. Return None for any other text."""
     try:
         found = load_report(text)
-        said = found.get("manifests") or {}  # earlier operators' pods did not say it
-        manifests = {key: tuple(said.get(key) or ()) for key in ("networks", "volumes", "generations")}
-        annotation = found["annotation" if "annotation" in found else "facts"]  # the name in their reports
+        summary = found.get("manifests") or {}  # previous operator releases did not report this
+        manifests = {key: tuple(summary.get(key) or ()) for key in ("networks", "volumes", "generations")}
+        annotation = found["annotation" if "annotation" in found else "facts"]  # previous releases used `facts`
         return ScanReport(
             annotation=read_annotation(json.dumps(annotation)),
             manifests=ManifestSummary(**manifests),

@@ -1,4 +1,7 @@
-"""What `stage scrub` says of a volume at its end: one JSON object, the termination message of its container."""
+"""This module defines the report that `stage scrub` writes about a volume.
+
+The report is one JSON object in the container's termination message.
+"""
 
 from __future__ import annotations
 
@@ -11,19 +14,23 @@ from ccf_operator.model.txid import TxID
 _DAMAGE_LIMIT = 400
 
 MOST_REMOVED = 64
-"""How many generations that were emptied are told, and kept on record: the newest."""
+"""The maximum number of emptied generations that are reported and recorded. The newest are kept."""
 
 
 @dataclass(frozen=True)
 class ScrubReport:
-    """`up_to` is the TxID up to which the ledger was found whole, `damage` what is wrong with it, if anything; `whole`:
-    it was read from its first entry on.
+    """The result of scrubbing a volume. Sizes are in bytes.
 
-    `newest_snapshot` is the seqno of the newest of the `snapshots` that the ledger proves; `proven_snapshots` and
-    `unproven_snapshots` are the seqnos of the newest few of each kind, the newest first. `removed` are generations
-    of the volume that scrubbers have emptied, or begun to: one that was killed has told nobody.
-    `generations_with_snapshots` are those before the ledger's own in which snapshots are left, the oldest few. Sizes
-    are in bytes.
+    `whole` is whether the ledger was read from its first entry. `up_to` is the TxID up to which the ledger is intact,
+    and `damage` describes any corruption.
+
+    `snapshots` is the number of snapshots, and `newest_snapshot` is the seqno of the newest one that was verified
+    against the ledger. `proven_snapshots` and `unproven_snapshots` hold the seqnos of the newest few verified and
+    unverified snapshots, newest first. `generations_with_snapshots` holds the oldest few generations that precede the
+    ledger's own and still contain snapshots.
+
+    `removed` lists the generations that any scrubber has emptied or begun to empty, because a scrubber that was killed
+    could not report them.
     """
 
     whole: bool
@@ -39,11 +46,11 @@ class ScrubReport:
     unproven_snapshots: tuple[int, ...] = ()
     generations_with_snapshots: tuple[int, ...] = ()
     snapshot_bytes: int | None = None
-    """Of the newest, proven or not."""
+    """The size of the newest snapshot, whether or not it was verified."""
 
 
 def dump_report(report: ScrubReport) -> str:
-    """The report as JSON, short enough for a termination message."""
+    """Return the report as JSON, shortened to fit in a termination message."""
     damage = report.damage[:_DAMAGE_LIMIT] if report.damage is not None else None
     up_to = str(report.up_to) if report.up_to is not None else None
     removed = sorted(report.removed)[-MOST_REMOVED:]
@@ -51,7 +58,7 @@ def dump_report(report: ScrubReport) -> str:
 
 
 def parse_report(text: str) -> ScrubReport | None:
-    """What `dump_report` has made; None for anything else."""
+    """Parse a report that `dump_report` wrote. Return None for any other text."""
     try:
         found = load_report(text)
         up_to = TxID.parse(found["up_to"]) if found["up_to"] is not None else None

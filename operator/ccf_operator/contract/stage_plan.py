@@ -1,4 +1,4 @@
-"""The plan that `stage` is given: one JSON file, made by the operator."""
+"""This module defines the plan, a JSON file in which the operator tells `stage` how to prepare a node's volume."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ T = TypeVar("T")
 
 
 class BadPlan(ValueError):
-    """The plan cannot be followed; says why."""
+    """The plan is invalid. The message explains why."""
 
 
 @dataclass(frozen=True)
 class Former:
-    """A node of the service being recovered whose end no kubelet has reported: where it was last, and its CCF id."""
+    """The last address and the ID of a node of the old service whose termination no kubelet has reported."""
 
     node: str
     node_id: str
@@ -29,23 +29,28 @@ class Former:
     port: int
 
     def to_json(self) -> dict[str, Any]:
-        """As the plan has it."""
+        """Return the node as it appears in the plan."""
         return {"node": self.node, "nodeId": self.node_id, "address": self.address, "port": self.port}
 
 
 @dataclass(frozen=True)
 class HistoryPlan:
-    """How a node is spared the ledger before a snapshot, at or after the seqno `least_snapshot` (None: at none).
+    """The settings that let a node start from a snapshot instead of replaying or copying the ledger before it.
 
-    Of a joiner: `lineage` are the generations of its volume that hold the ledger of the service with the key `service`,
-    which is part of the one joined up to `until` (None: as far as it is committed). `required`: whoever starts before
-    `least_snapshot` is refused. `joins` is the key of the service joined; `token` is known to whoever sends it what it
-    lacks. Without a `service` the ledger is of an earlier one, and may or may not be part of the one joined.
+    The snapshot must be at or after the seqno `least_snapshot`. If that is None, the node uses no snapshot.
+
+    The next fields apply to a joining node. `lineage` lists the generations of its volume that hold the ledger of the
+    service with the key `service`. That ledger is part of the joined ledger up to `until`, or up to its last committed
+    transaction if `until` is None. If `service` is None, an earlier service wrote the ledger, and it may not be part of
+    the joined ledger.
+
+    If `required` is true, the service rejects a node that starts before `least_snapshot`. `joins` is the key of the
+    joined service. `token` is shared with the pod that sends the missing ledger files.
     """
 
     least_snapshot: int | None
     recent_snapshot: int = 0
-    """Of a joiner: a snapshot before this seqno is used only if no later one can be had."""
+    """A joining node uses a snapshot before this seqno only if no later snapshot is available."""
     lineage: tuple[int, ...] = ()
     service: str | None = None
     until: TxID | None = None
@@ -53,20 +58,22 @@ class HistoryPlan:
     joins: str | None = None
     token: str = ""
     backfill: bool = False
-    """Of a joiner: it may start with a snapshot alone, for what came before is copied while it runs."""
+    """Whether a joining node can start from a snapshot alone, because the earlier ledger is copied while it runs."""
     snapshot_sources: tuple[str, ...] = ()
-    """Of a joiner: `host:port` of the nodes that may serve a snapshot; first whom it joins through.
+    """The `host:port` addresses from which a joining node can fetch a snapshot, starting with its join target.
 
-    One that is backfilled has them only where `StagePlan.least_ledger_bytes` is of nearly all of the ledger.
+    A backfilled node has them only if `StagePlan.least_ledger_bytes` covers nearly the entire ledger.
     """
     chunk_sources: tuple[str, ...] = ()
-    """Of a joiner that is backfilled: the nodes that may serve files of the ledger, in the order to ask them."""
+    """The nodes from which a backfill can fetch ledger files, in the order in which to try them."""
     compare_ms: int | None = None
-    """Of a candidate: for how long files that were verified before are compared, the rest being left to a comparer.
-    None: all are."""
+    """How long a candidate checks previously verified files for changes. A comparer pod checks the rest.
+
+    If this is None, the candidate checks all files.
+    """
 
     def to_json(self) -> dict[str, Any]:
-        """As the plan has it: without what is left at its default."""
+        """Return the settings as they appear in the plan, without default values."""
         every: dict[str, Any] = {
             "leastSnapshot": self.least_snapshot,
             "recentSnapshot": self.recent_snapshot or None,
@@ -86,12 +93,13 @@ class HistoryPlan:
 
 @dataclass(frozen=True)
 class StagePlan:
-    """Which generation to claim, for whom, and from which generations to recover.
+    """The plan for one node: which generation it claims, and which generations it recovers from.
 
-    `lineage`: generations of the old ledger, oldest first; only with `Recover`. `possibly_opened`: generations that
-    failed attempts wrote, which may hold a service that was opened unseen; `recovery_count` is that of the service that
-    the node starts from, `service_certificate` its PEM. `former`: nodes that may write still. `configuration`: CCF ids
-    of the nodes that were known to take part in consensus.
+    `lineage` lists the generations of the old ledger, oldest first, and is set only for `Recover`. `possibly_opened`
+    lists generations of failed attempts, whose service may have been opened without the operator seeing it.
+
+    `recovery_count` and `service_certificate` (PEM) describe the service that the node starts from. `former` lists
+    nodes that may still be writing. `configuration` holds the CCF node IDs that were known to take part in consensus.
     """
 
     network: NetworkRef
@@ -102,25 +110,27 @@ class StagePlan:
     lineage: tuple[int, ...] = ()
     attempt: int | None = None
     planned_at: str | None = None
-    """ISO 8601. It tells one planning of a node from another; earlier operators did not say it."""
+    """An ISO 8601 time that distinguishes two plans for the same node. Previous operator releases did not set it."""
     possibly_opened: tuple[int, ...] = ()
     service_certificate: str | None = None
     recovery_count: int = 0
     configuration: tuple[str, ...] = ()
     former: tuple[Former, ...] = ()
     history: HistoryPlan | None = None
-    """None: the node has nothing but what it writes, and a candidate its older generations as they are."""
+    """If this is None, a node has only the files that it writes, and a candidate reads its older generations in place.
+    """
     least_ledger_bytes: int | None = None
-    """Of a joiner: how large the ledger that it joins is known to be at least. None: its room is not checked."""
+    """The known minimum size of the ledger that a node joins. If this is None, `stage` does not check the disk space.
+    """
 
     @property
     def recovers(self) -> bool:
-        """Whether the node is a candidate."""
+        """Return whether the node is a recovery candidate."""
         return self.command is Command.RECOVER
 
     @property
     def recorded(self) -> dict[str, Any]:
-        """What the manifest of the generation keeps: it remains when the network's object is gone."""
+        """Return the fields to store in the generation's manifest, which survives the deletion of the CCFNetwork."""
         return {
             "version": VOLUME_LAYOUT.version,
             "network": {"name": self.network.name, "namespace": self.network.namespace, "uid": self.network.uid},
@@ -140,46 +150,49 @@ class StagePlan:
 
 
 def dump_plan(plan: StagePlan) -> str:
-    """The plan as JSON, which `parse_plan` reads."""
+    """Return the plan as JSON that `parse_plan` can read."""
     history = {"history": plan.history.to_json()} if plan.history is not None else {}
     size = {"leastLedgerBytes": plan.least_ledger_bytes} if plan.least_ledger_bytes is not None else {}
     return json.dumps({**plan.recorded, "version": STAGE_PLAN.version, **history, **size}, indent=2) + "\n"
 
 
 def parse_plan(text: str) -> StagePlan:
-    """Raises BadPlan."""
+    """Parse and validate a plan. Raises BadPlan if it is invalid."""
     try:
         plan = json.loads(text)
     except (ValueError, RecursionError) as error:
-        raise BadPlan(f"not JSON: {error}") from error
+        raise BadPlan(f"The plan is not valid JSON: {error}") from error
     if not isinstance(plan, dict):
-        raise BadPlan("not a JSON object")
+        raise BadPlan("The plan is not a JSON object.")
     try:
         STAGE_PLAN.check(plan.get("version"), "the plan")
     except NewerFormat as newer:
         raise BadPlan(str(newer)) from newer
     if plan.get("version") != STAGE_PLAN.version:
-        raise BadPlan(f"'version' should be {STAGE_PLAN.version}, is {plan.get('version')!r}")
-    said = _need(plan, "command", str)
-    if said not in list(Command):
-        raise BadPlan(f"command {said!r} is none of {', '.join(Command)}")
-    command = Command(said)
+        raise BadPlan(f"The field 'version' must be {STAGE_PLAN.version}, but it is {plan.get('version')!r}.")
+    command_name = _required(plan, "command", str)
+    if command_name not in list(Command):
+        raise BadPlan(f"The command {command_name!r} is unknown. It must be one of {', '.join(Command)}.")
+    command = Command(command_name)
     generation = _number(plan.get("generation"), "generation")
-    lineage = tuple(_number(it, "lineage") for it in _need(plan, "lineage", list))
+    lineage = tuple(_number(it, "lineage") for it in _required(plan, "lineage", list))
     if command is Command.RECOVER and not lineage:
-        raise BadPlan("Recover without a lineage")
+        raise BadPlan("The command Recover requires a lineage.")
     if command is not Command.RECOVER and lineage:
-        raise BadPlan(f"{command} with a lineage")
+        raise BadPlan(f"The command {command} does not allow a lineage.")
     if list(lineage) != sorted({*lineage}) or any(old >= generation for old in lineage):
-        raise BadPlan(f"lineage {list(lineage)} is not ascending and below generation {generation}")
+        raise BadPlan(f"The lineage {list(lineage)} must be ascending and below generation {generation}.")
     possibly_opened = tuple(_number(it, "doubtful") for it in plan.get("doubtful") or ())
     if any(it >= generation or it in lineage for it in possibly_opened):
-        raise BadPlan(f"doubtful {list(possibly_opened)} is not below generation {generation} and beside the lineage")
-    network = _need(plan, "network", dict)
+        raise BadPlan(
+            f"The doubtful generations {list(possibly_opened)} must be below generation {generation} "
+            "and must not be in the lineage."
+        )
+    network = _required(plan, "network", dict)
     return StagePlan(
-        network=NetworkRef(**{key: _need(network, key, str) for key in ("uid", "name", "namespace")}),
-        volume=_need(plan, "volume", str),
-        node=_need(plan, "node", str),
+        network=NetworkRef(**{key: _required(network, key, str) for key in ("uid", "name", "namespace")}),
+        volume=_required(plan, "volume", str),
+        node=_required(plan, "node", str),
         generation=generation,
         command=command,
         lineage=lineage,
@@ -190,15 +203,15 @@ def parse_plan(text: str) -> StagePlan:
         recovery_count=_number(plan.get("recoveryCount") or 0, "recoveryCount"),
         configuration=tuple(plan.get("configuration") or ()),
         former=tuple(_former(it) for it in plan.get("former") or ()),
-        history=_history(_need(plan, "history", dict), generation) if "history" in plan else None,
-        least_ledger_bytes=_need(plan, "leastLedgerBytes", int) if "leastLedgerBytes" in plan else None,
+        history=_history(_required(plan, "history", dict), generation) if "history" in plan else None,
+        least_ledger_bytes=_required(plan, "leastLedgerBytes", int) if "leastLedgerBytes" in plan else None,
     )
 
 
 def _history(found: dict[str, Any], generation: int) -> HistoryPlan:
     lineage = tuple(_number(it, "history.lineage") for it in found.get("lineage") or ())
     if list(lineage) != sorted({*lineage}) or any(old >= generation for old in lineage):
-        raise BadPlan(f"history.lineage {list(lineage)} is not ascending and below generation {generation}")
+        raise BadPlan(f"The history.lineage {list(lineage)} must be ascending and below generation {generation}.")
     least, until = found.get("leastSnapshot"), found.get("until")
     try:
         return HistoryPlan(
@@ -213,38 +226,38 @@ def _history(found: dict[str, Any], generation: int) -> HistoryPlan:
             backfill=bool(found.get("backfill")),
             snapshot_sources=_addresses(found, "snapshotSources"),
             chunk_sources=_addresses(found, "chunkSources"),
-            compare_ms=_need(found, "compareMs", int) if "compareMs" in found else None,
+            compare_ms=_required(found, "compareMs", int) if "compareMs" in found else None,
         )
     except (ValueError, TypeError) as error:
-        raise BadPlan(f"'history': {error}") from error
+        raise BadPlan(f"The field 'history' is invalid: {error}") from error
 
 
 def _addresses(found: dict[str, Any], key: str) -> tuple[str, ...]:
-    addresses = tuple(_need(found, key, list)) if key in found else ()
+    addresses = tuple(_required(found, key, list)) if key in found else ()
     if not all(isinstance(one, str) and re.fullmatch(r"[\w.:\[\]-]+:\d{1,5}", one) for one in addresses):
-        raise BadPlan(f"{key!r} should be addresses with ports, is {found[key]!r}")
+        raise BadPlan(f"The field {key!r} must list host:port addresses, but it is {found[key]!r}.")
     return addresses
 
 
 def _former(found: object) -> Former:
     if not isinstance(found, dict):
-        raise BadPlan(f"'former' should name nodes, has {found!r}")
+        raise BadPlan(f"The field 'former' must list nodes, but it contains {found!r}.")
     return Former(
-        node=_need(found, "node", str),
-        node_id=_need(found, "nodeId", str),
-        address=_need(found, "address", str),
+        node=_required(found, "node", str),
+        node_id=_required(found, "nodeId", str),
+        address=_required(found, "address", str),
         port=_number(found.get("port"), "port"),
     )
 
 
-def _need(plan: dict[str, Any], key: str, kind: type[T]) -> T:
+def _required(plan: dict[str, Any], key: str, kind: type[T]) -> T:
     value = plan.get(key)
     if not isinstance(value, kind):
-        raise BadPlan(f"{key!r} should be {kind.__name__}, is {value!r}")
+        raise BadPlan(f"The field {key!r} must have type {kind.__name__}, but it is {value!r}.")
     return value
 
 
 def _number(value: object, key: str) -> int:
     if not isinstance(value, int) or isinstance(value, bool) or value < 0:
-        raise BadPlan(f"{key!r} should be a generation number, is {value!r}")
+        raise BadPlan(f"The field {key!r} requires a non-negative integer, but it has {value!r}.")
     return value

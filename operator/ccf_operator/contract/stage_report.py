@@ -1,6 +1,6 @@
-"""What `stage` says at its end: one JSON object, at most 3 KiB as the container's termination message.
+"""This module defines the report that `stage` writes as its termination message: one JSON object of at most 3 KiB.
 
-Of a longer message the kubelet keeps only the end, which would be no JSON.
+The kubelet keeps only the end of a message that is too long, which would not be valid JSON.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ LIMIT = 3 * 1024
 
 
 class Outcome(StrEnum):
-    """What became of the generation."""
+    """The result of preparing a generation."""
 
     STAGED = "Staged"
     CLAIMED = "Claimed"
@@ -35,7 +35,7 @@ class Outcome(StrEnum):
 
 
 class ExitCode(IntEnum):
-    """How `stage` ends."""
+    """The exit codes of `stage`."""
 
     STAGED = 0
     FAILED = 1
@@ -47,21 +47,25 @@ class ExitCode(IntEnum):
     WRITTEN = 7
     NO_ROOM = 8
     DISK_ERROR = 9
-    """Of a scrubber: the disk or its file system has failed."""
+    """A scrubber found that the disk or its file system has failed."""
     NO_SNAPSHOT = 10
-    """Of a joiner: it may start only from a snapshot, and has got none."""
+    """A joining node requires a snapshot and could not get one."""
     NEWER_FORMAT = 11
     """A later release wrote the volume. Nothing on it was changed."""
 
 
 @dataclass(frozen=True)
 class SurveyReport:
-    """What a ledger holds, as `ccf.ledger.survey` has found it, without what a termination message has no room for.
+    """A summary of what `ccf.ledger.survey` found in a ledger, small enough for a termination message.
 
-    `configurations`: CCF ids of the nodes of the last consensus configurations, oldest first; `configuration_seqnos`:
-    where each was set. `later_services`: public keys of later services that generations beside the ledger show to have
-    been opened; `possible_later_services`: a sentence for each of these generations that may hold one.
-    `uncompared_bytes`: of files that were verified before and not compared since; all this holds if they are unchanged.
+    `configurations` holds the CCF node IDs of the last consensus configurations, oldest first, and
+    `configuration_seqnos` holds the seqno at which each was set.
+
+    `later_services` holds the keys of later services that other generations on the volume show as opened.
+    `possible_later_services` has one sentence for each generation that may hold such a service.
+
+    `uncompared_bytes` is the size of previously verified files that were not checked for changes. The survey is valid
+    only if those files are unchanged.
     """
 
     last_signed: TxID | None
@@ -79,8 +83,8 @@ class SurveyReport:
     uncompared_bytes: int = 0
 
     def to_json(self) -> dict[str, Any]:
-        """The survey as it stands in a report."""
-        beside = {"doubts": list(self.possible_later_services), "openedLater": list(self.later_services)}
+        """Return the survey as it appears in a report."""
+        later = {"doubts": list(self.possible_later_services), "openedLater": list(self.later_services)}
         return {
             "lastSigned": None if self.last_signed is None else str(self.last_signed),
             "lastEntry": None if self.last_entry is None else str(self.last_entry),
@@ -92,14 +96,16 @@ class SurveyReport:
             "recoveryCount": self.recovery_count,
             "serviceKey": self.service_key,
             "opened": self.opened,
-            **(beside if self.possible_later_services else {}),
+            **(later if self.possible_later_services else {}),
             **({"uncomparedBytes": self.uncompared_bytes} if self.uncompared_bytes else {}),
         }
 
 
 @dataclass(frozen=True)
 class GenerationClaim:
-    """A generation that somebody has claimed; what its manifest says of whom, None where it does not read."""
+    """A generation that a node has claimed. The other fields come from its manifest, and are None if that is
+    unreadable.
+    """
 
     generation: int
     node: str | None = None
@@ -107,7 +113,7 @@ class GenerationClaim:
     recovery_count: int | None = None
 
     def to_json(self) -> dict[str, Any]:
-        """The claim as it stands in a report."""
+        """Return the claim as it appears in a report."""
         return {
             "generation": self.generation,
             "node": self.node,
@@ -118,8 +124,10 @@ class GenerationClaim:
 
 @dataclass(frozen=True)
 class RoomReport:
-    """Bytes that are free on the volume (None: its file system does not tell), and that the ledger has which the node
-    begins with."""
+    """The free space on the volume, and the size of the ledger that the node starts with.
+
+    `free_bytes` is None if the file system does not report it.
+    """
 
     free_bytes: int | None
     ledger_bytes: int
@@ -127,9 +135,10 @@ class RoomReport:
 
 @dataclass(frozen=True)
 class Report:
-    """`survey` is None if there was none. `error` says why, if not Staged.
+    """The result of one run of `stage`.
 
-    `claims`, where the plan is out of date: the generations that others have claimed, newest first.
+    `survey` is None if no ledger was surveyed. `error` explains any outcome other than Staged. If the plan is outdated,
+    `claims` lists the generations that other nodes have claimed, newest first.
     """
 
     outcome: Outcome
@@ -139,23 +148,23 @@ class Report:
     copied: tuple[str, ...] = ()
     claims: tuple[GenerationClaim, ...] = ()
     alive: tuple[str, ...] = ()
-    """Names of the nodes that still write, where that is why the volume was not read, as far as they are known."""
+    """The known names of nodes that are still writing to the volume, if that is why the volume was not read."""
     snapshot: int | None = None
-    """Seqno of the snapshot that the node starts from; None: it reads or copies the ledger from its first entry."""
+    """The seqno of the snapshot that the node starts from, or None if it replays or copies the entire ledger."""
     missing_bytes: int | None = None
-    """How much more of the volume would have to be free, where that is too little and is known."""
+    """The additional free space that is needed, if the volume is too full and the amount is known."""
     room: RoomReport | None = None
-    """Of a generation that is staged."""
+    """The disk space on the volume. It is set if the generation was staged."""
     layout_version: int | None = None
     """The layout version of the volume, if it is newer than this release supports."""
 
     @property
     def exit_code(self) -> ExitCode:
-        """The exit code that goes with the outcome."""
+        """Return the exit code that corresponds to the outcome."""
         return ExitCode[self.outcome.name]
 
     def to_json(self) -> dict[str, Any]:
-        """The whole report."""
+        """Return the complete report as a JSON object."""
         report: dict[str, Any] = {"version": VERSION, "generation": self.generation, "outcome": self.outcome.value}
         if self.error is not None:
             report["error"] = self.error
@@ -176,11 +185,11 @@ class Report:
         return {**report, "survey": self.survey.to_json() if self.survey is not None else None}
 
 
-@lru_cache(maxsize=64)  # every pass reads the report of every node
+@lru_cache(maxsize=64)  # every reconcile reads the report of every node
 def parse_report(text: str) -> Report | None:
-    """What `termination_message` has made, of an earlier or a later version, too; None for anything else.
+    """Parse a report that `termination_message` wrote in any release. Return None for any other text.
 
-    What is absent counts as not found, and unknown keys are passed over. An unknown outcome is read as Failed.
+    Missing keys get empty values, and unknown keys are ignored. An unknown outcome is read as Failed.
     """
     try:
         found = load_report(text)
@@ -240,15 +249,15 @@ def _texts(found: Any) -> tuple[str, ...]:
 
 
 def termination_message(report: Report) -> str:
-    """The report in at most LIMIT bytes of JSON, marked `truncated` where something was left out.
+    """Return the report as at most LIMIT bytes of JSON, with `truncated` set if anything was omitted.
 
-    What decisions need least goes first: names of copied files, long sentences, then problems and the oldest
-    configurations one by one.
+    The least important data is dropped first: the names of copied files, the ends of long messages, and then problems
+    and the oldest configurations, one at a time.
     """
-    whole = report.to_json()
-    if _fits(whole):
-        return _dump(whole)
-    short = {**whole, "truncated": True}
+    full = report.to_json()
+    if _fits(full):
+        return _dump(full)
+    short = {**full, "truncated": True}
     short.pop("copied", None)
     if "error" in short:
         short["error"] = short["error"][:300]

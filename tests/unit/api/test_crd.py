@@ -85,7 +85,7 @@ def test_every_key_that_the_operator_owns_is_refused_with_a_reason() -> None:
         for path, field in _fields(_schema())
         for name in field.get("properties", {})
         for rule in field.get("x-kubernetes-validations", [])
-        if rule["rule"] == f"!has(self.{name})" and rule["message"].startswith(f"leave {name} out: ")
+        if rule["rule"] == f"!has(self.{name})" and rule["message"].startswith(f"Remove the field {name}. ")
     }
     keys = (*COMMON, *(key for change in CHANGES for key in change.keys))
     owned = [field_of(key) for key in keys if origin(key) is Origin.OPERATOR]

@@ -1,4 +1,5 @@
-# A consortium of three, of whom two together can recover the service, and most of what can be said.
+# This example shows the most common settings. Any two of its three recovery members can recover the service. Create the
+# ConfigMaps first:
 #
 #   kubectl create configmap bank-members \
 #     --from-file=alice_cert.pem --from-file=alice_enc_pubk.pem \
@@ -17,7 +18,8 @@ spec:
   imagePullSecrets: [{name: registry-credentials}]
   command: [/opt/ccf/bin/js_generic]
 
-  # What the service starts with. Later the members change these three by governance proposals, not here.
+  # members, constitution and recoveryThreshold are initial values. After the service is created, you change them with
+  # governance proposals.
   members:
     - name: alice
       certificate: {configMapKeyRef: {name: bank-members, key: alice_cert.pem}}
@@ -28,7 +30,7 @@ spec:
     - name: carol
       certificate: {configMapKeyRef: {name: bank-members, key: carol_cert.pem}}
       encryptionPublicKey: {configMapKeyRef: {name: bank-members, key: carol_enc_pubk.pem}}
-    - name: operator # no encryption key: no part in recovery
+    - name: operator # This member has no encryption key, so it holds no recovery share.
       certificate: {configMapKeyRef: {name: bank-members, key: operator_cert.pem}}
       data: {is_operator: true}
   constitution:
@@ -36,21 +38,22 @@ spec:
     files: [actions.js, validate.js, resolve.js, apply.js]
   recoveryThreshold: 2
 
-  # The operator replaces dead nodes by itself with the key of that member, which it may read where the chart's value
-  # operatorMembers names this Secret (docs/how-to/governance.md):
+  # The operator uses the key of the member `operator` to replace failed nodes automatically. List this Secret in the
+  # chart value operatorMembers, so that the operator can read it (docs/how-to/governance.md). To create the Secret,
+  # run:
   #   kubectl create secret tls bank-operator --cert=operator_cert.pem --key=operator_privk.pem
   governance: {operatorMember: {secretRef: {name: bank-operator}}}
 
   storage:
     size: 50Gi
     storageClassName: fast
-    accessMode: ReadWriteOnce # ReadWriteOncePod costs scrubbing, and starting from snapshots
+    accessMode: ReadWriteOnce # ReadWriteOncePod disables scrubbing and starting from snapshots.
 
   recovery:
     mode: Automatic
     quorumLossWindow: 30s
     startDeadline: 10m
-    candidateDeadline: 30m # increase it for a long ledger; it also scales the time limit of a replay
+    candidateDeadline: 30m # Increase this for a large ledger. It also scales the time limit of a replay.
 
   certificates: {nodeValidityDays: 180, serviceValidityDays: 365, subjectAltNames: ["dNSName:bank.example.com"]}
   serviceIdentity: {overlap: 24h}

@@ -1,13 +1,13 @@
-# The least one writes. Everything else has a default: `kubectl explain ccfnetwork.spec`.
+# This example sets only the required fields. To see the other fields, run `kubectl explain ccfnetwork.spec`.
 #
-# The consortium's files, which are public, go into two ConfigMaps first:
+# First, create two ConfigMaps with the member's public files and the constitution:
 #
 #   kubectl create configmap bank-members --from-file=alice_cert.pem --from-file=alice_enc_pubk.pem
 #   kubectl create configmap bank-constitution \
 #     --from-file=actions.js --from-file=apply.js --from-file=resolve.js --from-file=validate.js
 #
-# Members' private keys never come near the cluster. CCF's keygenerator.sh makes keys; its own sample constitution is a
-# start for the second.
+# Keep the members' private keys outside the cluster. You can generate keys with CCF's keygenerator.sh, and use CCF's
+# sample constitution as a starting point.
 apiVersion: ccf.dev/v1alpha1
 kind: CCFNetwork
 metadata:

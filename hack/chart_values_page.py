@@ -1,4 +1,4 @@
-"""Writes the reference page of the chart's values: from the comments in values.yaml, its defaults, and the schema.
+"""This script generates the reference page of the chart's values from values.yaml and its schema.
 
 Run: python -m hack.chart_values_page docs/reference/chart-values.md
 """
@@ -18,16 +18,16 @@ CHART = Path(__file__).parents[1] / "charts/ccf-operator"
 _INTRODUCTION = """\
 # Values of the chart
 
-Generated from the chart; `make docs` writes it anew. `helm show values charts/ccf-operator` shows the same as a file to
-start from, and the chart's schema refuses everything else.
+This page is generated from the chart by `make docs`. To get the same values as a file that you can edit, run
+`helm show values charts/ccf-operator`. The chart's schema rejects any value that is not listed here.
 
-| value | type | default | what it is |
+| value | type | default | description |
 |---|---|---|---|
 """
 
 
 def page() -> str:
-    """The page, Markdown."""
+    """Return the page as Markdown."""
     source = (CHART / "values.yaml").read_text()
     schema = json.loads((CHART / "values.schema.json").read_text())
     values = yaml.compose(source)
@@ -35,17 +35,19 @@ def page() -> str:
     return _INTRODUCTION + "".join(_rows(values, schema, source.splitlines(), "", ""))
 
 
-def _rows(values: yaml.MappingNode, schema: dict[str, Any], lines: list[str], path: str, about: str) -> Iterator[str]:
-    """A row for each value that the schema does not know the inside of. `about` is what is said of all of them."""
+def _rows(
+    values: yaml.MappingNode, schema: dict[str, Any], lines: list[str], path: str, parent_comment: str
+) -> Iterator[str]:
+    """Yield a table row for each leaf value of the schema. A value without a comment uses `parent_comment`."""
     for key, value in values.value:
         place = f"{path}{key.value}"
         known = schema["properties"][key.value]
-        said = _comment_above(lines, key.start_mark.line)
+        comment = _comment_above(lines, key.start_mark.line)
         if "properties" in known:
-            yield from _rows(value, known, lines, f"{place}.", said or about)
+            yield from _rows(value, known, lines, f"{place}.", comment or parent_comment)
             continue
         default = json.dumps(yaml.safe_load(yaml.serialize(value)))
-        text = (said or about).replace("|", "\\|").replace("<", "&lt;")
+        text = (comment or parent_comment).replace("|", "\\|").replace("<", "&lt;")
         yield f"| `{place}` | {_type(known)} | `{default}` | {text} |\n"
 
 

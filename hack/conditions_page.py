@@ -1,4 +1,4 @@
-"""Writes the reference page of phases, conditions and reasons, from the tables.
+"""This script generates the reference page of phases, conditions and reasons from the tables in the code.
 
 Run: python -m hack.conditions_page docs/reference/conditions.md
 """
@@ -18,49 +18,52 @@ from hack.written_page import write_page
 _INTRODUCTION = """\
 # Phases, conditions, reasons
 
-Generated from the code; `make docs` writes it anew.
+This page is generated from the code by `make docs`.
 
-`status.phase` says where a network is, `status.reason` why, `status.message` the same in a sentence, and
-`status.nextStep` what a person must do, with the command. `status.conditions` and `status.requiredAction` (who must
-act, and what is asked) say it for programs. Reasons are part of the API: they are never renamed, and alerts may rest on
-them.
+`status.phase` is the lifecycle phase of a network. `status.reason` gives the reason for the phase, and `status.message`
+explains it. `status.nextStep` tells you what to do, including the command to run. For automation, use
+`status.conditions` and `status.requiredAction`, which names who must act and how. Reasons are part of the API and are
+never renamed, so you can use them in alerts.
 
-How tools judge each reason is the last column; [the page on GitOps](../how-to/gitops.md) says how they are set up.
+The last column of each phase's table is the health of the network. The following table shows how GitOps tools report
+each health value. To set up these tools, see [the page on GitOps](../how-to/gitops.md).
 
-| word | kstatus (Flux) | Argo CD | conditions |
+| health | kstatus (Flux) | Argo CD | conditions |
 |---|---|---|---|
 | serves | Current | Healthy | Ready |
 | works | InProgress | Progressing | Reconciling, Progressing |
 | members | InProgress | Suspended | Reconciling, GovernanceRequired |
 | person | Failed | Degraded | Stalled |
 
-Whatever the reason, as long as the members are asked for something the word is *members*, unless it is *person*. Before
-the operator has looked at an object, or at its latest generation, `status.observedGeneration` differs from
-`metadata.generation`: in progress. An object that is being
-deleted is Terminating to kstatus and Progressing to Argo CD.
+While the members need to act, the health is *members* for every reason, unless it is *person*. Until the operator has
+reconciled the latest generation of an object, `status.observedGeneration` differs from `metadata.generation`, and both
+tools report the object as in progress. While an object is being deleted, kstatus reports Terminating and Argo CD
+reports Progressing.
 """
 
 _PHASES = {
-    Phase.CREATING: "Nodes are starting, or the spec names something that is not there.",
-    Phase.AWAITING_OPEN: "The service runs and has never been open.",
+    Phase.CREATING: "Nodes are starting, or the spec refers to an object that does not exist.",
+    Phase.AWAITING_OPEN: "The service is running, and the members have not opened it yet.",
     Phase.RUNNING: "The service is open.",
-    Phase.DEGRADED: "Nodes have ended or are silent, and no loss of the quorum is proven.",
-    Phase.RECOVERING: "The loss of the quorum is proven; candidates recover, nodes join the winner.",
-    Phase.AWAITING_MEMBERS: "The service is recovered; the members accept it and submit shares. Nothing times out.",
-    Phase.BLOCKED: "The operator cannot go on by itself.",
-    Phase.DELETING: "The nodes end; the volumes stay.",
+    Phase.DEGRADED: "Nodes have terminated or are unresponsive, but no loss of quorum is proven.",
+    Phase.RECOVERING: "The loss of quorum is proven. Candidates recover their ledgers, and then new nodes join the "
+    "winner.",
+    Phase.AWAITING_MEMBERS: "The ledger is recovered. The members must accept the new service and submit their "
+    "recovery shares. This phase has no timeout.",
+    Phase.BLOCKED: "The operator cannot continue until an administrator acts.",
+    Phase.DELETING: "The operator is terminating the nodes. It keeps the volumes.",
 }
 
 
 def page() -> str:
-    """The page, Markdown."""
+    """Return the page as Markdown."""
     return f"{_INTRODUCTION}\n{''.join(_phases())}{''.join(_conditions())}{''.join(_member())}{''.join(_obstacles())}"
 
 
 def _phases() -> Iterator[str]:
     for phase in Phase:
         yield f"## Phase {phase.value}\n\n{_PHASES[phase]}\n\n"
-        yield "| reason | what it means | what to do | judged |\n|---|---|---|---|\n"
+        yield "| reason | meaning | what to do | health |\n|---|---|---|---|\n"
         for meaning in MEANINGS:
             if phase in meaning.phases:
                 todo = meaning.do or ("–" if meaning.health is Health.SERVES else "see `nextStep`")
@@ -69,40 +72,43 @@ def _phases() -> Iterator[str]:
 
 
 def _conditions() -> Iterator[str]:
-    yield "## Conditions\n\nEach has `observedGeneration` and a reason.\n\n"
+    yield "## Conditions\n\nEach condition has an `observedGeneration` and a reason.\n\n"
     yield "| condition | True when | reasons |\n|---|---|---|\n"
     for condition in CONDITIONS:
         yield f"| `{condition.type.value}` | {condition.true_when} | {condition.reasons} |\n"
 
 
 def _member() -> Iterator[str]:
-    yield "\n## OperatorMemberUsable\n\nWhat its reasons mean; more in [governance.md](../how-to/governance.md).\n\n"
-    yield "| reason | what it means | what to do |\n|---|---|---|\n"
+    yield (
+        "\n## OperatorMemberUsable\n\nThis condition has the following reasons. For details, see "
+        "[governance.md](../how-to/governance.md).\n\n"
+    )
+    yield "| reason | meaning | what to do |\n|---|---|---|\n"
     for meaning in MEMBER_MEANINGS:
         yield f"| `{meaning.reason.value}` | {meaning.means} | {meaning.do or '–'} |\n"
 
 
 def _obstacles() -> Iterator[str]:
     yield (
-        "\n## Obstacles\n\nWhat the cluster says is in the way stands in `status.obstacles`, in its own words, with "
-        "the time since when. `message` and `nextStep` have the first, `status.attempt` and its candidates those that "
-        "keep them. Each goes away when it has healed. Words of the cluster that are not listed here are told as they "
-        "are.\n\n"
+        "\n## Obstacles\n\n`status.obstacles` lists the problems that block the operator, each with its original "
+        "message and the time when it began. `message` and `nextStep` describe the first obstacle. `status.attempt` "
+        "and its candidates show the obstacles that affect them. An obstacle is removed when the problem is resolved. "
+        "A reason that is not listed here is reported unchanged.\n\n"
     )
-    yield "| source | reason | what it means | what to do |\n|---|---|---|---|\n"
+    yield "| source | reason | meaning | what to do |\n|---|---|---|---|\n"
     for one in ADVICE:
         commands = ", ".join(f"`{command}`" for command in (one.command or "").splitlines())
-        todo = _with_capitals(f"{one.do} {commands}".rstrip())
+        todo = _uppercase_placeholders(f"{one.do} {commands}".rstrip())
         yield f"| {one.source.value} | `{one.reason}` | {one.means} | {todo} |\n"
 
 
-def _with_capitals(text: str) -> str:
-    """What stands for a name, as the other pages write it."""
+def _uppercase_placeholders(text: str) -> str:
+    """Replace each `{name}` placeholder with `NAME`, which is how the other pages write placeholders."""
     return re.sub(r" ?\{(\w+)\}", lambda found: f" {found[1].upper()}", text)
 
 
 def main(files: list[str]) -> None:
-    """Write the page to these files, or print it where none is given."""
+    """Write the page to the given files, or print it if there are none."""
     write_page(page(), files)
 
 

@@ -1,4 +1,4 @@
-"""Writes the reference page of CCF's configuration, from the tables.
+"""This script generates the reference page of CCF's configuration keys from the tables in the code.
 
 Run: python -m hack.configuration_page docs/reference/ccf-configuration.md
 """
@@ -18,15 +18,15 @@ from hack.written_page import write_page
 _INTRODUCTION = """\
 # CCF's configuration, and where it comes from
 
-Generated from the code; `make docs` writes it anew.
+This page is generated from the code by `make docs`.
 
-The operator writes the configuration file of every node. Whoever has one that works finds here what becomes of each
-key. Fields that nodes read when they start count for nodes that are made from then on. In a key, `*` stands for the
-name of an interface, and `[]` for the items of a list.
+The operator writes the configuration file of every node. If you have an existing CCF configuration, use this page to
+find the equivalent of each key. Nodes read their configuration at startup, so a change applies only to nodes that are
+created afterwards. In a key, `*` stands for the name of an interface, and `[]` stands for the items of a list.
 
 ## From the spec
 
-Which version knows which key is on [the page on versions](versions.md#keys-of-the-configuration).
+To find which CCF versions support a key, see [the page on versions](versions.md#keys-of-the-configuration).
 
 | key | field of `spec` |
 |---|---|
@@ -35,23 +35,23 @@ Which version knows which key is on [the page on versions](versions.md#keys-of-t
 _OWNED = """
 ## The operator's own
 
-It sets them by itself, or leaves them out. The API server refuses a spec that has one, in camelCase, and says why;
-those of an interface also in `clientInterface`. Keys in `command` it refuses as unknown fields, without the reason:
-`spec.command` is the command of the container, a list.
+The operator sets or omits the following keys. If a spec contains one of them in camelCase, the API server rejects the
+spec and explains why. This includes interface keys in `clientInterface`. Keys in `command` are rejected as unknown
+fields without an explanation, because `spec.command` is the container's command, which is a list.
 
-| keys | why |
+| keys | why you cannot set them |
 |---|---|
 """
 
 
 def page() -> str:
-    """The page, Markdown."""
+    """Return the page as Markdown."""
     fields = (f"| `{key}`{_since(releases_of(key))} | `{FIELDS[key]}` |\n" for key in _keys(Origin.SPEC))
     return "".join([_INTRODUCTION, *fields, _OWNED, *_owned()])
 
 
 def _keys(of: Origin) -> list[str]:
-    """The keys whose value is decided there, those of a section together."""
+    """Return the keys whose values have this origin, grouped by section."""
     known = [*COMMON, *(key for change in CHANGES for key in change.keys)]
     sections = list(dict.fromkeys(_section(key) for key in known))
     return sorted((key for key in known if origin(key) is of), key=lambda key: (sections.index(_section(key)), key))
@@ -65,7 +65,7 @@ def _since(releases: Releases) -> str:
     if releases is ALL:
         return ""
     first = releases.first_of(max(LINES))
-    return f", from {first} on" if first is not None else ", of 6.x"
+    return f", {first} and later" if first is not None else ", 6.x only"
 
 
 def _owned() -> Iterator[str]:
@@ -81,7 +81,7 @@ def _listed(listed: Sequence[str]) -> str:
 
 
 def main(files: list[str]) -> None:
-    """Write the page to these files, or print it where none is given."""
+    """Write the page to the given files, or print it if there are none."""
     write_page(page(), files)
 
 

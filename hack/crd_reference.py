@@ -1,4 +1,4 @@
-"""Writes the reference page of a custom resource from its definition: every field, its type, default and meaning.
+"""This script generates a reference page for each CRD, with the type, default and description of every field.
 
 Run: python -m hack.crd_reference docs/reference
 """
@@ -22,26 +22,26 @@ _BOUNDS = {
     "maxItems": "at most {} items",
     "maxProperties": "at most {} entries",
 }
-_BUT_FOR = {"minLength": 1}
-"""Limits that go without saying."""
+_OBVIOUS_LIMITS = {"minLength": 1}
+"""Limits that are too obvious to show."""
 
 
 def pages() -> dict[str, str]:
-    """Each page, Markdown, by the name of its file."""
-    return {f"{made['spec']['names']['singular']}.md": page(made) for made in definitions()}
+    """Return the Markdown of each page, by file name."""
+    return {f"{definition['spec']['names']['singular']}.md": page(definition) for definition in definitions()}
 
 
-def page(made: Mapping[str, Any]) -> str:
-    """The page of a CustomResourceDefinition with one version."""
-    names, [version] = made["spec"]["names"], made["spec"]["versions"]
+def page(definition: Mapping[str, Any]) -> str:
+    """Return the page of a CRD that has exactly one version."""
+    names, [version] = definition["spec"]["names"], definition["spec"]["versions"]
     root: Schema = version["schema"]["openAPIV3Schema"]
-    api = f"{made['spec']['group']}/{version['name']}"
+    api = f"{definition['spec']['group']}/{version['name']}"
     short = ", ".join(f"`{name}`" for name in names["shortNames"])
     head = (
-        f"# {names['kind']}\n\nGenerated from the models; `make docs` writes it anew. `kubectl explain "
-        f"{names['singular']}.spec` says the same.\n\n{root['description']}\n\n`apiVersion: {api}`, "
-        f"`kind: {names['kind']}`; to kubectl also {short}. Where the API server refuses what a type alone would "
-        "allow, its words stand above the table or in parentheses.\n"
+        f"# {names['kind']}\n\nThis page is generated from the models by `make docs`. `kubectl explain "
+        f"{names['singular']}.spec` shows the same descriptions.\n\n{root['description']}\n\nUse `apiVersion: {api}` "
+        f"and `kind: {names['kind']}`. The short name for kubectl is {short}. The messages of validation rules "
+        "appear above each table, or in parentheses after a field's description.\n"
     )
     return "".join(
         [head, *_rules(root), *_columns(version["additionalPrinterColumns"]), *_objects(root), *_internal(root)]
@@ -49,14 +49,14 @@ def page(made: Mapping[str, Any]) -> str:
 
 
 def _rules(schema: Schema) -> Iterator[str]:
-    """What the API server says of an object that breaks its rules."""
+    """Yield the validation messages of an object as a list."""
     if messages := _messages(schema):
         yield "".join(f"\n- {message}" for message in messages) + "\n"
 
 
 def _columns(columns: list[Schema]) -> Iterator[str]:
-    yield "\n## Columns\n\n`kubectl get` shows these, those marked *wide* only with `-o wide`.\n\n"
-    yield "| column | what it is | from |\n|---|---|---|\n"
+    yield "\n## Columns\n\n`kubectl get` shows these columns. Those marked *wide* require `-o wide`.\n\n"
+    yield "| column | description | source |\n|---|---|---|\n"
     for column in columns:
         wide = " *wide*" if column["priority"] else ""
         yield f"| {column['name']}{wide} | {column['description']} | `{column['jsonPath']}` |\n"
@@ -69,10 +69,10 @@ def _objects(root: Schema) -> Iterator[str]:
 
 
 def _object(schema: Schema, path: str, *, heading: str) -> Iterator[str]:
-    """The table of an object's fields, and then those of the objects in it."""
+    """Yield the table of an object's fields, followed by the tables of its nested objects."""
     yield heading
     yield from _rules(schema)
-    yield "\n| field | type | default | what it is |\n|---|---|---|---|\n"
+    yield "\n| field | type | default | description |\n|---|---|---|---|\n"
     required = schema.get("required", [])
     fields = {name: field for name, field in schema["properties"].items() if not _is_internal(field)}
     for name, field in fields.items():
@@ -97,20 +97,20 @@ def internal_fields(schema: Schema, path: str) -> Iterator[tuple[str, Schema]]:
 
 
 def _internal(root: Schema) -> Iterator[str]:
-    """One table of all internal fields, after the fields that users need."""
+    """Yield one table of all internal fields. It follows the fields that users need."""
     fields = dict(internal_fields(root["properties"]["status"], "status"))
     if fields:
         yield (
             "\n## Internal status fields\n\nThe operator uses these fields to continue its work after a restart. They "
             "can help you to debug a problem. Do not edit them, and do not rely on them in scripts or alerts.\n"
-            "\n| field | type | what it is |\n|---|---|---|\n"
+            "\n| field | type | description |\n|---|---|---|\n"
         )
     for path, field in fields.items():
         yield f"| `{path}` | {_type(field, None)} | {_meaning(field).removeprefix(INTERNAL).strip()} |\n"
 
 
 def _innermost(field: Schema, path: str) -> tuple[Schema, str]:
-    """What a list or a map holds in the end, and where it stands; the field itself if it is neither."""
+    """Return the schema and the path of the innermost items of a list or map. Return any other field unchanged."""
     for key in ("items", "additionalProperties"):
         if isinstance(field.get(key), dict):
             return _innermost(field[key], f"{path}[]")
@@ -118,7 +118,7 @@ def _innermost(field: Schema, path: str) -> tuple[Schema, str]:
 
 
 def _type(field: Schema, path: str | None) -> str:
-    """An object links to the table for `path`, unless that is None."""
+    """Return the type of a field. An object links to the table for `path`, unless `path` is None."""
     for key, words in (("items", "list of"), ("additionalProperties", "map to")):
         if isinstance(field.get(key), dict):
             return f"{words} {_type(field[key], path and f'{path}[]')}"
@@ -130,7 +130,7 @@ def _type(field: Schema, path: str | None) -> str:
 
 
 def _anchor(place: str) -> str:
-    """As GitHub makes it of a heading."""
+    """Return the anchor that GitHub generates for a heading."""
     return "".join(char for char in place.lower() if char.isalnum())
 
 
@@ -139,14 +139,14 @@ def _default(field: Schema) -> str:
 
 
 def _meaning(field: Schema) -> str:
-    """What it is, and the limits that a type does not tell."""
+    """Return the description of a field, followed by its limits and validation messages."""
     inner, _ = _innermost(field, "")
-    limits = {key: field[key] for key in _BOUNDS if key in field and field[key] != _BUT_FOR.get(key)}
+    limits = {key: field[key] for key in _BOUNDS if key in field and field[key] != _OBVIOUS_LIMITS.get(key)}
     bounds = [_BOUNDS[key].format(limit) for key, limit in limits.items()]
     if "properties" not in inner:
         bounds += _messages(inner)
-    said = _escaped(field.get("description", ""))
-    return f"{said} *({'; '.join(bounds)})*" if bounds else said
+    description = _escaped(field.get("description", ""))
+    return f"{description} *({'; '.join(bounds)})*" if bounds else description
 
 
 def _messages(schema: Schema) -> list[str]:

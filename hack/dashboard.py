@@ -1,4 +1,4 @@
-"""Writes the Grafana dashboard of the networks and the operator.
+"""This script generates the Grafana dashboard for the networks and the operator.
 
 Run: python -m hack.dashboard charts/ccf-operator/dashboard.json
 """
@@ -28,7 +28,7 @@ from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.status import Phase
 
 SOURCE = DataSourceRef(type_val="prometheus", uid="${datasource}")
-OF_NETWORK = 'namespace=~"$namespace", network=~"$network"'
+SELECTOR = 'namespace=~"$namespace", network=~"$network"'
 NETWORK = "{{namespace}}/{{network}}"
 GREEN, BLUE, ORANGE, PURPLE, RED, GREY = "green", "blue", "orange", "purple", "red", "#808080"
 
@@ -61,8 +61,8 @@ Panel = TypeVar("Panel", stat.Panel, timeseries.Panel, statetimeline.Panel)
 
 
 def page() -> str:
-    """The dashboard, JSON as Grafana imports it."""
-    made = (
+    """Return the dashboard as JSON that Grafana can import."""
+    board = (
         dashboard.Dashboard("CCF networks")
         .uid("ccf-networks")
         .tags(["ccf"])
@@ -73,52 +73,54 @@ def page() -> str:
         .with_variable(_choice("network", 'label_values(ccf_network_phase{namespace=~"$namespace"}, network)'))
     )
     for title, panels in (("Networks", _networks()), ("Recoveries", _recoveries()), ("Operator", _operator())):
-        made.with_row(dashboard.Row(title))
+        board.with_row(dashboard.Row(title))
         for panel in panels:
-            made.with_panel(panel)
-    return JSONEncoder(sort_keys=True, indent=2).encode(made.build()) + "\n"
+            board.with_panel(panel)
+    return JSONEncoder(sort_keys=True, indent=2).encode(board.build()) + "\n"
 
 
 def _networks() -> Iterable[stat.Panel | timeseries.Panel | statetimeline.Panel]:
     yield _states("Phase", "ccf_network_phase", "phase", PHASES)
     yield _states("Quorum", "ccf_network_quorum", "verdict", VERDICTS)
-    losses = stat.Panel().description("Before a recovery needs somebody who accepts a loss of data.")
+    losses = stat.Panel().description(
+        "How many more volumes can be lost before a recovery requires approval of possible data loss."
+    )
     losses.text_mode(BigValueTextMode.VALUE_AND_NAME).graph_mode(BigValueGraphMode.NONE)
     losses.thresholds(_thresholds((None, RED), (1, GREEN)))
     losses.no_value("–")
-    query = f"ccf_network_tolerated_volume_losses{{{OF_NETWORK}}}"
-    yield _panel(losses, "Machines that may still be lost", {query: NETWORK})
+    query = f"ccf_network_tolerated_volume_losses{{{SELECTOR}}}"
+    yield _panel(losses, "Tolerated volume losses", {query: NETWORK})
     yield _panel(
         timeseries.Panel().min(0).decimals(0),
         "Nodes",
         {
-            f"ccf_network_nodes_serving{{{OF_NETWORK}}}": f"{NETWORK} serving",
-            f"ccf_network_nodes_wanted{{{OF_NETWORK}}}": f"{NETWORK} wanted",
+            f"ccf_network_nodes_serving{{{SELECTOR}}}": f"{NETWORK} serving",
+            f"ccf_network_nodes_wanted{{{SELECTOR}}}": f"{NETWORK} wanted",
         },
     )
-    committed = f"clamp_min(deriv(ccf_network_committed_seqno{{{OF_NETWORK}}}[10m]), 0)"
+    committed = f"clamp_min(deriv(ccf_network_committed_seqno{{{SELECTOR}}}[10m]), 0)"
     yield _panel(timeseries.Panel().unit("ops").min(0), "Transactions committed", {committed: NETWORK})
-    lag = f"ccf_network_commit_lag{{{OF_NETWORK}}}"
-    yield _panel(timeseries.Panel().min(0), "Transactions that the last node lags behind", {lag: NETWORK})
-    free = f"ccf_volume_available_bytes{{{OF_NETWORK}}} / ccf_volume_capacity_bytes{{{OF_NETWORK}}}"
+    lag = f"ccf_network_commit_lag{{{SELECTOR}}}"
+    yield _panel(timeseries.Panel().min(0), "Commit lag of the slowest node (transactions)", {lag: NETWORK})
+    free = f"ccf_volume_available_bytes{{{SELECTOR}}} / ccf_volume_capacity_bytes{{{SELECTOR}}}"
     yield _panel(
         timeseries.Panel().unit("percentunit").min(0).max(1),
-        "Free on volumes",
+        "Free disk space",
         {free: "{{namespace}}/{{persistentvolumeclaim}}"},
     )
-    ends = f"ccf_network_certificate_expiry_timestamp_seconds{{{OF_NETWORK}}} - time()"
-    yield _panel(timeseries.Panel().unit("s"), "Certificates are valid for", {ends: f"{NETWORK} {{{{of}}}}"})
+    ends = f"ccf_network_certificate_expiry_timestamp_seconds{{{SELECTOR}}} - time()"
+    yield _panel(timeseries.Panel().unit("s"), "Time until certificates expire", {ends: f"{NETWORK} {{{{of}}}}"})
 
 
 def _recoveries() -> Iterable[timeseries.Panel | statetimeline.Panel]:
     yield _states("Step", "ccf_recovery_phase", "phase", STEPS)
-    awaited = f"time() - ccf_network_members_awaited_since_timestamp_seconds{{{OF_NETWORK}}}"
-    yield _panel(timeseries.Panel().unit("s").min(0), "Members awaited for", {awaited: NETWORK})
+    awaited = f"time() - ccf_network_members_awaited_since_timestamp_seconds{{{SELECTOR}}}"
+    yield _panel(timeseries.Panel().unit("s").min(0), "Time waiting for members", {awaited: NETWORK})
     took = " / ".join(
         f"sum by (step) (increase(ccf_recovery_step_duration_seconds_{part}[$__range]))" for part in ("sum", "count")
     )
     yield _panel(timeseries.Panel().unit("s").min(0), "Mean duration of steps", {took: "{{step}}"})
-    found = f"sum by (namespace, network, result) (ccf_recovery_candidates{{{OF_NETWORK}}}) > 0"
+    found = f"sum by (namespace, network, result) (ccf_recovery_candidates{{{SELECTOR}}}) > 0"
     yield _panel(timeseries.Panel().min(0).decimals(0), "Candidates", {found: f"{NETWORK} {{{{result}}}}"})
 
 
@@ -127,24 +129,22 @@ def _operator() -> Iterable[timeseries.Panel]:
         return {f"sum by ({label}) (rate({metric}[$__rate_interval]))": f"{{{{{label}}}}}"}
 
     yield _panel(timeseries.Panel().min(0).max(1).decimals(0), "Leader", {"ccf_operator_leader": "{{pod}}"})
-    yield _panel(timeseries.Panel().unit("ops").min(0), "Passes", rate("ccf_operator_reconcile_total", "result"))
+    yield _panel(timeseries.Panel().unit("ops").min(0), "Reconciles", rate("ccf_operator_reconcile_total", "result"))
     slowest = {
         f"histogram_quantile(0.99, sum by (le) (rate({metric}_bucket[$__rate_interval])))": name
         for metric, name in (
-            ("ccf_operator_reconcile_duration_seconds", "pass"),
+            ("ccf_operator_reconcile_duration_seconds", "reconcile"),
             ("ccf_operator_queue_duration_seconds", "queue"),
         )
     }
-    yield _panel(timeseries.Panel().unit("s").min(0), "Slowest of a hundred", slowest)
+    yield _panel(timeseries.Panel().unit("s").min(0), "Reconcile and queue latency (p99)", slowest)
     requests = rate("ccf_operator_api_requests_total", "code")
     yield _panel(timeseries.Panel().unit("reqps").min(0), "Requests to the API server", requests)
-    yield _panel(
-        timeseries.Panel().unit("ops").min(0), "Polls of nodes", rate("ccf_operator_node_polls_total", "result")
-    )
+    yield _panel(timeseries.Panel().unit("ops").min(0), "Node polls", rate("ccf_operator_node_polls_total", "result"))
 
 
 def _panel(panel: Panel, title: str, queries: Mapping[str, str]) -> Panel:
-    """A panel a third as wide as the screen; `queries` with the name of each of their series."""
+    """Configure a panel that is one third of the screen wide. `queries` maps each query to its legend."""
     panel.title(title).datasource(SOURCE).span(8).height(7)
     for number, (query, name) in enumerate(queries.items()):
         target = prometheus.Dataquery().expr(query).legend_format(name).ref_id(chr(ord("A") + number))
@@ -153,9 +153,9 @@ def _panel(panel: Panel, title: str, queries: Mapping[str, str]) -> Panel:
 
 
 def _states(title: str, metric: str, label: str, colours: Mapping[StrEnum, str]) -> statetimeline.Panel:
-    """When a network was in which of the states of a state set: their series are made into one, of their numbers."""
+    """Return a timeline of each network's state. The query merges the series of all states into one numeric series."""
     numbered = " or ".join(
-        f'{metric}{{{OF_NETWORK}, {label}="{state}"}} * {number}' for number, state in enumerate(colours, 1)
+        f'{metric}{{{SELECTOR}, {label}="{state}"}} * {number}' for number, state in enumerate(colours, 1)
     )
     names = {
         str(number): ValueMappingResult(text=state.value, color=colour, index=number)
@@ -167,8 +167,8 @@ def _states(title: str, metric: str, label: str, colours: Mapping[StrEnum, str])
 
 
 def _thresholds(*steps: tuple[float | None, str]) -> dashboard.ThresholdsConfig:
-    made = [Threshold(value=value, color=colour) for value, colour in steps]
-    return dashboard.ThresholdsConfig().mode(ThresholdsMode.ABSOLUTE).steps(made)
+    thresholds = [Threshold(value=value, color=colour) for value, colour in steps]
+    return dashboard.ThresholdsConfig().mode(ThresholdsMode.ABSOLUTE).steps(thresholds)
 
 
 def _choice(name: str, query: str) -> dashboard.QueryVariable:

@@ -1,4 +1,4 @@
-"""Writes the reference page of input limits from `ccf_operator.model.limits`.
+"""This script generates the reference page of input limits from `ccf_operator.model.limits`.
 
 Run: python -m hack.limits_page docs/reference/limits.md
 """

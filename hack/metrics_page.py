@@ -1,4 +1,4 @@
-"""Writes the reference page of the metrics, from their tables.
+"""This script generates the reference page of metrics from their definitions in the code.
 
 Run: python -m hack.metrics_page docs/reference/metrics.md
 """
@@ -14,28 +14,28 @@ from ccf_operator.domain.presentation.measurements import METRICS
 _INTRODUCTION = """\
 # Metrics
 
-Generated from the code; `make docs` writes it anew.
+This page is generated from the code by `make docs`.
 
-The operator serves them at `/metrics`, port 8080 (`health`), in the format that Prometheus reads. [Monitor
-networks](../how-to/monitor.md) says how they are scraped, and which alerts there are.
+The operator serves Prometheus metrics at `/metrics` on port 8080, which is named `health`. To set up scraping and
+alerts, see [Monitor networks](../how-to/monitor.md).
 
-Each metric of a network has the labels `namespace` and `network`. A state is a set of series, one for each value that
-the label may have: 1 for the present one, 0 for the others. A network that is deleted leaves no series.
+Each network metric has the labels `namespace` and `network`. A state metric has one series for each possible state. The
+series of the current state is 1, and the others are 0. When you delete a network, its series are removed.
 
 """
 
 
 def page() -> str:
-    """The page, in Markdown."""
+    """Return the page as Markdown."""
     own = [family for family in Metrics().registry.collect() if family.name not in METRICS]
     rows = [(name, "gauge", text) for name, text in METRICS.items()]
     rows += [(f"{one.name}_total" if one.type == "counter" else one.name, one.type, one.documentation) for one in own]
-    lines = ["| metric | type | what it is |", "|---|---|---|"]
+    lines = ["| metric | type | description |", "|---|---|---|"]
     return _INTRODUCTION + "\n".join(lines + [f"| `{name}` | {kind} | {text} |" for name, kind, text in rows]) + "\n"
 
 
 def main(arguments: list[str]) -> None:
-    """Write the page to the path given."""
+    """Write the page to the given path."""
     [path] = arguments
     Path(path).write_text(page())
 

@@ -1,4 +1,4 @@
-"""The transition table as people read it: a mermaid diagram and a markdown table, kept in a page between two marks.
+"""This script renders the recovery transitions as a Mermaid diagram and a table, between two markers in a page.
 
 Run: python -m hack.transition_diagram docs/recovery.md
 """
@@ -18,23 +18,23 @@ BEGIN, END = (
 
 
 def to_mermaid() -> str:
-    """The state diagram, one arrow per step."""
+    """Return the state diagram, with one arrow for each transition."""
     lines = ["stateDiagram-v2"]
     for step in TRANSITIONS:
         source = step.source.value if step.source is not None else "[*]"
         lines.append(f"    {source} --> {step.target.value}: {step.when}")
-    lines.extend(f"    {result.value} --> [*]" for result in AttemptResult if _is_an_end(result))
+    lines.extend(f"    {result.value} --> [*]" for result in AttemptResult if _is_reachable(result))
     return "\n".join(lines)
 
 
-def _is_an_end(result: AttemptResult) -> bool:
+def _is_reachable(result: AttemptResult) -> bool:
     return any(step.target is result for step in TRANSITIONS)
 
 
 def to_table() -> str:
-    """The steps in the order of the phases they leave."""
+    """Return a table of the transitions, sorted by source phase."""
     order = [None, *AttemptPhase]
-    lines = ["| from | to | when | what a person does |", "|---|---|---|---|"]
+    lines = ["| from | to | when | required action |", "|---|---|---|---|"]
     for step in sorted(TRANSITIONS, key=lambda step: order.index(step.source)):
         source = step.source.value if step.source is not None else "–"
         lines.append(f"| {source} | {step.target.value} | {step.when} | {step.person or '–'} |")
@@ -42,16 +42,16 @@ def to_table() -> str:
 
 
 def refresh(page: str) -> str:
-    """The page with diagram and table made anew. Raises ValueError if it lacks one of the marks."""
+    """Return the page with a regenerated diagram and table. Raises ValueError if a marker is missing."""
     before, begin, rest = page.partition(BEGIN)
     _, end, after = rest.partition(END)
     if not begin or not end:
-        raise ValueError(f"the page needs the two lines {BEGIN!r} and {END!r}")
+        raise ValueError(f"The page must contain the two lines {BEGIN!r} and {END!r}.")
     return f"{before}{BEGIN}\n\n```mermaid\n{to_mermaid()}\n```\n\n{to_table()}\n\n{END}{after}"
 
 
 def main(files: list[str]) -> None:
-    """Make diagram and table anew in these pages, or print them where none is given."""
+    """Regenerate the diagram and the table in the given pages, or print them if there are none."""
     for file in files:
         Path(file).write_text(refresh(Path(file).read_text()))
     if not files:

@@ -1,4 +1,4 @@
-"""Writes the reference page of CCF's versions, from the tables.
+"""This script generates the reference page of CCF versions from the tables in the code.
 
 Run: python -m hack.versions_page docs/reference/versions.md
 """
@@ -26,33 +26,37 @@ def _minutes(duration: timedelta) -> int:
 _INTRODUCTION = """\
 # Versions of CCF
 
-Generated from the code; `make docs` writes it anew.
+This page is generated from the code by `make docs`.
 
-| version | nodes of it |
+| version | support |
 |---|---|
 """
 
 _AFTER_LINES = f"""
-Before the operator makes a node of an image that the network has not run, it asks the image for its version: a
-short-lived pod runs the node's command with `--version`, and `status.images` has the answer. `spec.ccfVersion` names
-the version where the image does not tell it. Nodes of an image that the network has run, and whose version nobody has
-heard, are configured as {ASSUMED}, which later releases of 7.0 understand.
+Before the operator creates a node from a new image, it probes the image for its CCF version. A short-lived pod runs the
+node's command with `--version`, and the operator records the result in `status.images`. If an image does not report its
+version, set `spec.ccfVersion`. If the network has already run an image whose version is unknown, the operator
+configures its nodes for {ASSUMED}. Later 7.0 releases accept that configuration.
 
-`status.ccf.version` is the oldest version that a node runs, or that of the image while no node tells one. Each node's
-own is in `status.nodes[].ccfVersion`.
+`status.ccf.version` is the oldest version that any node runs. If no node reports a version, it is the version of the
+image. The version of each node is in `status.nodes[].ccfVersion`.
 
 ## Tags that move
 
-An answer is kept with the digest that the kubelet reports. When the pod of a node shows another one, and the node has
-not told its version, the image is asked again. Further joiners wait for that, {_minutes(ASKED_AGAIN_WITHIN)} minutes
-at most, and are then configured, or refused, by the answer. Until a node tells the new version, the image is asked
-every {_minutes(MOVED_TAG_INTERVAL)} minutes: the tag may be moved back.
+The operator records each probe result with the image digest that the kubelet reports. If a node's pod has a different
+digest and the node has not reported its version, the operator probes the image again. New joining nodes wait up to
+{_minutes(ASKED_AGAIN_WITHIN)} minutes for the result, which determines whether and how they are configured. Until a
+node reports the new version, the operator repeats the probe every {_minutes(MOVED_TAG_INTERVAL)} minutes, in case the
+tag is moved back.
 
-- A move shows only on a node's pod, so the first node after it is configured for the version of before, and may fail.
-- Digests also differ by architecture and by runtime. Each is asked for once, and the answer is that of the image which
-  the asking pod's machine has under the tag.
-- A recovery asks no tag again, and goes by what nodes have told: their machines may well have the image of before.
-- Nothing is asked with `spec.ccfVersion`. An image that is named by its digest has none of these doubts.
+- The operator detects a moved tag only from a node's pod. The first node after the move is therefore configured for the
+  previous version, and may fail.
+- Digests also differ between architectures and container runtimes. The operator probes once for each digest. The result
+  describes the image that the tag refers to on the probe pod's Kubernetes node.
+- During a recovery, the operator does not probe a tag again. It uses the versions that the nodes reported, because
+  their Kubernetes nodes probably still have the previous image.
+- If you set `spec.ccfVersion`, the operator does not probe the image. To avoid all these problems, refer to the image
+  by digest.
 """
 
 _UPGRADES = f"""
@@ -78,125 +82,134 @@ If a node runs 6.0 or a release older than {OLDEST_RECOMMENDED}, the `VersionOut
 
 ## Upgrades
 
-An image that is older than the ledger is refused. It is compared with the newest version that has written the ledger,
-which is that of any node that was ever trusted. But while all nodes that run are of 6.0, one of their release may join,
-though one of 7.0 has come and gone.
+The operator refuses an image that is older than the ledger. It compares the image with the newest version that has
+written to the ledger, which includes every node that was ever trusted. There is one exception: while all running nodes
+use 6.0, a node with the same release can join, even if a 7.0 node joined and left earlier.
 
-Within a major version there is a way back, for CCF's release policy ("Operations compatibility") has its releases run
-side by side and read each other's ledgers, whichever is newer. An older release is taken:
+You can downgrade within a major version. CCF's release policy ("Operations compatibility") states that such releases
+can run together and read each other's ledgers. The operator accepts an older release in these cases:
 
-- while one as old runs still, or ran until the quorum was lost;
-- where it is the image with which a rollout began, until that rollout is complete;
-- where the tag of the nodes' own image has been moved to it, for there is no other image to replace them by;
-- with `spec.rollout.allowDowngrade: true`. The network then has the faults again that were mended since.
+- A node with an equally old release is still running, or was running until the quorum was lost.
+- A rollout started from that image and is not complete yet.
+- The tag of the nodes' current image was moved to that release, so no other image is available for replacement nodes.
+- You set `spec.rollout.allowDowngrade: true`. The network is then exposed again to the bugs that later releases fixed.
 
-There is none to an older major version, nor to an older build before a release, of which CCF promises nothing.
+You cannot downgrade to an older major version or to an older pre-release build, for which CCF makes no guarantees.
 
-From 6.0 to 7.0 (CCF's own guide):
+To upgrade from 6.0 to 7.0, follow these steps from CCF's upgrade guide:
 
-1. Have all nodes at {UPGRADABLE_SINCE[6]} or later.
-2. Have them make a new snapshot: by the governance action `trigger_snapshot`, or by waiting for the next one.
-   It counts once the ledger file with its digest is closed, which a second `trigger_snapshot` does.
-3. Let nodes of 7.0 join. Each starts from that snapshot, or a later one: if it copied the ledger from its first entry,
-   it would divide it into other files than its peers.
+1. Upgrade all nodes to {UPGRADABLE_SINCE[6]} or later.
+2. Create a new snapshot with the governance action `trigger_snapshot`, or wait for the next one. The snapshot is usable
+   after the ledger file that contains its digest is closed. A second `trigger_snapshot` closes that file.
+3. Let the 7.0 nodes join. Each starts from that snapshot or a later one. A 7.0 node that copied the entire ledger would
+   split it into different files than the other nodes.
 
-A recovery with an image of 7.0 needs no snapshot: no node of 6.0 is left beside its nodes. Backups in a store say which
-versions wrote them; of a VolumeSnapshot, or a volume that another hand made, nobody knows, and no image is refused.
+A recovery with a 7.0 image needs no snapshot, because no 6.0 nodes remain. A file-based backup records which versions
+wrote its ledger. For a VolumeSnapshot, or a volume that the operator did not create, the versions are unknown, and the
+operator cannot refuse an image for being too old.
 
-What is refused, and what helps:
+The operator refuses an image for the following reasons:
 
-| refusal | why | next step |
+| refusal | cause | next step |
 |---|---|---|
 """
 
 _REFUSALS = {
-    Refusal.UNKNOWN_VERSION: ("Nobody knows which version the image holds.", "Write it in `spec.ccfVersion`."),
+    Refusal.UNKNOWN_VERSION: ("The CCF version of the image is unknown.", "Set `spec.ccfVersion`."),
     Refusal.UNSUPPORTED_VERSION: (
-        "The operator does not run nodes of that version.",
-        "Use an image of a version in the first table.",
+        "The operator does not support this CCF version.",
+        "Use a supported version from the first table.",
     ),
     Refusal.OLDER_THAN_LEDGER: (
-        "A newer major version has written the ledger, or runs beside it. CCF reads what older ones have written, not "
-        "what newer ones have. Builds before a release (`dev`, `rc`) do not go on after any newer version.",
-        "Use an image of that newer version, or of a later one.",
+        "A newer major version has written to the ledger or is still running. CCF can read the ledgers of older "
+        "versions, but not those of newer ones. A pre-release build (`dev`, `rc`) cannot follow any newer "
+        "version.",
+        "Use that newer version or a later one.",
     ),
     Refusal.DOWNGRADE: (
-        "A newer release of the same major version has written the ledger.",
-        "Use an image of that release, or of a later one; or set `spec.rollout.allowDowngrade`.",
+        "A newer release of the same major version has written to the ledger.",
+        "Use that release or a later one, or set `spec.rollout.allowDowngrade`.",
     ),
     Refusal.SKIPS_MAJOR: (
-        "A major version lies between: CCF reads snapshots of the one before alone.",
-        "Upgrade to the major version between first.",
+        "The upgrade skips a major version. CCF can load snapshots only from the previous major version.",
+        "Upgrade to the intermediate major version first.",
     ),
     Refusal.TOO_OLD_TO_UPGRADE: (
-        "The next major version does not take over from releases as old as these.",
+        "The running release is too old for an upgrade to the next major version.",
         f"Upgrade to {LINES[6].newest} first.",
     ),
     Refusal.NEEDS_SNAPSHOT: (
-        "Nodes of the next major version start from a snapshot, and there is none that they can start from.",
-        "Have the nodes that run make one, and a second that closes the file which proves it.",
+        "Nodes of the next major version must start from a snapshot, and no suitable snapshot exists.",
+        "Trigger two snapshots. The second one closes the ledger file that verifies the first.",
     ),
 }
 
 _CAPABILITIES = """
 ## Planned stops
 
-A node that goes for an upgrade, a scale down or a drained machine is retired before it is stopped, and a primary names
-its successor as it retires (CCF facts §7.2). That takes no signal. `ignore_first_sigterm` helps only where the pod of a
-primary is evicted or deleted before that, and is [asked for](../how-to/drain-machines.md) by `spec.ignoreFirstSigterm`.
-It is not the default:
+During an upgrade, a scale-down or a drain, the operator stops a node only after the node is retired. A retiring primary
+hands over to a successor (CCF facts §7.2), so no signal is needed. CCF's `ignore_first_sigterm` helps only if the
+primary's pod is evicted or deleted before the node is retired. You can [enable it](../how-to/drain-machines.md) with
+`spec.ignoreFirstSigterm`. It is disabled by default for two reasons:
 
-- As process 1, CCF then ignores every further SIGTERM, the kubelet's too, and ends at SIGHUP (§10). It takes a shell in
-  the image to send that. Without one each node needs its whole grace period to end, and a recovery waits for that.
-- A node that has no consensus yet, as a joiner that waits to be trusted, crashes at the first SIGTERM (§14.6).
+- When CCF runs as process 1, it then ignores every later SIGTERM, including the kubelet's, and exits on SIGHUP (§10).
+  The image needs a shell to send that signal. Without a shell, each node takes its entire grace period to exit, which
+  delays a recovery.
+- A node that has not started consensus yet crashes on the first SIGTERM (§14.6). An example is a joining node that is
+  waiting to be trusted.
 
-## What versions do
+## Behaviour by version
 
-The first release of each line that has it, and what that means to networks that the operator runs. Sources are pull
-requests of [microsoft/CCF](https://github.com/microsoft/CCF) (#), its changelog, and
-[what real nodes did](ccf-facts.md). What is *inferred* nobody has seen, running or in source.
+This table lists the first 6.0 and 7.0 release with each behaviour, and its effect on networks that the operator runs.
+The sources are pull requests of [microsoft/CCF](https://github.com/microsoft/CCF) (#), its changelog, and
+[observations of real nodes](ccf-facts.md). An entry marked *inferred* has not been confirmed on a running node or in
+CCF's source.
 
-| 6.0 | 7.0 | what | source |
+| 6.0 | 7.0 | behaviour | source |
 |---|---|---|---|
 """
 
 _FAULTS = """
-## Faults that no release is known to mend
+## CCF bugs with no known fix
 
-| fault | source | what the operator does |
+| bug | source | what the operator does |
 |---|---|---|
-| A damaged ledger on its volume ends a joiner. | #6612 | `stage` verifies what a node starts from. |
-| A joiner takes a snapshot of an earlier service from its volume unchecked, and cannot fetch one. | #8043 | `stage` \
-puts it there, and the ledger's signatures must prove it. |
-| A snapshot that is made during a rekey may not decrypt. | #3796, which is open though #3797 was to mend it | \
-It holds no ledger secret, and cannot tell. A candidate that fails with a snapshot is tried without; a joiner is not. |
-| `trigger_snapshot` may fail before the service is open. | #6469 | It proposes that to open services alone. |
-| The search for a chunk may be redirected to a node that is gone (*inferred*). | #7550 | It follows no redirect to \
-another node, and asks each itself. |
-| Nodes do not sync their ledger to the disk (*inferred* for releases). | CCF facts §0 | Nothing: what a machine loses \
-with its power, only other volumes have. |
+| A joining node exits if its volume holds a damaged ledger. | #6612 | `stage` verifies the files that a node starts \
+from. |
+| A joining node loads a previous service's snapshot from its volume without checking it, and cannot fetch such a \
+snapshot. | #8043 | `stage` provides the snapshot and verifies it against the ledger's signatures. |
+| A snapshot that is created during a rekey may be impossible to decrypt. | #3796, which is still open although #3797 \
+was meant to fix it | The operator has no ledger secret, so it cannot detect this. It retries a failed candidate \
+without a snapshot. It does not do so for a joining node. |
+| `trigger_snapshot` may fail before the service is open. | #6469 | The operator proposes it only to open services. |
+| A request for a ledger file may be redirected to a node that no longer exists (*inferred*). | #7550 | The operator \
+does not follow redirects to other nodes. It queries each node directly. |
+| Nodes do not sync their ledger to disk (*inferred* for releases). | CCF facts §0 | The operator has no workaround. \
+Writes that a Kubernetes node loses in a power failure remain only on other volumes. |
 """
 
 _FEATURES = """
 ## Features of interfaces
 
-A node whose interfaces offer a feature can join only where all others understand it. Nodes offer it that are
-made once the last older one has left; a node that runs keeps what it was made with.
+A node that enables an interface feature can join only if all other nodes support that feature. The operator therefore
+enables a feature only on nodes that it creates after the last older node has left. A running node keeps its original
+features.
 
-So the nodes of 7.0 that have replaced nodes of 6.0.21 to 6.0.26 lack `SnapshotCreate`. Without a member of its own the
-operator then gets no snapshot on request, and backups leave out the open chunk, as they did on 6.0. That ends when
-the nodes are replaced once more (`kubectl ccf replace`), and does not happen from 6.0.27 on.
+As a result, 7.0 nodes that replaced nodes of 6.0.21 to 6.0.26 lack `SnapshotCreate`. Without an operator member, the
+operator then cannot request snapshots, and backups omit the open ledger file, as they do on 6.0. To fix this, replace
+the nodes once more with `kubectl ccf replace`. Upgrades from 6.0.27 or later are not affected.
 
-| feature | understood from 6.0 | understood from 7.0 |
+| feature | first 6.0 release | first 7.0 release |
 |---|---|---|
 """
 
 _KEYS = """
 ## Keys of the configuration
 
-A node ends at once if its configuration has a key that its version does not know. The operator leaves out such keys of
-its own, and makes no node where [a field of the spec](ccf-configuration.md) needs one: `status.obstacles` says which.
-Keys that are not listed are known to all.
+A node exits immediately if its configuration has a key that its version does not support. The operator omits such keys
+from the settings that it controls. If [a field of the spec](ccf-configuration.md) requires an unsupported key, the
+operator does not create the node, and `status.obstacles` names the field. All versions support the keys that are not
+listed here.
 
 | 6.0 | 7.0 | keys | source |
 |---|---|---|---|
@@ -204,7 +217,7 @@ Keys that are not listed are known to all.
 
 
 def page() -> str:
-    """The page, Markdown."""
+    """Return the page as Markdown."""
     return "".join(
         [
             *(_INTRODUCTION, *_lines(), _AFTER_LINES),
@@ -217,11 +230,11 @@ def page() -> str:
 
 
 def _lines() -> Iterator[str]:
-    yield f"| before {LINES[min(LINES)].oldest} | are refused: too old |\n"
+    yield f"| before {LINES[min(LINES)].oldest} | Not supported: too old |\n"
     for line in LINES.values():
-        yield f"| {line.oldest} to {line.newest} | run |\n"
-        yield f"| later {line.newest.major}.x | run, and are treated as {line.newest} |\n"
-    yield f"| {max(LINES) + 1}.0 and later | are refused until the operator knows them |\n"
+        yield f"| {line.oldest} to {line.newest} | Supported |\n"
+        yield f"| later {line.newest.major}.x | Supported, and treated as {line.newest} |\n"
+    yield f"| {max(LINES) + 1}.0 and later | Not supported by this operator release |\n"
 
 
 def _capabilities() -> Iterator[str]:
@@ -236,7 +249,7 @@ def _keys() -> Iterator[str]:
 
 
 def _first(releases: Releases) -> str:
-    """The cells for 6.0 and 7.0."""
+    """Return the table cells for CCF 6.0 and 7.0."""
     return " | ".join(_span(releases, major) for major in LINES)
 
 
@@ -253,7 +266,7 @@ def _source(source: str, evidence: Evidence) -> str:
 
 
 def main(files: list[str]) -> None:
-    """Write the page to these files, or print it where none is given."""
+    """Write the page to the given files, or print it if there are none."""
     write_page(page(), files)
 
 

@@ -1,4 +1,4 @@
-"""Puts a generated page where it belongs."""
+"""This module writes a generated page to files or to standard output."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from pathlib import Path
 
 
 def write_page(page: str, files: Sequence[str]) -> None:
-    """Write the page to these files, or print it where none is given."""
+    """Write the page to the given files, or print it if there are none."""
     for file in files:
         Path(file).write_text(page)
     if not files:

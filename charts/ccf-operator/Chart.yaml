@@ -1,6 +1,6 @@
 apiVersion: v2
 name: ccf-operator
-description: Runs CCF networks and brings them back after the loss of their majority.
+description: Runs CCF networks on Kubernetes and recovers them after a majority of their nodes is lost.
 type: application
 version: 0.2.0
 appVersion: 0.2.0

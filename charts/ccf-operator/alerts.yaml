@@ -1,4 +1,4 @@
-# Alerts about CCF networks and the operator; docs/how-to/monitor.md has a section of the same name for each.
+# Alerts for CCF networks and the operator. Each alert has a section with the same name in docs/how-to/monitor.md.
 groups:
   - name: ccf-networks
     rules:
@@ -7,49 +7,49 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: No quorum of network {{ $labels.namespace }}/{{ $labels.network }} is seen, and nothing proves that it is lost.
+          summary: The operator sees no quorum in network {{ $labels.namespace }}/{{ $labels.network }}. It cannot prove that the quorum is lost, so it has not started a recovery.
           runbook_url: docs/how-to/monitor.md#ccfquorumsuspected
       - alert: CCFQuorumLost
         expr: ccf_network_quorum{verdict="Lost"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: Network {{ $labels.namespace }}/{{ $labels.network }} has lost its majority for good, and does not serve.
+          summary: Network {{ $labels.namespace }}/{{ $labels.network }} has permanently lost its quorum and is not serving clients.
           runbook_url: docs/how-to/monitor.md#ccfquorumlost
       - alert: CCFNetworkBlocked
         expr: ccf_network_phase{phase="Blocked"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: Network {{ $labels.namespace }}/{{ $labels.network }} does not go on before somebody decides.
+          summary: Network {{ $labels.namespace }}/{{ $labels.network }} is blocked until an administrator acts. See its status.nextStep.
           runbook_url: docs/how-to/monitor.md#ccfnetworkblocked
       - alert: CCFMembersAwaited
         expr: ccf_network_required_action{actor="Members"} == 1
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: Network {{ $labels.namespace }}/{{ $labels.network }} has waited for its members for an hour.
+          summary: Network {{ $labels.namespace }}/{{ $labels.network }} has been waiting for its members to act for more than an hour.
           runbook_url: docs/how-to/monitor.md#ccfmembersawaited
       - alert: CCFNoLossTolerated
         expr: ccf_network_tolerated_volume_losses <= 0 and on (namespace, network) ccf_network_nodes_wanted > 2
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: If network {{ $labels.namespace }}/{{ $labels.network }} loses one more machine with its volume, a recovery may lose data.
+          summary: If network {{ $labels.namespace }}/{{ $labels.network }} loses one more Kubernetes node together with its volume, a recovery may lose data.
           runbook_url: docs/how-to/monitor.md#ccfnolosstolerated
       - alert: CCFCertificatesExpiring
         expr: ccf_network_condition{condition="CertificatesExpiring", status="true"} == 1
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: Certificates of network {{ $labels.namespace }}/{{ $labels.network }} run out soon, or have run out.
+          summary: Certificates of network {{ $labels.namespace }}/{{ $labels.network }} expire soon or have expired.
           runbook_url: docs/how-to/monitor.md#ccfcertificatesexpiring
       - alert: CCFVolumeFilling
         expr: ccf_network_condition{condition="VolumeFilling", status="true"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Less than a fifth is free of a volume of network {{ $labels.namespace }}/{{ $labels.network }}. Its node ends when it is full.
+          summary: A volume of network {{ $labels.namespace }}/{{ $labels.network }} has less than 20% free space. Its CCF node exits when the volume is full.
           runbook_url: docs/how-to/monitor.md#ccfvolumefilling
       - alert: CCFLedgerDamaged
         expr: ccf_network_condition{condition="LedgersIntact", status="false"} == 1
@@ -66,12 +66,12 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: No CCF operator is seen that looks after networks. A network that loses its majority now is not recovered.
+          summary: The CCF operator, or one of its shards, has no active replica. Its networks are not recovered if they lose quorum.
           runbook_url: docs/how-to/monitor.md#ccfoperatorabsent
       - alert: CCFReconcileErrors
         expr: sum by (namespace, pod) (rate(ccf_operator_reconcile_total{result="error"}[5m])) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: The CCF operator has failed for ten minutes to look after some network.
+          summary: The CCF operator has been reporting reconcile errors for ten minutes.
           runbook_url: docs/how-to/monitor.md#ccfreconcileerrors

@@ -1,101 +1,109 @@
 image:
-  # The operator's image. The same image runs the `stage` init container in the pods of every network, so the nodes'
-  # machines must be able to pull it too.
+  # Repository of the operator's image. The `stage` init container of every CCF node uses the same image, so the
+  # Kubernetes nodes that run CCF must also be able to pull it.
   repository: registry.example/ccf-operator
-  # Default: the chart's appVersion.
+  # Image tag. Defaults to the chart's appVersion.
   tag: ""
-  # sha256:…, in place of the tag.
+  # Image digest in the form `sha256:<hex>`. If set, it is used instead of the tag.
   digest: ""
-  # When machines pull it.
+  # Pull policy of the operator's image.
   pullPolicy: IfNotPresent
 
-# In place of the chart's name in the names of objects.
+# Replaces the chart name in the names of the chart's objects.
 nameOverride: ""
-# In place of the whole of those names.
+# Replaces the generated full name (release name and chart name) of the chart's objects.
 fullnameOverride: ""
 
-# Names of Secrets for pulling the operator's image, in the release's namespace.
+# Names of image pull Secrets for the operator's image, in the release namespace.
 imagePullSecrets: []
 
-# How many operators run. With 2, one of them stands by on another machine, and goes on within some 8 seconds of the
-# other's end; with 1, Kubernetes notices after 40 seconds that a machine is lost, and starts another 10 seconds later.
+# Number of operator replicas. With 2, a standby replica runs on another Kubernetes node if possible, and takes over
+# about 8 seconds after the leader fails. With 1, Kubernetes detects a lost Kubernetes node after 40 seconds and starts
+# a new replica 10 seconds later.
 replicas: 1
 
-# Among how many operators networks are split, each with so many `replicas`: for those who outgrow one. Which operator has
-# a network follows from the network's namespace and name.
+# Number of operator shards. Increase it if one operator cannot handle all your networks. Each shard has `replicas`
+# replicas. A network's namespace and name determine its shard.
 shards: 1
 
-# Namespaces in which CCFNetworks are looked after. Empty: all. With names, the operator gets its rights in those
-# namespaces only (besides reading Nodes, PersistentVolumes and Namespaces). A finalizer on its RoleBindings there keeps
-# them while something in the namespace needs them; the operator takes it off, and so does the uninstall guard.
+# Namespaces in which the operator manages CCFNetworks. If empty, it manages all namespaces. Otherwise, it gets RBAC
+# permissions only in these namespaces, plus cluster-wide read access to Nodes, PersistentVolumes and Namespaces. A
+# finalizer keeps the RoleBinding in each namespace while objects there still need the operator. The operator or the
+# uninstall guard removes the finalizer.
 watchNamespaces: []
 
-# Secrets with the key of a member in whose name the operator may propose (spec.governance.operatorMember), as a list
-# of {namespace: bank-ns, secret: bank-operator}. The operator gets the right to read just these; it reads no other.
+# Secrets that hold the keys of operator members (spec.governance.operatorMember). Each item has the form `{namespace:
+# bank-ns, secret: bank-operator}`. The operator gets permission to read these Secrets and no others.
 operatorMembers: []
 
-# Whether the operator may delete VolumeSnapshots, which the retention of a CCFBackupSchedule to volumeSnapshot needs.
-# It deletes those of its own backups only, but Kubernetes cannot limit the right to them.
+# Allow the operator to delete VolumeSnapshots. The retention of a CCFBackupSchedule with a volumeSnapshot destination
+# requires this. The operator deletes only the VolumeSnapshots of its own backups, but RBAC cannot restrict the
+# permission to those.
 pruneVolumeSnapshots: false
 
-# The cluster's DNS domain: part of the addresses that CCF nodes publish. Networks keep the one they were made with.
+# DNS domain of the cluster. It is part of the addresses that CCF nodes publish. An existing network keeps the domain
+# that it was created with.
 clusterDomain: cluster.local
 
-# How much the operator logs.
+# Log level of the operator.
 logLevel: info
-# One JSON object a line, or lines for people.
+# Log format of the operator: `json` for one JSON object per line, or `console` for human-readable lines.
 logFormat: json
 
-# Send a trace of each pass and of each recovery to this collector (OpenTelemetry's protocol over HTTP, for example
-# http://collector.monitoring:4318). Empty: none are made.
+# OTLP/HTTP endpoint that receives a trace of each reconcile and each recovery, such as
+# `http://collector.monitoring:4318`. If empty, tracing is disabled.
 tracesEndpoint: ""
 
 networkPolicies:
-  # Make a NetworkPolicy for each network: only its own pods reach what nodes say to each other, and only the operator
-  # reaches the nodes' operator interface, which asks nobody who they are. Clients: spec.networkPolicy of the network.
-  # It needs a pod network that enforces policies; any other ignores them. Switched off, those made are removed.
+  # Create a NetworkPolicy for each network. It allows node-to-node traffic only from the network's own pods. It also
+  # allows only the operator to reach the nodes' operator interface, which has no authentication. To restrict clients,
+  # set spec.networkPolicy in the network. The policies have no effect unless your network plugin enforces them. If you
+  # disable this value, the operator deletes the policies that it created.
   enabled: true
 
 metrics:
-  # More labels of the PodMonitor, the ServiceMonitor and the PrometheusRule, by which a Prometheus Operator selects them.
+  # Additional labels for the PodMonitor, the ServiceMonitor and the PrometheusRule, so that Prometheus selects them.
   labels: {}
   podMonitor:
-    # Have a Prometheus Operator scrape the operator's metrics. It brings the kind PodMonitor.
+    # Create a PodMonitor for the operator's metrics. This requires the Prometheus Operator.
     enabled: false
-    # Time between two scrapes.
+    # Scrape interval.
     interval: 30s
   serviceMonitor:
-    # The same by a ServiceMonitor, with a Service for it, in place of the PodMonitor: with both all is scraped twice.
+    # Create a ServiceMonitor and a Service for the operator's metrics. Use it instead of the PodMonitor. If you enable
+    # both, every metric is scraped twice.
     enabled: false
-    # Time between two scrapes.
+    # Scrape interval.
     interval: 30s
   prometheusRule:
-    # Install the alerts. Each has a section of its name in docs/how-to/monitor.md.
+    # Create a PrometheusRule with the alerts. Each alert has a section with the same name in docs/how-to/monitor.md.
     enabled: false
-    # Where your people read that page: each alert links to its section there. Empty: its path in the repository.
+    # URL at which your team can read docs/how-to/monitor.md. Each alert links to its section of that page. If empty,
+    # the links use the page's path in the repository.
     runbookUrl: ""
   dashboard:
-    # Install a Grafana dashboard, as a ConfigMap.
+    # Create a ConfigMap with a Grafana dashboard.
     enabled: false
-    # Labels by which Grafana finds it; these are what the sidecar of Grafana's own chart looks for.
+    # Labels of the dashboard's ConfigMap. The default matches the dashboard sidecar of the Grafana Helm chart.
     labels: {grafana_dashboard: "1"}
 
 crd:
-  # Install and upgrade the CustomResourceDefinition. It is kept on uninstall in any case.
+  # Install and upgrade the CRDs. Uninstalling the chart never deletes them.
   install: true
 
 uninstallGuard:
-  # Refuse `helm uninstall` while CCFNetworks exist. `helm uninstall --no-hooks` goes past it; RoleBindings that then stay
-  # in watched namespaces go with `kubectl patch rolebinding NAME --type merge -p '{"metadata":{"finalizers":null}}'`.
+  # Make `helm uninstall` fail while CCFNetworks exist. To skip the check, run `helm uninstall --no-hooks`. That can
+  # leave RoleBindings in the watched namespaces. To remove one, run: `kubectl patch rolebinding NAME --type merge -p
+  # '{"metadata":{"finalizers":null}}'`
   enabled: true
 
 serviceAccount:
-  # Default: the release's full name.
+  # Name of the operator's ServiceAccount. Defaults to the release's full name.
   name: ""
-  # For example to give it an identity of the cloud.
+  # Annotations of the ServiceAccount, for example for workload identity.
   annotations: {}
 
-# What the operator's container asks for and may use. Memory grows with the number of networks.
+# Resource requests and limits of the operator's container. Its memory use grows with the number of networks.
 resources:
   requests:
     cpu: 50m
@@ -103,18 +111,19 @@ resources:
   limits:
     memory: 512Mi
 
-# Where the operator's pod runs.
+# Node selector of the operator's pods.
 nodeSelector: {}
-# Taints of machines that it may run on all the same.
+# Additional tolerations of the operator's pods.
 tolerations: []
-# Where it runs, in finer words. Replicas prefer different machines, unless this has a podAntiAffinity of its own.
+# Affinity of the operator's pods. Replicas prefer different Kubernetes nodes unless you set podAntiAffinity here.
 affinity: {}
-# Its priority: whoever loses machines wants the operator among the first that run again.
+# PriorityClass of the operator's pods. Use a high priority, so that the operator is rescheduled early after Kubernetes
+# nodes fail.
 priorityClassName: ""
-# More annotations of its pod.
+# Additional annotations for the operator's pods.
 podAnnotations: {}
-# More labels of its pod.
+# Additional labels for the operator's pods.
 podLabels: {}
 
-# More environment variables of the operator's container (Kubernetes EnvVar objects).
+# Additional environment variables for the operator's container, as Kubernetes EnvVar objects.
 extraEnv: []

@@ -24,7 +24,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- end }}
 
-{{- /* One name for each operator that has networks of its own: of its Deployment, its Lease and its budget. */ -}}
+{{- /* Returns one name for each shard. It names the shard's Deployment, Lease and PodDisruptionBudget. */ -}}
 {{- define "ccf-operator.shardNames" -}}
 {{- $name := include "ccf-operator.fullname" . }}
 {{- $names := list }}
@@ -73,12 +73,12 @@ capabilities:
   drop: [ALL]
 {{- end }}
 
-{{- /* `helm upgrade --reuse-values` brings none of the values that are new in a chart. */ -}}
+{{- /* `helm upgrade --reuse-values` omits values that the previous chart lacks, so this needs a default. */ -}}
 {{- define "ccf-operator.makesNetworkPolicies" -}}
 {{- if (default (dict "enabled" true) .Values.networkPolicies).enabled }}yes{{ end }}
 {{- end }}
 
-{{- /* What the operator does with the objects of networks: in every watched namespace. */ -}}
+{{- /* The RBAC rules that the operator needs in every watched namespace. */ -}}
 {{- define "ccf-operator.rules" -}}
 - apiGroups: [ccf.dev]
   resources: [ccfnetworks]
@@ -86,7 +86,7 @@ capabilities:
 - apiGroups: [ccf.dev]
   resources: [ccfnetworks/status]
   verbs: [update]
-# People's decisions about recoveries: read, and answered in their status. Making one is a person's right alone.
+# The operator reads recovery decisions and updates their status. Only administrators can create them.
 - apiGroups: [ccf.dev]
   resources: [ccfrecoverydecisions]
   verbs: [get, list, watch]
@@ -102,28 +102,29 @@ capabilities:
 - apiGroups: [ccf.dev]
   resources: [ccfbackups/status, ccfbackupschedules/status]
   verbs: [patch]
-# Owner references that block the owner's deletion (admission plugin OwnerReferencesPermissionEnforcement).
+# The OwnerReferencesPermissionEnforcement admission plugin requires this for owner references that block deletion.
 - apiGroups: [ccf.dev]
   resources: [ccfnetworks/finalizers]
   verbs: [update]
 - apiGroups: [""]
   resources: [pods]
   verbs: [get, list, watch, create, patch, delete]
-# Which version of CCF an image holds is printed by its own program (`--version`), and stands in the pod's log alone.
-# So does what a joiner attests that the service has refused.
+# The operator reads pod logs to get the CCF version of an image (`--version`), and the attestation of a joining node
+# that the service rejected. Neither is available elsewhere.
 - apiGroups: [""]
   resources: [pods/log]
   verbs: [get]
 - apiGroups: [""]
   resources: [configmaps]
   verbs: [get, list, watch, create, patch, delete]
-# No delete: a volume that may hold a ledger is never deleted by the operator. Patched to note what is on a volume, and
-# to have it grow when spec.storage.size is raised. Whether its storage class allows that the API server knows: storage
-# classes are not read.
+# The operator never deletes a PVC, because it may hold a ledger. It patches PVCs to annotate their contents, and to
+# expand them when spec.storage.size increases. The API server checks whether expansion is allowed, so the operator does
+# not read StorageClasses.
 - apiGroups: [""]
   resources: [persistentvolumeclaims]
   verbs: [get, list, watch, create, patch]
-# Backups, and copies before a recovery. Deleted only by the retention of a schedule, where the values allow it.
+# The operator creates VolumeSnapshots for backups and before a recovery. It deletes them only for the retention of a
+# schedule, and only if pruneVolumeSnapshots is true.
 - apiGroups: [snapshot.storage.k8s.io]
   resources: [volumesnapshots]
   verbs: [get, create{{ if .Values.pruneVolumeSnapshots }}, delete{{ end }}]
@@ -136,8 +137,8 @@ capabilities:
 - apiGroups: [networking.k8s.io]
   resources: [networkpolicies]
   verbs: {{ if include "ccf-operator.makesNetworkPolicies" . }}[get, list, watch, create, patch]{{ else }}[get, list, watch, delete]{{ end }}
-# Listed for what members' plugins report of recovery shares, which CCF tells to nobody else, and for what keeps a pod
-# or a claim that does not come further.
+# The operator lists events to find out why a pod or a PVC is stuck. It also reads the events in which members' plugins
+# report recovery shares, because CCF reports the count only to the submitter.
 - apiGroups: [events.k8s.io]
   resources: [events]
   verbs: [list, create]

@@ -1,5 +1,6 @@
 {{- if .Values.crd.install }}
-{{- /* A template, not crds/: Helm never upgrades what is there. Kept on uninstall, or every network would go with it. */ -}}
+{{- /* The CRDs are templates, because Helm never upgrades files in crds/. Helm keeps them on uninstall, because
+       deleting a CRD would delete every network. */ -}}
 {{- range $path, $_ := .Files.Glob "files/ccf.dev_*.yaml" }}
 {{- $crd := $.Files.Get $path | fromYaml }}
 {{- $_ := set $crd.metadata "annotations" (dict "helm.sh/resource-policy" "keep") }}

@@ -11,8 +11,8 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels: {{- merge (include "ccf-operator.labels" . | fromYaml) $shardLabels | toYaml | nindent 4 }}
 spec:
-  # Status is written by compare-and-swap, so two operators could not harm a network; they would only disturb each other.
-  # Of several, the one that holds the Lease looks after the networks.
+  # Only the replica that holds the Lease manages networks. Two active replicas would slow each other down, but could
+  # not harm a network, because status updates use compare-and-swap.
   replicas: {{ hasKey .Values "replicas" | ternary .Values.replicas 1 }}
   strategy:
     type: RollingUpdate
@@ -99,7 +99,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # Ready once both kinds are served with every field that it writes.
+          # The operator is ready when the installed CRDs support every status field that it writes.
           readinessProbe:
             httpGet: {path: /readyz, port: health}
             periodSeconds: 5
@@ -117,7 +117,7 @@ spec:
       nodeSelector: {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- $affinity := deepCopy (default dict .Values.affinity) }}
-      {{- /* The scheduler skips the constraints below on machines without a zone, that about machines too. */}}
+      {{- /* Anti-affinity is needed because the scheduler skips both spread constraints on nodes without a zone label. */}}
       {{- if and (gt (int .Values.replicas) 1) (not (hasKey $affinity "podAntiAffinity")) }}
       {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" $selector) }}
       {{- $apart := list (dict "weight" 100 "podAffinityTerm" $term) }}
@@ -140,7 +140,7 @@ spec:
         {{- with .Values.tolerations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-        # When its machine is lost another one starts after these seconds, and not after Kubernetes' 300.
+        # If the Kubernetes node is lost, replace the pod after 10 seconds instead of the default 300.
         {{- range $taint := list "not-ready" "unreachable" }}
         - key: node.kubernetes.io/{{ $taint }}
           operator: Exists

@@ -28,8 +28,8 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels: {{- $labels | nindent 4 }}
 rules:
-  # The Leases are made by the operators that want them: Argo CD skips those of charts. Their names are none that the
-  # chart has ever used for Leases of its own, or a rollback would find them taken.
+  # The operator creates its own Leases, because Argo CD skips Leases in charts. Their names differ from those of Leases
+  # that earlier charts contained, so that a Helm rollback does not conflict with them.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [create]

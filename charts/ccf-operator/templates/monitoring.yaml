@@ -20,7 +20,7 @@ spec:
     - port: health
       path: /metrics
       interval: {{ default "30s" $podMonitor.interval }}
-      # A network's own namespace stands in its series, not that of the operator.
+      # Keep the network's namespace label instead of overwriting it with the operator's namespace.
       honorLabels: true
 {{- end }}
 {{- if $prometheusRule.enabled }}
@@ -49,7 +49,7 @@ metadata:
   labels: {{- include "ccf-operator.labels" . | nindent 4 }}
 spec:
   clusterIP: None
-  # An operator that is not ready has metrics, too.
+  # Scrape the operator even when it is not ready.
   publishNotReadyAddresses: true
   selector: {{- include "ccf-operator.selectorLabels" . | nindent 4 }}
   ports:
@@ -74,7 +74,7 @@ spec:
     - port: metrics
       path: /metrics
       interval: {{ default "30s" $serviceMonitor.interval }}
-      # A network's own namespace stands in its series, not that of the operator.
+      # Keep the network's namespace label instead of overwriting it with the operator's namespace.
       honorLabels: true
 {{- end }}
 {{- $dashboard := default dict $metrics.dashboard }}

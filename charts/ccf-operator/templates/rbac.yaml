@@ -1,8 +1,8 @@
 {{- $name := include "ccf-operator.fullname" . }}
 {{- $labels := include "ccf-operator.labels" . }}
 {{- $account := include "ccf-operator.serviceAccountName" . }}
-{{- /* A node's end may be proven by its machine, a claim's fate is its volume's, and that of all is their namespace's:
-       none of these lives in a namespace. */ -}}
+{{- /* The operator reads three cluster-scoped kinds. A Node can prove that a CCF node has terminated. A PersistentVolume
+       shows whether a PVC's data is retained. A Namespace shows whether everything in it is being deleted. */ -}}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -31,15 +31,15 @@ subjects:
     namespace: {{ .Release.Namespace }}
 {{- if .Values.watchNamespaces }}
 ---
-# Bound in the watched namespaces alone. No Role there: it would go first when such a namespace is deleted, and with it
-# the right to let go of what is in it.
+# This ClusterRole is bound only in the watched namespaces. A Role would be deleted early when its namespace is deleted,
+# and the operator could then no longer remove its finalizers there.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: {{ .Release.Namespace }}-{{ $name }}
   labels: {{- $labels | nindent 4 }}
 rules: {{- include "ccf-operator.rules" . | nindent 2 }}
-  # To take its own finalizer off, when nothing is left that needs these rights.
+  # The operator removes the RoleBinding's finalizer when no object in the namespace needs these permissions.
   - apiGroups: [rbac.authorization.k8s.io]
     resources: [rolebindings]
     resourceNames: [{{ .Release.Namespace }}-{{ $name }}-networks]

@@ -1,5 +1,6 @@
 {{- if .Values.uninstallGuard.enabled }}
-# Without the operator, networks that are being deleted hang on their finalizer, and a lost majority stays lost.
+# This hook blocks the uninstall while networks exist. Without the operator, a deleted network stays stuck on its
+# finalizer, and a network that loses quorum is not recovered.
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -22,5 +22,5 @@ def test_what_a_row_holds() -> None:
     rows = {name: rest for name, *rest in ROW.findall(chart_values_page.page())}
     assert rows["image.pullPolicy"][:2] == ["`Always` \\| `IfNotPresent` \\| `Never`", '"IfNotPresent"']
     assert rows["watchNamespaces"][:2] == ["list of string", "[]"]
-    assert "besides reading Nodes" in rows["watchNamespaces"][2]
+    assert "PersistentVolumes" in rows["watchNamespaces"][2]
     assert '"memory": "512Mi"' in rows["resources"][1]

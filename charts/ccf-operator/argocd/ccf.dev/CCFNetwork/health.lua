@@ -1,6 +1,7 @@
--- Health of a CCFNetwork (ccf.dev) for Argo CD. docs/how-to/gitops.md says where it goes, docs/reference/conditions.md what it means.
--- Lua 5.1 without the libraries string and math: what Argo CD offers by default.
-local health = { status = "Progressing", message = "The operator has not looked at it yet" }
+-- Argo CD health check for CCFNetwork (ccf.dev). To install it, see docs/how-to/gitops.md.
+-- For the meaning of each result, see docs/reference/conditions.md.
+-- The script uses Lua 5.1 without the string and math libraries, which Argo CD disables by default.
+local health = { status = "Progressing", message = "The operator has not reconciled this network yet." }
 
 local status = obj.status
 if status == nil or status.conditions == nil then
@@ -9,7 +10,7 @@ end
 
 local generation = obj.metadata.generation
 if generation ~= nil and status.observedGeneration ~= generation then
-  health.message = "The operator has not looked at the latest change yet"
+  health.message = "The operator has not reconciled the latest change yet."
   return health
 end
 
@@ -22,7 +23,7 @@ local function is_true(kind)
   return conditions[kind] ~= nil and conditions[kind].status == "True"
 end
 
-local function judged(code, kind)
+local function health_from(code, kind)
   health.status = code
   local condition = conditions[kind]
   if condition ~= nil and condition.message ~= nil and condition.message ~= "" then
@@ -34,15 +35,15 @@ local function judged(code, kind)
 end
 
 if obj.metadata.deletionTimestamp ~= nil then
-  return judged("Progressing", "Ready")
+  return health_from("Progressing", "Ready")
 end
 if is_true("Stalled") then
-  return judged("Degraded", "Stalled")
+  return health_from("Degraded", "Stalled")
 end
 if is_true("GovernanceRequired") then
-  return judged("Suspended", "GovernanceRequired")
+  return health_from("Suspended", "GovernanceRequired")
 end
 if is_true("Reconciling") or not is_true("Ready") then
-  return judged("Progressing", "Reconciling")
+  return health_from("Progressing", "Reconciling")
 end
-return judged("Healthy", "Ready")
+return health_from("Healthy", "Ready")

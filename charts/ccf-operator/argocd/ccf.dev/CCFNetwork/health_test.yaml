@@ -1,7 +1,7 @@
 tests:
 - healthStatus:
     status: Progressing
-    message: The operator has not looked at it yet
+    message: The operator has not reconciled this network yet.
   inputPath: testdata/unseen.yaml
 - healthStatus:
     status: Healthy
@@ -9,7 +9,7 @@ tests:
   inputPath: testdata/running.yaml
 - healthStatus:
     status: Progressing
-    message: The operator has not looked at the latest change yet
+    message: The operator has not reconciled the latest change yet.
   inputPath: testdata/changed_and_not_seen_yet.yaml
 - healthStatus:
     status: Progressing

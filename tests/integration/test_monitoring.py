@@ -51,8 +51,14 @@ CAUSES = {
     "CCFReconcileErrors": ('ccf_operator_reconcile_total{result="error"}', "0x9 1+1x89 90x30"),
 }
 """For the alerts that no recovery brings: a series, and its values by the minute; amiss from the 10th to the 100th."""
-PANELS_OF_A_RECOVERY = {"Step", "Members awaited for", "Candidates"}
-PANELS_OF_THE_OPERATOR = {"Leader", "Passes", "Slowest of a hundred", "Requests to the API server", "Polls of nodes"}
+PANELS_OF_A_RECOVERY = {"Step", "Time waiting for members", "Candidates"}
+PANELS_OF_THE_OPERATOR = {
+    "Leader",
+    "Reconciles",
+    "Reconcile and queue latency (p99)",
+    "Requests to the API server",
+    "Node polls",
+}
 
 
 @pytest.fixture(scope="module")
@@ -382,7 +388,7 @@ async def test_a_prometheus_reads_what_the_operator_serves(
                 return rules if rules and all(rule["health"] != "unknown" for rule in rules) else None
 
             async def passes_have_a_rate() -> Any:
-                return all([await asked(query) for query in panels["Passes"]])
+                return all([await asked(query) for query in panels["Reconciles"]])
 
             panels = dashboard_queries()
             await until("the alert that there is no operator", absent_fires)

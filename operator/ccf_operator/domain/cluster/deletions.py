@@ -70,12 +70,8 @@ def _combined_deletion(context: ReadOnlyContext, kinds: Iterable[_Kind]) -> Dele
 
 
 def _join_remedies(remedies: Iterable[str]) -> str:
-    """Join remedies in order. A space keeps a period from becoming part of the command before it."""
-    text = ""
-    for remedy in remedies:
-        separator = "" if not text else " " if text.endswith(".") else " . "
-        text += separator + remedy
-    return text
+    """Put each remedy on its own line, so that no text follows a command."""
+    return "\n".join(remedies)
 
 
 def deletion_events(before: ReportedDeletion | None, deletion: Deletion | None) -> Iterator[Event]:

@@ -125,7 +125,7 @@ def test_a_majority_that_was_rejected_is_suspected_and_nothing_is_begun_nor_ende
     evidence_of = {evidence.node: evidence.observation for evidence in plan.status.quorum.evidence}
     assert "NodeAffinity" in evidence_of["a"]
     if seconds:
-        assert "kubectl -n default delete pod a b " in plan.status.next_step
+        assert "kubectl -n default delete pod a b" in plan.status.next_step.splitlines()
 
 
 def test_that_was_rejected_and_still_commits_is_a_service_that_is_well(wording) -> None:
@@ -141,7 +141,7 @@ def test_one_that_was_rejected_beside_a_quorum_is_told_of() -> None:
     first = decide(observation(network(), pods=pods("c"), answers=said))
     plan = decide(observation(first.status, after=60, pods=pods("c"), answers=said))
     assert plan.status.phase is Phase.DEGRADED
-    assert "delete pod c " in plan.status.next_step
+    assert "kubectl -n default delete pod c" in plan.status.next_step.splitlines()
     assert not [e for e in plan.effects if isinstance(e, DeletePod | ReleasePod)]
 
 

@@ -33,7 +33,7 @@ _HOLDS_A_SHARE = "has(m.encryptionPublicKey) && (!has(m.recoveryRole) || m.recov
 _IS_OWNER = "has(m.encryptionPublicKey) && has(m.recoveryRole) && m.recoveryRole == 'Owner'"
 
 
-_SERVICE_EXISTS = "has(oldSelf.status) && has(oldSelf.status.service) && has(oldSelf.status.service.publicKey)"
+_HAS_SERVICE = "has(oldSelf.status) && has(oldSelf.status.service) && has(oldSelf.status.service.publicKey)"
 """A CEL expression that is true once the service exists. Until then, users can correct its initial settings."""
 
 
@@ -42,7 +42,7 @@ def _immutable(*path: str, message: str) -> Rule:
     *parents, field = path
     new, old = (".".join((root, "spec", *parents)) for root in ("self", "oldSelf"))
     same = f"has({new}.{field}) == has({old}.{field}) && (!has({new}.{field}) || {new}.{field} == {old}.{field})"
-    return Rule(f"!({_SERVICE_EXISTS}) || ({same})", message)
+    return Rule(f"!({_HAS_SERVICE}) || ({same})", message)
 
 
 _OCTET = "(25[0-5]|2[0-4][0-9]|[01]?[0-9]?[0-9])"
@@ -163,7 +163,7 @@ RULES: dict[str, tuple[Rule, ...]] = {
             message="storage.accessMode cannot be changed after the service is created. Restore the previous value.",
         ),
         Rule(
-            f"!({_SERVICE_EXISTS}) || !quantity(self.spec.storage.size).isLessThan(quantity(oldSelf.spec.storage.size))",
+            f"!({_HAS_SERVICE}) || !quantity(self.spec.storage.size).isLessThan(quantity(oldSelf.spec.storage.size))",
             "storage.size cannot be decreased, because volumes cannot shrink. Use the previous size or a larger one.",
         ),
         Rule(

@@ -70,7 +70,7 @@ def _combined_deletion(context: ReadOnlyContext, kinds: Iterable[_Kind]) -> Dele
 
 
 def _join_remedies(remedies: Iterable[str]) -> str:
-    """Put each remedy on its own line, so that no text follows a command."""
+    """Join remedies in order, each on a new line, because a remedy may end with a command."""
     return "\n".join(remedies)
 
 
@@ -284,7 +284,7 @@ def _machines_terminating(context: ReadOnlyContext, _: list[VolumeRecord]) -> De
         frozenset(on).union(*on.values()),
         f"{' '.join(messages)} A local volume is lost together with its Kubernetes node.",
         "Have the members replace the affected CCF nodes one at a time before the Kubernetes nodes are removed. To see "
-        "what is deleting the Kubernetes nodes and which finalizers remain, run: "
+        "what is deleting the Kubernetes nodes and which finalizers remain, run:\n"
         f"{kubectl_command('get', 'node', *sorted(on), '-o', 'yaml')}",
     )
 
@@ -306,7 +306,7 @@ def _rebind(observation: Observation, volume: VolumeRecord) -> str:
 def _rebind_remedy(claim: str, volume: str) -> str:
     patch = '[{"op":"remove","path":"/spec/claimRef/uid"}]'
     command = kubectl_command("patch", "pv", volume, "--type", "json", "-p", patch)
-    return f"To bind PVC {claim} to its PersistentVolume again, run: {command}"
+    return f"To bind PVC {claim} to its PersistentVolume again, run:\n{command}"
 
 
 def volume_on_record(observation: Observation, volume: VolumeRecord) -> PersistentVolumeView | None:
@@ -328,7 +328,7 @@ def _retain(volumes: list[str], why: str) -> str:
     if not volumes:
         return ""
     patch = f'{{"spec":{{"persistentVolumeReclaimPolicy":"{RETAIN}"}}}}'
-    return f"{why}: {kubectl_command('patch', 'pv', *volumes, '-p', patch)}"
+    return f"{why}:\n{kubectl_command('patch', 'pv', *volumes, '-p', patch)}"
 
 
 def _bound_to(context: ReadOnlyContext, volume: VolumeRecord) -> str | None:

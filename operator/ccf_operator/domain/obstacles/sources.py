@@ -45,7 +45,6 @@ A scheduler that has not yet seen a pod terminate finds no capacity for the next
 """
 
 _TOO_FULL = "The volume has too little free space (ENOSPC)"
-_NO_DETAILS = "The kubelet reports no details."
 
 
 def find_obstacles(context: ReadOnlyContext) -> list[Obstacle]:
@@ -69,6 +68,11 @@ def _obstacle(
 ) -> Obstacle:
     """Return a new obstacle. `about` is the object, as `Kind name`."""
     return Obstacle(source=source, object=about, reason=reason, message=message, culprit=culprit, since=now)
+
+
+def _quoted(message: str | None) -> str:
+    """Return the end of a sentence: a colon and the kubelet's message, or a period if there is no message."""
+    return f": {message}" if message else "."
 
 
 def _refusals(context: ReadOnlyContext) -> Iterator[Obstacle]:
@@ -122,13 +126,13 @@ def _waiting_containers(context: ReadOnlyContext) -> Iterator[Obstacle]:
             reason = container.waiting_reason
             if reason is None or reason in NORMAL_WAITING_REASONS:
                 continue
-            message = container.waiting_message or _NO_DETAILS
+            detail = _quoted(container.waiting_message)
             yield _obstacle(
                 context.now,
                 ObstacleSource.KUBELET,
                 f"Pod {pod.name}",
                 _EQUIVALENT_REASONS.get(reason, reason),
-                f"Container {name} cannot start: {message}",
+                f"Container {name} cannot start{detail}",
             )
 
 
@@ -157,7 +161,7 @@ def _not_ready(context: ReadOnlyContext) -> Iterator[Obstacle]:
         if condition is None or answers is None or not record.serving or record.stop is not None:
             continue
         if context.now - (condition.since or context.now) >= REPORTED_AFTER:
-            message = f"The pod is not Ready, so Services send no clients to it: {condition.message or _NO_DETAILS}"
+            message = f"The pod is not Ready, so Services send no clients to it{_quoted(condition.message)}"
             reason = condition.reason or "NotReady"
             yield _obstacle(context.now, ObstacleSource.KUBELET, f"Pod {record.name}", reason, message)
 

@@ -50,8 +50,12 @@ class Message:
         return join_sentences(self.problem, self.next_step)
 
     def with_details(self, *details: str | None) -> Message:
-        """Append the details that are not empty to the problem."""
-        return replace(self, problem=join_sentences(self.problem, *details))
+        """Append the details to the problem, except those that are empty or that it already contains."""
+        problem = self.problem
+        for detail in details:
+            if detail and detail not in problem:
+                problem = join_sentences(problem, detail)
+        return replace(self, problem=problem)
 
     def with_advice(self, advice: Message | None) -> Message:
         """Take the steps and the required action of `advice`, unless this message already has steps."""

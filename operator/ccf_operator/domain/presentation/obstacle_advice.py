@@ -196,7 +196,7 @@ ADVICE: tuple[Advice, ...] = (
         _KUBELET,
         ObstacleReason.IMAGE_PULL_BACK_OFF,
         "The kubelet cannot pull the image.",
-        "Correct spec.image or spec.imagePullSecrets, or publish the image {image}.",
+        "Correct spec.image or spec.imagePullSecrets, or make the image {image} available.",
     ),
     Advice(
         _KUBELET,

@@ -118,8 +118,21 @@ def awaiting_approval(context: ReadOnlyContext) -> Message:
         advice = for_person(ActionKind.FIX_NETWORK, *check_isolated_operator(operator), otherwise, *advice.steps)
     elif silent:
         advice = advice.preceded_by(*check_operator_network(context, silent), otherwise)
-    message = Message(f"Recovery attempt {attempt.number} is blocked.")
+    message = Message(f"Recovery attempt {attempt.number} {_why_blocked(attempt)}.")
     return message.with_details(attempt.message, *_describe_failures(attempt)).with_advice(advice)
+
+
+def _why_blocked(attempt: Attempt) -> str:
+    """Return a verb phrase that explains why an attempt waits for a decision."""
+    match attempt.reason:
+        case Reason.APPROVAL_REQUIRED if attempt.possible_loss:
+            return "requires approval, because committed transactions may be missing"
+        case Reason.APPROVAL_REQUIRED:
+            return "requires approval"
+        case Reason.MAY_HAVE_OPENED:
+            return "requires approval, because the service of an earlier attempt may have been opened and used"
+        case _:
+            return "is blocked"
 
 
 def advise_on_doubt(context: ReadOnlyContext) -> Message:
@@ -224,7 +237,7 @@ def _failed_volumes(attempt: Attempt) -> dict[str, list[str]]:
 
 def _describe_failures(attempt: Attempt) -> list[str]:
     return [
-        join_sentences(f"No ledger was recovered from {listed('volume', volumes)}.", cause)
+        join_sentences(f"No usable ledger was recovered from {listed('volume', volumes)}.", cause)
         for cause, volumes in _failed_volumes(attempt).items()
     ]
 

@@ -31,14 +31,14 @@ def describe_rollout(rollout: RolloutStatus | None) -> str:
     if rollout.failure is not None and rollout.phase is not RolloutPhase.STOPPED:
         reverted = "The rollout has failed, so new nodes use the previous revision."
         return join_sentences(reverted, rollout.failure.message, rollout.message)
-    nodes = f"{rollout.done} of {rollout.total} nodes"
-    is_same = rollout.previous.is_same(rollout.to)
-    progress = f"The rollout can keep {nodes}" if is_same else f"The rollout has replaced {nodes}"
+    progress = f"The rollout has replaced {rollout.done} of {rollout.total} nodes."
+    if rollout.previous.is_same(rollout.to):
+        progress = f"The rollout must still replace {rollout.total - rollout.done} of {rollout.total} nodes."
     state = {
         RolloutPhase.PAUSED: "The rollout is paused, so the other nodes keep running.",
         RolloutPhase.STOPPED: "The rollout has stopped and replaces no more nodes.",
     }.get(rollout.phase)
-    return join_sentences(f"{progress}.", describe_revisions(rollout), state, rollout.message)
+    return join_sentences(progress, describe_revisions(rollout), state, rollout.message)
 
 
 def advise_on_rollout(context: ReadOnlyContext) -> Message | None:

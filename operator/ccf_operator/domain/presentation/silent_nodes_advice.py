@@ -211,8 +211,7 @@ def advise_on_degraded_service(context: ReadOnlyContext, observed: ServiceView) 
 def _replace_disconnected(context: ReadOnlyContext, record: NodeRecord) -> Step:
     """Advise replacing a node that may never follow the primary again. That is safe, as the others form a quorum."""
     return Step(
-        f"If the network works, node {record.name} may never reconnect to the primary. Delete its pod, and the "
-        "operator replaces the node:",
+        f"If the network is not the cause, node {record.name} may not reconnect on its own. To replace it, run:",
         commands_for(context).delete_pods([record.name]),
     )
 

@@ -188,7 +188,7 @@ def test_one_that_serves_nobody_for_its_pod_is_over_is_named_with_how_it_is_repl
     assert plan.status.phase is Phase.RUNNING
     assert "NodeAffinity" in plan.status.message
     named = "b" if primary_last else "a"
-    assert f"kubectl -n default delete pod {named} " in plan.status.next_step
+    assert f"kubectl -n default delete pod {named}" in plan.status.next_step.splitlines()
     assert plan.status.next_step == wording
     well = decide(observation(known, pods={n: pod(n) for n in members}, answers=quorum(*members), spec=one))
     assert well.status.message == wording

@@ -250,6 +250,8 @@ def test_the_command_is_named_and_works(place: Callable[[], Observation]) -> Non
     told = decide(observed).status
     assert told.reason == reason, (told.phase, told.reason, told.message)
     assert "kubectl" in told.next_step or reason in WORDS_ONLY
+    commands = [line for line in told.next_step.splitlines() if "kubectl " in line]
+    assert all(line.startswith(("kubectl ", "echo ")) and not line.endswith(".") for line in commands), commands
     decisions = list(decisions_in(told.next_step))
     assert {decided.action for decided in decisions} == actions
     for decided in decisions:

@@ -24,6 +24,10 @@ def test_quoted_text_gets_a_period_only_if_more_follows() -> None:
     assert join_sentences("A.", None, "B: quoted", "", "C: quoted") == "A. B: quoted. C: quoted"
 
 
+def test_a_detail_is_not_repeated() -> None:
+    assert Message("A.").with_details("B. C.", "C.", "A.").problem == "A. B. C."
+
+
 def test_the_first_advice_stays() -> None:
     first, second = optional(Step("a")), for_person(ActionKind.FIX_INPUTS, Step("b"))
     assert Message("p").with_advice(None).with_advice(first).with_advice(second) == Message("p", first.steps)

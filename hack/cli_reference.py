@@ -1,4 +1,4 @@
-"""Writes the reference page of the commands, from the commands themselves.
+"""Generates the reference page of `kubectl ccf` from the plugin's own help and examples.
 
 Run: python -m hack.cli_reference docs/reference/cli.md
 """
@@ -12,60 +12,71 @@ from typing import Any
 
 import typer
 
-from ccf_operator.cli.app import app
+from ccf_operator.cli.app import GROUPS, app
 from ccf_operator.cli.errors import MEANINGS
+from ccf_operator.cli.examples import example_text
 
 _INTRODUCTION = """\
 # kubectl ccf
 
-Generated from the commands; `make docs` writes it anew.
+This page is generated from the plugin's help. To update it, run `make docs`.
 
-`kubectl ccf` is a kubectl plugin: `pip install ./plugin` in a clone of this repository
-[installs it](../how-to/install-the-plugin.md), and `kubectl ccf --version` shows its version.
-`make release` makes it one file that needs nothing but Python, and a manifest for `kubectl krew install`.
-It uses kubectl's own configuration, and kubectl itself to reach the cluster; `--kubeconfig`, `--context` and
-`--namespace` (`-n`) are kubectl's, and stand after `ccf`: kubectl hands a plugin nothing that stands before its name.
-Pods are reached at their addresses where that works, else through `kubectl port-forward`. Where kubectl's completion
-is set up (`kubectl completion bash`, `zsh` or `fish`), it completes `kubectl ccf`, too; `kubectl-ccf
---install-completion` installs that of `kubectl-ccf` itself.
+`kubectl ccf` is a kubectl plugin. To [install it](../how-to/install-the-plugin.md), run `pip install ./plugin` in a
+clone of this repository. `kubectl ccf --version` shows its version. `make release` builds the plugin as a single file
+that needs only Python, and writes a manifest for `kubectl krew install`.
 
-Members keep their keys: a signing key is read on the member's own machine, or never (`prepare` and `finish`). Before
-anything is signed the node must prove its key, its service must be the one that the operator has chosen, and a
-recovered service must go on from the known one. `--known-service FILE` compares with a certificate of your own, so
-that neither the cluster nor the operator has to be believed. The environment variables `CCF_MEMBER_CERT`,
-`CCF_MEMBER_KEY`, `CCF_MEMBER_ENC_KEY` and `CCF_KNOWN_SERVICE` stand for the options.
-
+- **Cluster access.** The plugin runs kubectl with your kubeconfig. Every command accepts `--kubeconfig`, `--context`
+  and `--namespace` (`-n`). Put these flags after `ccf`, because kubectl does not pass earlier flags to a plugin.
+- **Node access.** The plugin connects to the pod IP if it is reachable. Otherwise, it uses `kubectl port-forward`.
+- **Shell completion.** If you have set up `kubectl completion` for bash, zsh or fish, it also completes `kubectl ccf`.
+  To complete the `kubectl-ccf` program itself, run `kubectl-ccf --install-completion`.
+- **Member keys.** Your signing key never leaves your computer. With `prepare` and `finish`, the plugin does not read it
+  at all. You can set `CCF_MEMBER_CERT`, `CCF_MEMBER_KEY`, `CCF_MEMBER_ENC_KEY` and `CCF_KNOWN_SERVICE` instead of
+  `--cert`, `--key`, `--enc-key` and `--known-service`.
+- **Safety checks.** Before you sign, the node must prove its identity and run the service that the operator selected.
+  A recovered service must name the expected previous service. With `--known-service FILE`, the plugin also checks the
+  service against your own copy of its certificate, so you do not have to trust the cluster or the operator.
 """
 
 
 def page() -> str:
-    """The page, Markdown."""
+    """Return the page as Markdown."""
     root: Any = typer.main.get_command(app)
-    commands = "\n".join(_commands(root, "kubectl ccf"))
-    rows = "\n".join(f"| {int(code)} | {meaning} |" for code, meaning in MEANINGS.items())
-    return f"{_INTRODUCTION}{commands}\n## Exit codes\n\n| code | meaning |\n|---|---|\n{rows}\n"
+    sections = [_INTRODUCTION]
+    for heading, group in GROUPS.items():
+        summaries = [f"| [`{name}`](#kubectl-ccf-{name}) | {command.summary} |" for name, command in group.items()]
+        sections += [f"## {heading}\n", _table("Command", "Purpose", summaries)]
+        for name in group:
+            sections += _sections(root.commands[name], name)
+    codes = [f"| {int(code)} | {meaning} |" for code, meaning in MEANINGS.items()]
+    return "\n".join([*sections, "## Exit codes\n", _table("Code", "Meaning", codes)])
 
 
-def _commands(group: Any, path: str) -> Iterator[str]:
-    for name, command in group.commands.items():
-        if command.hidden:
-            continue
-        if hasattr(command, "commands"):
-            yield f"## {path} {name}\n\n{_prose(command.help)}\n"
-            yield from _commands(command, f"{path} {name}")
-        else:
-            yield _command(command, f"{path} {name}")
-
-
-def _command(command: Any, path: str) -> str:
+def _sections(command: Any, path: str) -> Iterator[str]:
+    """Yield the Markdown blocks for a command and its subcommands."""
+    yield f"{'####' if ' ' in path else '###'} kubectl ccf {path}\n\n{_prose(command.help)}\n"
+    if hasattr(command, "commands"):
+        yield _examples(path)
+        for name, subcommand in command.commands.items():
+            if not subcommand.hidden:
+                yield from _sections(subcommand, f"{path} {name}")
+        return
     arguments = [one for one in command.params if one.param_type_name == "argument"]
     options = [one for one in command.params if one.param_type_name == "option" and "--help" not in one.opts]
-    usage = " ".join([path, *(_metavar(one) for one in arguments)])
-    rows = [f"| `{_metavar(one)}` | {one.help} |" for one in arguments]
+    yield f"Usage: `{' '.join(['kubectl ccf', path, *map(_metavar, arguments), '[OPTIONS]'])}`\n"
     context = typer.Context(command)
-    rows += [f"| `{_flags(one, context)}` | {_meaning(one)} |" for one in options if one.name not in _CLUSTER]
-    level = "##" if path.count(" ") == 2 else "###"
-    return f"{level} {usage}\n\n{_prose(command.help)}\n\n| | |\n|---|---|\n" + "\n".join(rows) + "\n"
+    rows = [_row(_metavar(one), one.help) for one in arguments]
+    rows += [_row(one.get_help_record(context)[0], _meaning(one)) for one in options if one.name not in _CLUSTER]
+    yield _table("Argument or option", "Description", rows)
+    yield _examples(path)
+
+
+def _examples(path: str) -> str:
+    return f"```sh\n{example_text(path)}\n```\n"
+
+
+def _table(first: str, second: str, rows: list[str]) -> str:
+    return "\n".join([f"| {first} | {second} |", "|---|---|", *rows, ""])
 
 
 _CLUSTER = ("namespace", "context", "kubeconfig")
@@ -75,9 +86,9 @@ def _metavar(parameter: Any) -> str:
     return str(parameter.metavar or parameter.name.upper())
 
 
-def _flags(option: Any, context: typer.Context) -> str:
-    flags, _ = option.get_help_record(context)
-    return str(flags).replace("|", "\\|")
+def _row(syntax: str, meaning: str) -> str:
+    escaped = syntax.replace("|", "\\|")
+    return f"| `{escaped}` | {meaning} |"
 
 
 def _meaning(option: Any) -> str:

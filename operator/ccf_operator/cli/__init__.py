@@ -1,4 +1,4 @@
-"""`kubectl ccf`: what people do with networks from their own machines, operators and members alike."""
+"""The `kubectl ccf` plugin, which administrators and consortium members run on their own workstations."""
 
 from __future__ import annotations
 
@@ -8,8 +8,8 @@ from importlib.util import find_spec
 
 
 def main() -> None:
-    """The program `kubectl-ccf`; exits with a code of `ccf_operator.cli.errors.Exit`."""
-    # What is imported stays to the end: to look for garbage in it, now and at the exit, only makes a command slower.
+    """Run the `kubectl-ccf` program, and exit with a code from `ccf_operator.cli.errors.Exit`."""
+    # Imported modules live until the process exits. Scanning them for garbage would only slow the command down.
     gc.disable()
     _require_libraries()
     from ccf_operator.cli.app import import_command, run
@@ -21,7 +21,7 @@ def main() -> None:
 
 
 def complete() -> None:
-    """The program `kubectl_complete-ccf`, which kubectl's shell completion runs."""
+    """Run the `kubectl_complete-ccf` program, which kubectl calls for shell completion."""
     _require_libraries()
     from ccf_operator.cli.completion import answer
 

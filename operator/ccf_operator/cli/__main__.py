@@ -1,4 +1,4 @@
-"""`python -m ccf_operator.cli` is kubectl-ccf."""
+"""Runs the plugin as `python -m ccf_operator.cli`."""
 
 from ccf_operator.cli import main
 

@@ -1,4 +1,4 @@
-"""What happens next in a network, who must act, and the commands for it."""
+"""Derives the "Next" section of the status screen: what happens next, who must act, and which commands to run."""
 
 from __future__ import annotations
 
@@ -18,22 +18,22 @@ from ccf_operator.kube.parsing import OUT_OF_SERVICE_TAINT
 from ccf_operator.model.command_lines import kubectl_command, plugin_command
 
 NOBODY = "nobody"
-SEE_SENTENCE = ""
-"""The sentence itself says who."""
+NAMED_IN_TEXT = ""
+"""The text of the advice already names who must act."""
 MEMBERS = "the members"
-ON_CALL = "whoever is on call"
+ON_CALL = "an administrator"
 
-_BY_ITSELF = {
-    Phase.CREATING: "The operator starts the nodes.",
-    Phase.RECOVERING: "The operator recovers the network; it will say when it needs someone.",
-    Phase.AWAITING_MEMBERS: "The members have done their part; the service opens by itself.",
-    Phase.DELETING: "The operator takes the network down; its volumes stay.",
+_AUTOMATIC_STEPS = {
+    Phase.CREATING: "The operator is starting the nodes.",
+    Phase.RECOVERING: "The operator is recovering the network. It reports here if it needs your help.",
+    Phase.AWAITING_MEMBERS: "The members have completed their steps. The service opens automatically.",
+    Phase.DELETING: "The operator is shutting down the network. It keeps the volumes.",
 }
 
 
 @dataclass(frozen=True)
 class Advice:
-    """Who must act, what happens or must be done, and commands, each with what it is for."""
+    """Describes who must act and what to do. Each command is paired with a short note on its purpose."""
 
     who: str
     what: str
@@ -41,7 +41,7 @@ class Advice:
 
 
 def advise(network: Network, flags: Sequence[str] = ()) -> Advice:
-    """The advice for the network's present phase. `flags` say where it is, as kubectl takes them."""
+    """Return the advice for the network's current phase. The kubectl `flags` are appended to each command."""
 
     def command(*words: str) -> str:
         return plugin_command(*words, *flags)
@@ -54,94 +54,105 @@ def advise(network: Network, flags: Sequence[str] = ()) -> Advice:
         late = governance.members.not_active if governance is not None else ["every member"]
         return Advice(
             MEMBERS,
-            "Each member acknowledges the state once; then one after the other accepts the opening, until a "
-            "majority has.",
+            "Each member must acknowledge the service state once. The members then vote to open the service, one at "
+            "a time, until a majority has voted.",
             (
-                *([(command("ack", name), f"{', '.join(late)}, once")] if late else []),
-                (command("open", name), _voters(governance) or "members, until it is open"),
+                *([(command("ack", name), f"Run once by {', '.join(late)}.")] if late else []),
+                (command("open", name), _voters(governance) or "Run by members until it opens."),
             ),
         )
     if kind is ActionKind.SUBMIT_SHARES:
         return Advice(
             MEMBERS,
-            "The recovered service is accepted. Recovery members submit their shares, so that its ledger can be "
-            "decrypted.",
+            "The members have accepted the recovered service. Recovery members must now submit their shares so that "
+            "the service can decrypt its ledger.",
             (
                 (
                     command("submit-share", name),
-                    ", ".join(yet_to_submit(governance)) or "recovery members, up to the threshold",
+                    f"Run by {names}."
+                    if (names := ", ".join(yet_to_submit(governance)))
+                    else "Run by recovery members until the threshold is reached.",
                 ),
             ),
         )
     if kind is ActionKind.ACCEPT_SERVICE:
         return Advice(
             MEMBERS,
-            "One member after the other accepts the recovered service, until a majority has; then recovery members "
-            "submit their shares.",
+            "The members must accept the recovered service, one at a time, until a majority has voted. Recovery "
+            "members must then submit their shares.",
             (
-                (command("open", name), _voters(governance) or "members: shows, checks and asks"),
-                (command("submit-share", name), "then recovery members"),
+                (command("open", name), _voters(governance) or "Checks the service, then prompts you."),
+                (command("submit-share", name), "Recovery members run this afterwards."),
             ),
         )
     if kind is ActionKind.DECIDE:
         return Advice(
             ON_CALL,
-            "The operator needs a decision: see what it would do, what may be missing, and what can be decided.",
-            ((command("recovery", "plan", name), "the choices, each with its command"),),
+            "The operator needs your decision. Review the recovery plan, the possible data loss and your options.",
+            ((command("recovery", "plan", name), "Lists each option with its command."),),
         )
     if status.orphaned_volumes is not None and any(volume.being_read for volume in status.orphaned_volumes.volumes):
         return Advice(NOBODY, sentence(status.next_step))
     if status.start is not None and status.start.ending_since is None:
         return Advice(
             NOBODY,
-            "A person has started a recovery: the nodes are ended, and what they leave is recovered.",
-            ((command("recovery", "abort", name), "calls it off, until nodes are being ended"),),
+            "An administrator has started a recovery. The operator terminates the nodes and then recovers the "
+            "service from their volumes.",
+            ((command("recovery", "abort", name), "Cancels it, until node termination starts."),),
         )
-    if phase in _BY_ITSELF and required is None:
-        return Advice(NOBODY, _BY_ITSELF[phase])
+    if phase in _AUTOMATIC_STEPS and required is None:
+        return Advice(NOBODY, _AUTOMATIC_STEPS[phase])
     if required is not None and required.actor is Actor.MEMBERS:
-        step = (command("proposals", name), "what has been proposed")
+        step = (command("proposals", name), "Lists the open proposals.")
         if kind is ActionKind.VOTE_ON_PROPOSAL and required.targets:
-            step = (command("vote", name, required.targets[0][:8], "yes"), "shows what it would do, and asks")
+            step = (command("vote", name, required.targets[0][:8], "yes"), "Shows the proposal, then prompts you.")
         elif kind is ActionKind.TRUST_OR_REMOVE_NODES and required.command is not None:
-            step = (command("trust", name), "one proposes just that, the others vote for it")
-        return Advice(SEE_SENTENCE, status.next_step, (step,))
-    if kind is ActionKind.RELEASE_MACHINES and (machines := about_silent_machines(network, flags)):
+            step = (command("trust", name), "The first member proposes the change. The others vote for it.")
+        return Advice(NAMED_IN_TEXT, status.next_step, (step,))
+    if kind is ActionKind.RELEASE_MACHINES and (machines := out_of_service_commands(network, flags)):
         return Advice(
             ON_CALL,
-            "Find out whether the silent nodes' machines still run. Silence proves nothing: say it of a machine that "
-            "is off for good, and never of one that may still run.",
+            "Check whether the Kubernetes nodes that host the unresponsive CCF nodes are still running. The operator "
+            "cannot tell whether an unreachable Kubernetes node is permanently lost. Taint a Kubernetes node only if "
+            "it is permanently shut down. Never taint one that may still be running.",
             (
                 *machines,
-                (command("recovery", "start", name), "if you cannot wait: ends all nodes, recovers what they leave"),
+                (
+                    command("recovery", "start", name),
+                    "If you cannot wait: terminates all CCF nodes and recovers from their volumes.",
+                ),
             ),
         )
-    # Not by `required`: a blocked network may have something to say that asks nobody for anything.
+    # This does not depend on `required`, because a blocked network can have a next step that is optional.
     if status.next_step:
         return Advice(ON_CALL, sentence(status.next_step))
-    return Advice(NOBODY, "Nothing needs to be done.")
+    return Advice(NOBODY, "No action is required.")
 
 
 def _voters(governance: GovernanceStatus | None) -> str:
-    """Whose votes for the opening are missing; empty where nobody has proposed it, or nothing is known."""
+    """Return a note that names the members who have not voted to open the service, or "" if none are known."""
     one = opening(governance) if governance is not None else None
-    return f"{', '.join(one.missing)}: a vote for proposal {one.id[:8]}…" if one is not None and one.missing else ""
+    return (
+        f"Votes missing on proposal {one.id[:8]}…: {', '.join(one.missing)}." if one is not None and one.missing else ""
+    )
 
 
-def about_silent_machines(network: Network, flags: Sequence[str]) -> tuple[tuple[str, str], ...]:
-    """What can be said of silent nodes' machines while the loss of quorum is suspected: a command for each.
+def out_of_service_commands(network: Network, flags: Sequence[str]) -> tuple[tuple[str, str], ...]:
+    """Return the commands that mark Kubernetes nodes as out of service while quorum loss is suspected.
 
-    Not of one that is Ready and whose node's container runs, as the operator has seen, nor of one whose kubelet has
-    reported since that it does not; of none where the operator is cut off.
+    Only the hosts of unresponsive CCF nodes qualify. A Kubernetes node is skipped if it is Ready and runs the CCF
+    container, or if its kubelet has reported that the container stopped. The result is empty if the operator itself is
+    isolated.
     """
     status, required = network.status, network.status.required_action
     if status.quorum.verdict is not Verdict.SUSPECTED or status.reason == Reason.OPERATOR_ISOLATED:
         return ()
     silent = required.targets if required is not None and required.kind is ActionKind.RELEASE_MACHINES else ()
     last_seen_running = (r for r in status.nodes if r.name in silent and r.state is PodState.RUNNING)
-    dark = [r for r in last_seen_running if not (r.silence and r.silence.machine_ready)]
-    machines = [r.machine.name for r in dark if r.machine is not None]
+    unreachable = [r for r in last_seen_running if not (r.silence and r.silence.machine_ready)]
+    machines = [r.machine.name for r in unreachable if r.machine is not None]
     taint = f"{OUT_OF_SERVICE_TAINT}=nodeshutdown:NoExecute"
     return tuple(
-        (kubectl_command("taint", "node", it, taint, *flags), f"only if {it} is off for good") for it in machines
+        (kubectl_command("taint", "node", it, taint, *flags), f"Only if {it} is permanently shut down.")
+        for it in machines
     )

@@ -1,4 +1,4 @@
-"""The commands, put together, and how they end."""
+"""Assembles the plugin's commands, runs a command line, and converts failures into messages and exit codes."""
 
 from __future__ import annotations
 
@@ -20,40 +20,52 @@ COMPLETE_VARIABLE = "_KUBECTL_CCF_COMPLETE"
 _COMPLETION = ("--install-completion", "--show-completion")
 _CLUSTER_FLAGS = ("--namespace", "-n", "--context", "--kubeconfig")
 
-COMMANDS = {
-    "status": LazyCommand("status:status", "Show a network on one screen."),
-    "timeline": LazyCommand("timeline:timeline", "Show where the time of a recovery went."),
-    "members": LazyCommand("members:members", "List the members, and who could recover the service."),
-    "ack": LazyCommand("members:ack", "Acknowledge the service's state: it makes a member active."),
-    "open": LazyCommand("members:open_", "Accept the service that is offered, new or recovered."),
-    "proposals": LazyCommand("members:proposals", "List open proposals: what each would do, and who voted."),
-    "propose": LazyCommand("members:propose", "Propose what a file says, and vote for it."),
-    "vote": LazyCommand("members:vote", "Vote on a proposal."),
-    "withdraw": LazyCommand("members:withdraw", "Withdraw your own open proposal."),
-    "trust": LazyCommand("members:trust", "Let new nodes in and dead ones out, in one proposal."),
-    "renew": LazyCommand("members:renew", "Renew the certificates of the service and its nodes."),
-    "certificates": LazyCommand("certificates:certificates", "Show when certificates run out, and who renews them."),
-    "submit-share": LazyCommand("members:submit_share", "Hand in your recovery share."),
-    "share": LazyCommand("members:fetch_share", "Fetch your encrypted recovery share into a file."),
-    "finish": LazyCommand("external:finish", "Send what 'prepare' has written."),
-    "backup": LazyCommand("backups:backup", "Copy the network's ledger to where it outlives the cluster."),
-    "backups": LazyCommand("backups:backups", "List the backups that were made from this namespace."),
-    "verify-backup": LazyCommand("backups:verify_backup", "Read a backup back, and say whether it is still whole."),
-    "restore": LazyCommand("backups:restore", "Create a network that goes on from a backup."),
-    "replace": LazyCommand("rollout:replace", "Replace one node by a new one."),
-    "cert": LazyCommand("identity:cert", "Print the service's certificate (PEM), which clients trust."),
-    "logs": LazyCommand("report:logs", "Print what the nodes log, each line with its node's name."),
-    "report": LazyCommand("report:report", "Collect what a bug report needs in one archive."),
-    "version": LazyCommand("version:version", "Show the versions of the plugin and the operator."),
-    "prepare": LazyCommand("external:prepare", "Write what is to be signed, for a key that is elsewhere."),
-    "recovery": LazyCommand("recovery:recovery", "See what the operator does about a loss, and decide."),
-    "constitution": LazyCommand("constitution:constitution", "Try a constitution before it is used."),
-    "rollout": LazyCommand("rollout:rollout", "See how nodes are replaced by new ones, and steer it."),
+GROUPS = {
+    "Observe": {
+        "status": LazyCommand("status:status", "Show the state of a network and what to do next."),
+        "logs": LazyCommand("report:logs", "Print the logs of a network's nodes."),
+        "cert": LazyCommand("identity:cert", "Print the service certificate (PEM) that clients trust."),
+        "certificates": LazyCommand("certificates:certificates", "Show when certificates expire and who renews them."),
+        "report": LazyCommand("report:report", "Collect diagnostics for a bug report in one archive."),
+        "version": LazyCommand("version:version", "Show the versions of the plugin and the operator."),
+    },
+    "Recover": {
+        "recovery": LazyCommand("recovery:recovery", "Inspect and control disaster recovery."),
+        "timeline": LazyCommand("timeline:timeline", "Show how long each step of a recovery took."),
+        "submit-share": LazyCommand("members:submit_share", "Submit your recovery share."),
+        "share": LazyCommand("members:fetch_share", "Download your encrypted recovery share to a file."),
+    },
+    "Govern": {
+        "members": LazyCommand("members:members", "List the members and check that they can recover."),
+        "ack": LazyCommand("members:ack", "Acknowledge the service state to become an active member."),
+        "open": LazyCommand("members:open_", "Vote to open a new or recovered service."),
+        "proposals": LazyCommand("members:proposals", "List open proposals with their actions and votes."),
+        "propose": LazyCommand("members:propose", "Submit a proposal from a file and vote for it."),
+        "vote": LazyCommand("members:vote", "Vote on a proposal."),
+        "withdraw": LazyCommand("members:withdraw", "Withdraw your own open proposal."),
+        "trust": LazyCommand("members:trust", "Vote to trust new nodes and remove terminated nodes."),
+        "renew": LazyCommand("members:renew", "Vote to renew the service and node certificates."),
+        "prepare": LazyCommand("external:prepare", "Prepare a message for signing with an HSM or a key vault."),
+        "finish": LazyCommand("external:finish", "Send a prepared message with its signature."),
+        "constitution": LazyCommand("constitution:constitution", "Test a constitution before you use it."),
+    },
+    "Back up": {
+        "backup": LazyCommand("backups:backup", "Back up the ledger of a network."),
+        "backups": LazyCommand("backups:backups", "List the backups in the namespace."),
+        "verify-backup": LazyCommand("backups:verify_backup", "Verify that a backup is still intact."),
+        "restore": LazyCommand("backups:restore", "Create a network from a backup."),
+    },
+    "Roll out": {
+        "rollout": LazyCommand("rollout:rollout", "Inspect and control the rolling replacement of nodes."),
+        "replace": LazyCommand("rollout:replace", "Replace one node with a new node."),
+    },
 }
+"""The commands, under the headings that `--help` and the reference page show."""
+COMMANDS = {name: command for group in GROUPS.values() for name, command in group.items()}
 
 
 class _Root(LazyGroup):
-    table = COMMANDS
+    groups = GROUPS
 
 
 app = typer.Typer(
@@ -63,7 +75,8 @@ app = typer.Typer(
     pretty_exceptions_enable=False,
     rich_markup_mode=None,
     context_settings={"help_option_names": ["-h", "--help"]},
-    help="See and handle CCF networks on Kubernetes: what is, what must be done, and the members' part of it.",
+    help="Manage CCF networks on Kubernetes. Administrators use this plugin to observe, recover, back up and upgrade "
+    "a network. Consortium members use it to govern the service.",
 )
 
 
@@ -91,7 +104,7 @@ def import_command(arguments: Sequence[str]) -> None:
 
 
 def run(arguments: Sequence[str]) -> int:
-    """Run a command line; the exit code. Failures are explained on the error stream."""
+    """Run a command line and return its exit code. Failures are printed to the standard error stream."""
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(errors="replace")
@@ -112,7 +125,7 @@ def run(arguments: Sequence[str]) -> int:
 
 
 def _with_flags_last(arguments: Sequence[str]) -> list[str]:
-    """kubectl's flags for where it is may stand before the command, too."""
+    """Move kubectl's cluster flags to the end, so that users can also put them before the command."""
     left, flags = list(arguments), []
     while left and left[0].partition("=")[0] in _CLUSTER_FLAGS:
         flags += left[:1] if "=" in left[0] else left[:2]
@@ -121,11 +134,11 @@ def _with_flags_last(arguments: Sequence[str]) -> list[str]:
 
 
 def explain(failure: Failure) -> int:
-    """Say why a command could not go on and what to do; its exit code."""
-    from ccf_operator.cli.terminal import complaints  # imports rich, which --help does not need
+    """Print why a command failed and what to do, and return the exit code."""
+    from ccf_operator.cli.terminal import error_console  # imports rich, which --help does not need
 
-    out = complaints()
-    whole = not out.is_terminal
-    out.print(f"error: {failure.why}", style="bad", soft_wrap=whole)
-    out.print(f"what to do: {failure.do}", soft_wrap=whole)
+    out = error_console()
+    # Soft wrapping inserts no line breaks, so a command in the text can be copied.
+    out.print(f"error: {failure.why}", style="bad", soft_wrap=True)
+    out.print(f"what to do: {failure.fix}", soft_wrap=True)
     return int(failure.code)

@@ -1,4 +1,4 @@
-"""Where the time of a recovery went, as bars: in a terminal, as an SVG picture, and as a document."""
+"""Shows how long each step of a recovery attempt took, as bars in a terminal, as an SVG image or as JSON."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _BY_MEMBERS = (AttemptStep.ACCEPTED, AttemptStep.OPEN)
 
 @dataclass(frozen=True)
 class Row:
-    """A part of an attempt. `people` says whether it took as long as people took."""
+    """Holds one step of an attempt. `people` is true if the step waited for members or for an approval."""
 
     step: AttemptStep
     begun: datetime
@@ -32,13 +32,13 @@ class Row:
 
     @property
     def took(self) -> timedelta:
-        """How long it took, or has taken so far."""
+        """Return the duration of the step, or its duration so far."""
         return max(self.ended - self.begun, timedelta())
 
 
 @dataclass(frozen=True)
 class AttemptTimeline:
-    """One attempt of a network: its parts in the order in which they began."""
+    """Holds the steps of one recovery attempt, ordered by their start time."""
 
     network: str
     number: int
@@ -47,22 +47,22 @@ class AttemptTimeline:
 
     @property
     def begun(self) -> datetime:
-        """When its first part began."""
+        """Return the time at which the first step started."""
         return self.rows[0].begun
 
     @property
     def took(self) -> timedelta:
-        """How long all of it took."""
+        """Return the total duration of the attempt."""
         return max(row.ended for row in self.rows) - self.begun
 
     @property
     def title(self) -> str:
-        """What it is, in a line."""
+        """Return a one-line summary of the attempt."""
         return f"Recovery attempt {self.number} of {self.network}: {self.outcome}, {span(self.took)}"
 
 
 def attempt_timeline(network: str, attempt: Attempt | AttemptSummary, now: datetime) -> AttemptTimeline | None:
-    """The timeline of a present or a past attempt; None where the status has not kept it."""
+    """Return the timeline of a current or past attempt, or None if the status has no timestamps for it."""
     past = isinstance(attempt, AttemptSummary)
     outcome = attempt.result.value if isinstance(attempt, AttemptSummary) else attempt.phase.value
     until = attempt.ended_at if isinstance(attempt, AttemptSummary) else now
@@ -82,8 +82,11 @@ def attempt_timeline(network: str, attempt: Attempt | AttemptSummary, now: datet
 
 @dataclass(frozen=True)
 class _Placed:
-    """A row on a line of length 1. People may take days: where they took longer than all else together, their bar is
-    as long as all else, and `shortened`, so that the rest can be seen."""
+    """Holds the position of a row's bar on an axis from 0 to 1.
+
+    A step that waits for people can take days. If it took longer than all automatic steps together, its bar is limited
+    to their total length and is marked as `shortened`. This keeps the other bars visible.
+    """
 
     row: Row
     begin: float
@@ -106,32 +109,32 @@ def _place(timeline: AttemptTimeline) -> list[_Placed]:
 
 
 def _length(placed: _Placed) -> str:
-    said = span(placed.row.took) + ("" if placed.row.finished else " so far")
-    return f"{said} (bar cut)" if placed.shortened else said
+    label = span(placed.row.took) + ("" if placed.row.finished else " so far")
+    return f"{label} (not to scale)" if placed.shortened else label
 
 
-def drawn(timeline: AttemptTimeline) -> RenderableType:
-    """Bars for a terminal, one below the other."""
+def render_bars(timeline: AttemptTimeline) -> RenderableType:
+    """Render the timeline as a bar chart for a terminal."""
     grid = Table.grid(padding=(0, 2), expand=True)
     grid.add_column(no_wrap=True)
     grid.add_column(ratio=1)
     grid.add_column(no_wrap=True, justify="right")
     for placed in _place(timeline):
         colour = "color(164)" if placed.row.people else "color(31)"
-        begin = min(placed.begin, 1 - _THINNEST)
-        bar = Bar(1, begin, max(placed.end, begin + _THINNEST), color=colour)
+        begin = min(placed.begin, 1 - _MIN_BAR_LENGTH)
+        bar = Bar(1, begin, max(placed.end, begin + _MIN_BAR_LENGTH), color=colour)
         grid.add_row(TITLES[placed.row.step], bar, _length(placed))
-    return Group(Text(timeline.title, style="title"), Text(f"began {clock(timeline.begun)} UTC", style="dim"), grid)
+    return Group(Text(timeline.title, style="title"), Text(f"Started {clock(timeline.begun)} UTC", style="dim"), grid)
 
 
-_THINNEST = 0.01
+_MIN_BAR_LENGTH = 0.01
 
 _WIDTH, _LEFT, _RIGHT, _LINE, _TOP = 960, 220, 150, 30, 72
 _OPERATOR, _PEOPLE, _INK, _FAINT = "#0087af", "#b5179e", "#1f2328", "#656d76"
 
 
-def picture(timeline: AttemptTimeline) -> str:
-    """The same as an SVG document."""
+def render_svg(timeline: AttemptTimeline) -> str:
+    """Render the timeline as an SVG document."""
     height = _TOP + _LINE * len(timeline.rows) + 44
     root = ElementTree.Element(
         "svg",
@@ -146,8 +149,8 @@ def picture(timeline: AttemptTimeline) -> str:
     )
     ElementTree.SubElement(root, "rect", {"width": "100%", "height": "100%", "fill": "#ffffff"})
     _write(root, 20, 30, timeline.title, {"font-size": "17", "font-weight": "bold"})
-    _write(root, 20, 52, f"began {clock(timeline.begun)} UTC", {"fill": _FAINT})
-    room = _WIDTH - _LEFT - _RIGHT
+    _write(root, 20, 52, f"Started {clock(timeline.begun)} UTC", {"fill": _FAINT})
+    chart_width = _WIDTH - _LEFT - _RIGHT
     for number, placed in enumerate(_place(timeline)):
         top = _TOP + _LINE * number
         if number % 2 == 0:
@@ -155,20 +158,20 @@ def picture(timeline: AttemptTimeline) -> str:
             ElementTree.SubElement(root, "rect", band)
         _write(root, 20, top + 20, TITLES[placed.row.step])
         bar = {
-            "x": f"{_LEFT + room * placed.begin:.1f}",
+            "x": f"{_LEFT + chart_width * placed.begin:.1f}",
             "y": str(top + 7),
-            "width": f"{max(room * (placed.end - placed.begin), 2):.1f}",
+            "width": f"{max(chart_width * (placed.end - placed.begin), 2):.1f}",
             "height": str(_LINE - 14),
             "rx": "2",
             "fill": _PEOPLE if placed.row.people else _OPERATOR,
         }
         ElementTree.SubElement(root, "rect", bar)
         if placed.shortened:
-            middle = _LEFT + room * (placed.begin + placed.end) / 2
+            middle = _LEFT + chart_width * (placed.begin + placed.end) / 2
             gap = f"M{middle:.1f} {top + _LINE - 5}l8 {10 - _LINE}h5l-8 {_LINE - 10}z"
             ElementTree.SubElement(root, "path", {"d": gap, "fill": "#ffffff"})
         _write(root, _WIDTH - 20, top + 20, _length(placed), {"text-anchor": "end"})
-    for x, colour, what in ((20, _OPERATOR, "the operator and the nodes"), (250, _PEOPLE, "people")):
+    for x, colour, what in ((20, _OPERATOR, "Operator and nodes"), (250, _PEOPLE, "Waiting for people")):
         swatch = {"x": str(x), "y": str(height - 28), "width": "12", "height": "12", "rx": "2", "fill": colour}
         ElementTree.SubElement(root, "rect", swatch)
         _write(root, x + 18, height - 17, what, {"fill": _FAINT})
@@ -180,7 +183,7 @@ def _write(parent: ElementTree.Element, x: int, y: int, text: str, look: dict[st
 
 
 def document(timeline: AttemptTimeline) -> dict[str, Any]:
-    """The same for programs. Lengths are in seconds."""
+    """Return the timeline for JSON or YAML output. Durations are in seconds."""
     return {
         "network": timeline.network,
         "attempt": timeline.number,

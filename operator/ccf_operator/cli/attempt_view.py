@@ -1,4 +1,4 @@
-"""Recovery attempts, the present one and those that have ended, for people."""
+"""Renders the current recovery attempt and the history of finished attempts for a terminal."""
 
 from __future__ import annotations
 
@@ -23,31 +23,30 @@ from ccf_operator.api.attempt_status import (
 from ccf_operator.cli.formatting import clock, mebibytes, shorten, since, span
 from ccf_operator.cli.network import Network
 from ccf_operator.cli.output import Rows, Steps, marked, titled
+from ccf_operator.cli.status_text import paragraphs
 
 
 def attempt_section(network: Network, attempt: Attempt, now: datetime) -> RenderableType:
-    """The present attempt: how far it is, its candidates, what may be missing."""
+    """Render the current attempt with its progress, its candidates and the possible data loss."""
     status = network.status
     waits = attempt.phase in (AttemptPhase.AWAITING_APPROVAL, AttemptPhase.AWAITING_MEMBERS)
     style = "ask" if waits else "busy"
     parts: list[RenderableType] = [Text(attempt.phase.value, style)]
-    if attempt.reason not in (None, status.reason):  # else the network's own message, which is shown above, says why
-        parts = [Text.assemble((attempt.phase.value, style), f"  {attempt.reason}"), Text(shorten(attempt.message))]
+    if attempt.reason not in (None, status.reason):  # otherwise the network's message above already gives the reason
+        parts = [Text.assemble((attempt.phase.value, style), f"  {attempt.reason}"), *paragraphs(attempt.message)]
     if attempt.start is not None:
-        parts.append(Text(f"started by {by_whom(attempt.start)}"))
+        parts.append(Text(f"Started by {describe_decision(attempt.start)}"))
     parts.append(_candidates(network.name, attempt, now))
     parts.append(timeline_line(attempt.timeline))
     if attempt.base_high_water_mark:
-        parts.append(
-            Text.assemble(("greatest commit seen before the loss  ", "dim"), str(attempt.base_high_water_mark))
-        )
-    parts += [marked("may be missing:", shorten(line), "bad") for line in attempt.possible_loss]
-    parts += [marked("fork:", shorten(line), "bad") for line in attempt.forks]
+        parts.append(Text.assemble(("Last commit seen before the failure  ", "dim"), str(attempt.base_high_water_mark)))
+    parts += [marked("Possible data loss:", shorten(line), "bad") for line in attempt.possible_loss]
+    parts += [marked("Fork:", shorten(line), "bad") for line in attempt.forks]
     return titled(f"Recovery attempt {attempt.number}", *parts)
 
 
-def by_whom(decided: Approval | Start) -> str:
-    """Name of a decision, with its reason."""
+def describe_decision(decided: Approval | Start) -> str:
+    """Return the name of a decision, followed by its reason if it has one."""
     return f"{decided.decision}: {decided.reason}" if decided.reason else decided.decision
 
 
@@ -68,7 +67,7 @@ def _candidates(network: str, attempt: Attempt, now: datetime) -> RenderableType
 
 
 def details(candidates: Sequence[Candidate]) -> list[RenderableType]:
-    """What there is to say of each candidate, a line each."""
+    """Return one line for each candidate that has a detail message."""
     return [Text(f"{one.volume}: {shorten(one.detail)}", style="dim") for one in candidates if one.detail]
 
 
@@ -78,11 +77,11 @@ _STYLES = {CandidateResult.RECOVERED: "good", CandidateResult.SURPASSED: "dim"}
 def _result(candidate: Candidate, now: datetime) -> Text:
     if candidate.result is not None:
         return Text(candidate.result.value, style=_STYLES.get(candidate.result, "bad"))
-    return Text(how_far(candidate, now), style="busy")
+    return Text(describe_progress(candidate, now), style="busy")
 
 
-def how_far(candidate: Candidate, now: datetime) -> str:
-    """How far a candidate has come that has no result yet."""
+def describe_progress(candidate: Candidate, now: datetime) -> str:
+    """Describe the progress of a candidate that has no result yet."""
     if candidate.stage is CandidateStage.READING:
         compared = candidate.compared
         if compared is None:
@@ -95,7 +94,7 @@ def how_far(candidate: Candidate, now: datetime) -> str:
 
 
 def timeline_line(timeline: Timeline) -> RenderableType:
-    """The steps that have been done, each with the time since the first."""
+    """Render the completed steps, each with the time that had elapsed since the first step."""
     done = timeline.reached()
     if not done:
         return Steps(())
@@ -106,8 +105,8 @@ def timeline_line(timeline: Timeline) -> RenderableType:
 
 
 def history_section(network: str, history: Sequence[AttemptSummary]) -> RenderableType:
-    """The attempts that have ended, newest first."""
-    rows = Rows("attempt", "result", "TxID", "took", "ended (UTC)", "volume", network=network)
+    """Render the finished attempts, newest first."""
+    rows = Rows("attempt", "result", "TxID", "duration", "finished (UTC)", "volume", network=network)
     for past in history:
         good = past.result is AttemptResult.SUCCEEDED
         begun = past.timeline.suspected_at or past.timeline.proven_at
@@ -119,5 +118,5 @@ def history_section(network: str, history: Sequence[AttemptSummary]) -> Renderab
             clock(past.ended_at),
             past.winner_volume or "–",
         )
-    notes = [Text(f"{past.number}: {shorten(past.message)}", style="dim") for past in history if past.message]
+    notes = [Text(f"Attempt {past.number}: {shorten(past.message)}", style="dim") for past in history if past.message]
     return titled("History", rows, *notes)

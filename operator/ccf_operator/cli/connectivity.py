@@ -1,4 +1,4 @@
-"""Ways to a pod's ports: its address where it can be reached from here, else through the API server."""
+"""Connects to a pod's ports. It uses the pod IP if that is reachable, and `kubectl port-forward` otherwise."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ DIRECT_TIMEOUT = 0.7
 
 
 class Route(StrEnum):
-    """How pods are reached."""
+    """Selects how the plugin connects to pods."""
 
     AUTO = "auto"
     DIRECT = "direct"
@@ -23,55 +23,60 @@ class Route(StrEnum):
 
 
 class NoRoute(Exception):
-    """A pod cannot be reached; the message says why."""
+    """Reports that a pod is unreachable. The message gives the reason."""
 
 
 class Routes:
-    """Ways to pods that stay open until they are given up; each pod and port is opened once."""
+    """Caches one route for each pod and port. A route stays open until it is discarded or closed."""
 
-    def __init__(self, kubectl: Kubectl, way: Route) -> None:
+    def __init__(self, kubectl: Kubectl, connectivity: Route) -> None:
         self._kubectl = kubectl
-        self._way = way
+        self._connectivity = connectivity
         self._open: dict[tuple[str, int], tuple[str, AsyncExitStack]] = {}
         self._locks: dict[tuple[str, int], asyncio.Lock] = {}
         self._only_forwarded: set[str] = set()
 
     async def to(self, pod: Pod, port: int) -> str:
-        """`host:port` that leads to a pod's port. Raises NoWay."""
+        """Return the `host:port` that reaches a pod's port. Raises NoRoute if the pod is unreachable."""
         key = (pod.uid, port)
         async with self._locks.setdefault(key, asyncio.Lock()):
             if key not in self._open:
                 self._open[key] = await self._find(pod, port)
             return self._open[key][0]
 
-    async def give_up(self, pod: Pod) -> bool:
-        """A way to a pod has led nowhere, or to somebody else who has its address here: whether there is another."""
+    async def discard(self, pod: Pod) -> bool:
+        """Close the routes to a pod, and return whether port forwarding is still worth trying.
+
+        Call this when a route got no response, or reached another host that has the pod's IP on the local network.
+        """
         keys = [key for key in self._open if key[0] == pod.uid]
         was_direct = any(self._open[key][0] == _address(pod, key[1]) for key in keys)
         for key in keys:
             await self._open.pop(key)[1].aclose()
-        if was_direct and self._way is Route.AUTO:
+        if was_direct and self._connectivity is Route.AUTO:
             self._only_forwarded.add(pod.uid)
             return True
         return False
 
     async def close(self) -> None:
-        """Give up all."""
+        """Close all routes."""
         for _, stack in self._open.values():
             await stack.aclose()
         self._open.clear()
 
     async def _find(self, pod: Pod, port: int) -> tuple[str, AsyncExitStack]:
         stack = AsyncExitStack()
-        direct = self._way is not Route.FORWARD and pod.uid not in self._only_forwarded
+        direct = self._connectivity is not Route.FORWARD and pod.uid not in self._only_forwarded
         if direct and pod.ip is not None and await _listens(pod.ip, port):
             return _address(pod, port), stack
-        if self._way is Route.DIRECT:
-            raise NoRoute(f"{pod.name} cannot be reached at {pod.ip or 'any address'}; try --connectivity forward")
+        if self._connectivity is Route.DIRECT:
+            raise NoRoute(
+                f"Pod {pod.name} is not reachable at {pod.ip or 'any IP address'}. Try --connectivity forward."
+            )
         try:
             return await stack.enter_async_context(self._kubectl.forward(pod.name, port)), stack
         except KubectlFailed as error:
-            raise NoRoute(f"{pod.name}: {error}") from error
+            raise NoRoute(f"Port forwarding to pod {pod.name} failed: {error}") from error
 
 
 def _address(pod: Pod, port: int) -> str:
@@ -79,9 +84,9 @@ def _address(pod: Pod, port: int) -> str:
 
 
 @asynccontextmanager
-async def routes(kubectl: Kubectl, way: Route) -> AsyncIterator[Routes]:
-    """Ways that are closed at the end."""
-    opened = Routes(kubectl, way)
+async def routes(kubectl: Kubectl, connectivity: Route) -> AsyncIterator[Routes]:
+    """Provide a route cache, and close all its routes on exit."""
+    opened = Routes(kubectl, connectivity)
     try:
         yield opened
     finally:

@@ -1,4 +1,4 @@
-"""The members of the consortium by the names people know them by."""
+"""Lists the members of the consortium with readable names instead of member IDs."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ from ccf_operator.model.identity import load_certificate
 
 @dataclass(frozen=True)
 class ConsortiumMember:
-    """A member."""
+    """Describes one member of the consortium."""
 
     name: str
     member_id: str
     status: str
     recovery: str
     since: date | None = None
-    """The day on which the member's certificate begins."""
+    """This is the first day on which the member's certificate is valid."""
 
     def document(self) -> dict[str, str | None]:
         return {
@@ -38,7 +38,7 @@ class ConsortiumMember:
 
 
 async def members(kubectl: Kubectl, session: Session) -> list[ConsortiumMember]:
-    """The service's members; names come from the network's spec, else from the certificates."""
+    """Return the service's members. Names come from the network's spec, or else from the certificates."""
     names = await names_in_spec(kubectl, session.network)
     return sorted(
         (
@@ -47,7 +47,7 @@ async def members(kubectl: Kubectl, session: Session) -> list[ConsortiumMember]:
                 one.member_id,
                 one.status,
                 one.recovery_role or "–",
-                _begins(one.certificate),
+                _valid_from(one.certificate),
             )
             for one in await session.read("/gov/service/members", parse_members)
         ),
@@ -56,18 +56,18 @@ async def members(kubectl: Kubectl, session: Session) -> list[ConsortiumMember]:
 
 
 async def voters(session: Session, proposal_id: str, people: Sequence[ConsortiumMember]) -> list[str]:
-    """Ids of those who have voted."""
+    """Return the IDs of the members who have voted on a proposal."""
     return await ballots_of(session, proposal_id, [person.member_id for person in people])
 
 
 def named(ids: Sequence[str], people: Sequence[ConsortiumMember]) -> str:
-    """Their names, in a line."""
+    """Return the names of the members with these IDs as a comma-separated list."""
     known = {person.member_id: person.name for person in people}
     return ", ".join(known.get(one, one[:8]) for one in ids)
 
 
 async def names_in_spec(kubectl: Kubectl, network: Network) -> dict[str, str]:
-    """Names of the members that the network's spec has, by their ids; of those whose certificates can be read."""
+    """Map member IDs to the names in the network's spec. Members whose certificate cannot be read are skipped."""
     held: dict[str, dict[str, str]] = {}
     found = {}
     for member in network.spec.get("members") or []:
@@ -85,7 +85,7 @@ async def names_in_spec(kubectl: Kubectl, network: Network) -> dict[str, str]:
 
 
 async def _config_map(kubectl: Kubectl, name: str) -> dict[str, str]:
-    """Its data; empty where it cannot be read: names are a help, nothing rests on them."""
+    """Return a ConfigMap's data, or nothing if it cannot be read. The names are used only for display."""
     try:
         raw = await kubectl.get("configmap", name)
     except KubectlFailed:
@@ -93,7 +93,7 @@ async def _config_map(kubectl: Kubectl, name: str) -> dict[str, str]:
     return dict((raw or {}).get("data") or {})
 
 
-def _begins(pem: str) -> date | None:
+def _valid_from(pem: str) -> date | None:
     try:
         return load_certificate(pem).not_valid_before_utc.date()
     except ValueError:

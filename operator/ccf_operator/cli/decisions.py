@@ -1,4 +1,8 @@
-"""Decisions about a recovery: which are open now, for what token, and the object that makes one."""
+"""Builds CCFRecoveryDecision objects.
+
+Each function checks that its decision is possible in the network's current state, and selects the token that the
+decision must carry.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +22,7 @@ from ccf_operator.model.command_lines import plugin_command
 
 @dataclass(frozen=True)
 class Decision:
-    """What a person decides."""
+    """Holds an administrator's decision about a recovery."""
 
     action: Action
     token: str
@@ -27,7 +31,7 @@ class Decision:
 
 
 def manifest(network: Network, decision: Decision) -> dict[str, Any]:
-    """The CCFRecoveryDecision, as anyone would write it."""
+    """Return the CCFRecoveryDecision manifest for a decision."""
     spec = {"network": network.name, "token": decision.token, "action": decision.action.value}
     if decision.volume is not None:
         spec["volume"] = decision.volume
@@ -45,15 +49,19 @@ def manifest(network: Network, decision: Decision) -> dict[str, Any]:
 
 
 def approve_decision(network: Network, reason: str | None) -> Decision:
-    """Recover what is best in spite of what may be missing. Raises Failure (NOT_NOW)."""
+    """Approve the recovery despite possible data loss. Raises Failure (NOT_NOW) if no approval is needed."""
     attempt = network.status.attempt
     if attempt is None or not _waits_for_approval(attempt):
         raise Failure(
             Exit.NOT_NOW,
-            f"nothing waits for approval: the network is {network.status.phase.value}",
-            f"{plugin_command('recovery', 'plan', network.name)} says what the operator does now",
+            f"No recovery is waiting for approval. The network is in phase {network.status.phase.value}.",
+            _see_plan(network.name),
         )
     return Decision(Action.APPROVE, attempt.token, reason=reason)
+
+
+def _see_plan(network: str) -> str:
+    return f"To see what the operator is doing, run: {plugin_command('recovery', 'plan', network)}"
 
 
 def _waits_for_approval(attempt: Attempt) -> bool:
@@ -61,7 +69,7 @@ def _waits_for_approval(attempt: Attempt) -> bool:
 
 
 def volume_decision(network: Network, action: Action, volume: str, reason: str | None) -> Decision:
-    """Pin or exclude a candidate's volume. Raises Failure."""
+    """Pin or exclude a candidate's volume. Raises Failure if the volume is not part of a current attempt."""
     attempt = network.status.attempt
     token = _attempt_token(network.status, network.name)
     assert attempt is not None
@@ -69,60 +77,54 @@ def volume_decision(network: Network, action: Action, volume: str, reason: str |
     if volume not in candidates:
         raise Failure(
             Exit.NOT_FOUND,
-            f"{volume} is not a volume of recovery attempt {attempt.number}",
-            f"name one of {', '.join(candidates)}",
+            f"Volume {volume} is not part of recovery attempt {attempt.number}.",
+            f"Specify one of these volumes: {', '.join(candidates)}",
         )
     return Decision(action, token, volume, reason)
 
 
 def abort_decision(network: Network, reason: str | None) -> Decision:
-    """End the attempt, or call off one that has not begun. Raises Failure (NOT_NOW)."""
+    """Abort the attempt, or cancel a requested one. Raises Failure (NOT_NOW) if neither is possible now."""
     if (start := network.status.start) is not None:
         if start.ending_since is not None:
             raise Failure(
                 Exit.NOT_NOW,
-                f"the nodes are being ended, as {start.decision} says, which Kubernetes cannot take back",
-                f"abort attempt {start.attempt} when it has begun: "
-                f"{plugin_command('status', network.name, '--watch')} shows it",
+                f"The operator is already terminating the nodes for decision {start.decision}. This cannot be undone.",
+                f"You can abort attempt {start.attempt} after it starts. To watch for it, run: "
+                f"{plugin_command('status', network.name, '--watch')}",
             )
         return Decision(Action.ABORT, start.token, reason=reason)
     return Decision(Action.ABORT, _attempt_token(network.status, network.name), reason=reason)
 
 
 def resume_decision(network: Network, reason: str | None) -> Decision:
-    """Let recovery go on after an attempt was ended. Raises Failure (NOT_NOW)."""
+    """Resume recovery after an aborted attempt. Raises Failure (NOT_NOW) if recovery is not paused."""
     if network.status.paused is None:
-        raise Failure(
-            Exit.NOT_NOW,
-            "recovery is not paused",
-            f"{plugin_command('recovery', 'plan', network.name)} says what the operator does now",
-        )
+        raise Failure(Exit.NOT_NOW, "Recovery is not paused.", _see_plan(network.name))
     return Decision(Action.RESUME, network.status.paused.token, reason=reason)
 
 
 def start_decision(network: Network, reason: str | None) -> Decision:
-    """Recover the service now, whatever becomes of its nodes. Raises Failure (NOT_NOW)."""
+    """Start a recovery now, even if the nodes are running. Raises Failure (NOT_NOW) if none can start."""
     status = network.status
     if status.recovery_token is not None:
         return Decision(Action.START, status.recovery_token, reason=reason)
     if status.attempt is not None:
-        why = f"recovery attempt {status.attempt.number} is in progress"
+        why = f"Recovery attempt {status.attempt.number} is already in progress."
     elif status.start is not None:
-        why = f"{status.start.decision} has started recovery attempt {status.start.attempt} already"
+        why = f"Decision {status.start.decision} has already started recovery attempt {status.start.attempt}."
     else:
-        why = "the service has never been open: there is nothing to recover"
-    raise Failure(
-        Exit.NOT_NOW, why, f"{plugin_command('recovery', 'plan', network.name)} says what the operator does now"
-    )
+        why = "The service has never been open, so there is nothing to recover."
+    raise Failure(Exit.NOT_NOW, why, _see_plan(network.name))
 
 
 def adopt_decision(network: Network, volume: str | None, reason: str | None) -> Decision:
-    """Recover the network whose volumes were found. Raises Failure (NOT_NOW)."""
+    """Recover a network from its orphaned volumes. Raises Failure (NOT_NOW) if they cannot be adopted now."""
     return Decision(Action.ADOPT, _orphaned_volumes_token(network), volume, reason)
 
 
 def ignore_decision(network: Network, reason: str | None) -> Decision:
-    """Leave the orphaned volumes alone, and start a new service. Raises Failure (NOT_NOW)."""
+    """Ignore the orphaned volumes and start a new service. Raises Failure (NOT_NOW) if that is not possible now."""
     return Decision(Action.IGNORE, _orphaned_volumes_token(network), reason=reason)
 
 
@@ -131,11 +133,11 @@ def _orphaned_volumes_token(network: Network) -> str:
     if found is None:
         raise Failure(
             Exit.NOT_NOW,
-            "no volumes of an earlier network of this name wait for a decision",
-            f"{plugin_command('status', network.name)} says where the network is",
+            "No volumes from a previous network with this name are waiting for a decision.",
+            f"To see the state of the network, run: {plugin_command('status', network.name)}",
         )
     if found.token is None:
-        raise Failure(Exit.NOT_NOW, "nothing can be decided about the volumes yet", sentence(network.status.next_step))
+        raise Failure(Exit.NOT_NOW, "You cannot adopt or ignore the volumes yet.", sentence(network.status.next_step))
     return found.token
 
 
@@ -143,7 +145,7 @@ def _attempt_token(status: NetworkStatus, name: str) -> str:
     if status.attempt is None:
         raise Failure(
             Exit.NOT_NOW,
-            f"no recovery is in progress: the network is {status.phase.value}",
-            f"{plugin_command('recovery', 'plan', name)} says what the operator does now",
+            f"No recovery is in progress. The network is in phase {status.phase.value}.",
+            _see_plan(name),
         )
     return status.attempt.token

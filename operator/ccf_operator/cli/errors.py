@@ -1,4 +1,4 @@
-"""How commands end: exit codes, and failures that say what to do."""
+"""Defines the plugin's exit codes and the exception that a failing command raises."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from enum import IntEnum
 
 
 class Exit(IntEnum):
-    """Exit codes; part of what the commands promise. What each means: `MEANINGS`."""
+    """Lists the exit codes. Scripts depend on them, so they must not change. `MEANINGS` documents each code."""
 
     DONE = 0
     BUG = 1
@@ -21,22 +21,22 @@ class Exit(IntEnum):
 
 
 MEANINGS = {
-    Exit.DONE: "It was done, or what was asked for was shown.",
-    Exit.BUG: "A fault of this program.",
-    Exit.USAGE: "The command line, or a file it names, is wrong.",
-    Exit.UNSAFE: "What a node offers is not what it should be: a fork, another service or node. Nothing was signed.",
+    Exit.DONE: "The command succeeded.",
+    Exit.BUG: "The plugin failed with an internal error.",
+    Exit.USAGE: "The command line, or a file that it names, is invalid.",
+    Exit.UNSAFE: "A safety check failed, for example because of a fork or an unexpected node. Nothing was signed.",
     Exit.NOT_FOUND: "The network, node, volume, proposal or file does not exist.",
-    Exit.CLUSTER: "The Kubernetes API could not be asked, or refused.",
-    Exit.UNREACHABLE: "No node answered.",
-    Exit.REFUSED: "CCF refused the message, or the operator the decision, or has not answered it yet.",
-    Exit.NOT_NOW: "The network is in another phase than the command is for.",
-    Exit.DECLINED: "A person said no, or nobody could be asked.",
+    Exit.CLUSTER: "The Kubernetes API server is unreachable or refused the request.",
+    Exit.UNREACHABLE: "No CCF node responded.",
+    Exit.REFUSED: "CCF or the operator refused the request, or the operator has not processed the decision yet.",
+    Exit.NOT_NOW: "The command does not apply in the network's current phase.",
+    Exit.DECLINED: "You declined the confirmation prompt, or there is no terminal to show it.",
 }
 
 
 class Failure(Exception):
-    """A command cannot go on: why, what to do, and the exit code."""
+    """Reports that a command cannot continue, with the exit code, the cause and what the user can do."""
 
-    def __init__(self, code: Exit, why: str, do: str) -> None:
+    def __init__(self, code: Exit, why: str, fix: str) -> None:
         super().__init__(why)
-        self.code, self.why, self.do = code, why, do
+        self.code, self.why, self.fix = code, why, fix

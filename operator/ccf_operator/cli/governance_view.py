@@ -1,4 +1,4 @@
-"""Who the members are, what has been proposed, and whose votes are in and missing."""
+"""Reads and renders the governance state: the members, the proposals, and who has voted on each."""
 
 from __future__ import annotations
 
@@ -29,13 +29,13 @@ from ccf_operator.model.plurals import counted
 
 @dataclass(frozen=True)
 class Ballots:
-    """A proposal, and the ids of those who have voted on it."""
+    """Holds a proposal and the IDs of the members who have voted on it."""
 
     proposal: Proposed
     voted: tuple[str, ...]
 
     def document(self, people: Sequence[ConsortiumMember]) -> dict[str, Any]:
-        """The same for programs."""
+        """Return the proposal for JSON or YAML output."""
         return {
             "proposalId": self.proposal.proposal_id,
             "proposerId": self.proposal.proposer,
@@ -46,14 +46,17 @@ class Ballots:
         }
 
     def missing(self, people: Sequence[ConsortiumMember]) -> list[ConsortiumMember]:
-        """Active members whose votes are not in."""
+        """Return the active members who have not voted."""
         return [one for one in people if one.status == MemberStatus.ACTIVE and one.member_id not in self.voted]
 
 
 @dataclass(frozen=True)
 class Governance:
-    """What members see of one another. `shares`: as their plugins have reported to the operator; CCF has no answer to
-    that. `problem`: why nothing is known, empty if all is."""
+    """Holds the governance state of a service.
+
+    CCF does not report which shares were submitted, so `shares` contains what the members' plugins reported to the
+    operator. `problem` explains why the state could not be read, and is empty on success.
+    """
 
     people: tuple[ConsortiumMember, ...] = ()
     threshold: int | None = None
@@ -63,7 +66,10 @@ class Governance:
 
 
 async def read_governance(kubectl: Kubectl, session: Session, *states: str) -> Governance:
-    """The members and the proposals that are in one of these states (none: all). Raises Failure."""
+    """Read the members and the proposals in the given states, or in any state if none is given.
+
+    Raises Failure if the node cannot be queried.
+    """
     people, (_, threshold), proposals = await asyncio.gather(
         consortium.members(kubectl, session),
         session.read("/gov/service/info", parse_service_info),
@@ -78,7 +84,7 @@ async def read_governance(kubectl: Kubectl, session: Session, *states: str) -> G
 
 
 async def read_ballots(kubectl: Kubectl, session: Session) -> Governance:
-    """The same of open proposals; never raises."""
+    """Read the members and the open proposals. A Failure is returned in `problem` instead of being raised."""
     try:
         return await read_governance(kubectl, session, VotingState.OPEN)
     except Failure as failure:
@@ -88,37 +94,36 @@ async def read_ballots(kubectl: Kubectl, session: Session) -> Governance:
 def proposal_section(
     ballots: Ballots, people: Sequence[ConsortiumMember], nodes: dict[str, str], expected: Expected
 ) -> RenderableType:
-    """One proposal: what it would do, who made it, whose votes are in and missing."""
+    """Render one proposal with its actions, its proposer and its votes."""
     one = ballots.proposal
     known = {person.member_id: person.name for person in people} | nodes
     lines: list[RenderableType] = [marked("-", line) for line in describe_actions(one.actions, known)]
     if problem := proposal_problem(one.actions, expected, nodes):
         lines.append(marked("✗", Text(problem, style="bad"), "bad"))
     state = [
-        f"by {known.get(one.proposer, one.proposer[:8])}",
-        f"voted: {consortium.named(ballots.voted, people) or 'nobody'}",
+        f"Proposed by {known.get(one.proposer, one.proposer[:8])}",
+        f"Voted: {consortium.named(ballots.voted, people) or 'none'}",
     ]
     if one.state == VotingState.OPEN:
-        state.append(f"not yet: {', '.join(person.name for person in ballots.missing(people)) or 'nobody'}")
+        state.append(f"Not voted: {', '.join(person.name for person in ballots.missing(people)) or 'none'}")
     return titled(f"{one.proposal_id}  {one.state}", *lines, Text(" · ".join(state), style="dim"))
 
 
 def count_active(active: int, total: int, threshold: int | None) -> str:
-    """How many members take part, and how many recovery shares they must submit after a recovery, if that is known."""
-    verb = "is" if threshold == 1 else "are"
-    needed = f"; {counted(threshold, 'recovery share')} {verb} needed" if threshold else ""
-    return f"{active} of {total} are active{needed}"
+    """Describe how many members are active and, if it is known, how many shares a recovery requires."""
+    needed = f" A recovery requires {counted(threshold, 'recovery share')}." if threshold else ""
+    return f"{active} of {counted(total, 'member')} {'is' if active == 1 else 'are'} active.{needed}"
 
 
 def members_section(governance: Governance) -> RenderableType:
-    """Who has acted and who has not, in a few lines."""
+    """Render a summary of the members, their votes and their shares, as read from a node."""
     if governance.problem:
-        return titled("Members", Text(f"not known: {shorten(governance.problem)}", style="dim"))
+        return titled("Members", Text(f"The members could not be read. {shorten(governance.problem)}", style="dim"))
     people = governance.people
     active = [one for one in people if one.status == MemberStatus.ACTIVE]
     lines: list[RenderableType] = [Text(count_active(len(active), len(people), governance.threshold))]
     if others := [one.name for one in people if one.status != MemberStatus.ACTIVE]:
-        lines.append(Text.assemble(("not active yet: ", "warn"), ", ".join(others)))
+        lines.append(Text.assemble(("Not active yet: ", "warn"), ", ".join(others)))
     for ballots in governance.ballots:
         one = ballots.proposal
         voted = consortium.named(ballots.voted, people)
@@ -128,23 +133,23 @@ def members_section(governance: Governance) -> RenderableType:
     return titled("Members", *lines)
 
 
-def written_section(written: GovernanceStatus) -> RenderableType:
-    """The same, as the operator has written it into the status."""
+def governance_status_section(written: GovernanceStatus) -> RenderableType:
+    """Render the summary of the members from `status.governance`, without querying a node."""
     members = written.members
     lines: list[RenderableType] = [Text(count_active(members.active, members.total, written.recovery_threshold))]
     if members.not_active:
-        lines.append(Text.assemble(("not active yet: ", "warn"), ", ".join(members.not_active)))
+        lines.append(Text.assemble(("Not active yet: ", "warn"), ", ".join(members.not_active)))
     for one in written.proposals:
         lines += _proposal_lines(one.id, one.actions, ", ".join(one.ballots), ", ".join(one.missing))
     if more := written.open_proposals - len(written.proposals):
-        lines.append(Text(f"{more} more proposals are open", style="dim"))
+        lines.append(Text(f"Open proposals not shown here: {more}", style="dim"))
     return titled("Members", *lines, *_shares_lines(written.shares))
 
 
 def _proposal_lines(identity: str, actions: Sequence[str], voted: str, missing: str) -> list[RenderableType]:
     return [
-        marked(f"proposal {identity[:8]}…", "; ".join(actions), "ask"),
-        Text.assemble(("  voted: ", "dim"), voted or "nobody", ("  not yet: ", "dim"), missing or "nobody"),
+        marked(f"Proposal {identity[:8]}…", "; ".join(actions), "ask"),
+        Text.assemble(("  Voted: ", "dim"), voted or "none", ("  Not voted: ", "dim"), missing or "none"),
     ]
 
 
@@ -152,5 +157,5 @@ def _shares_lines(shares: SharesStatus | None) -> list[RenderableType]:
     if shares is None or shares.threshold is None:
         return []
     who = f": {', '.join(shares.reported_by)}" if shares.reported_by else ""
-    count = Text.assemble(("recovery shares: ", "ask"), f"{shares.submitted} of {shares.threshold} are in")
-    return [Text.assemble(count, (f", as members' plugins reported{who}", "dim"))]
+    count = Text.assemble(("Recovery shares: ", "ask"), f"{shares.submitted} of {shares.threshold} submitted")
+    return [Text.assemble(count, (f", as reported by the members' plugins{who}", "dim"))]

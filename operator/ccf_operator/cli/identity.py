@@ -1,4 +1,4 @@
-"""Who signs: a member's certificate, and its key in a file or elsewhere."""
+"""Loads a member's certificate, keys and recovery share from the files that the command line names."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ from ccf_operator.cli.user_files import decode_binary, name_of, read_bytes, refu
 from ccf_operator.model import user_keys
 
 SHARE_SIZE = 44
-"""Bytes of a recovery share: its index and ten limbs, each a 32-bit little-endian number."""
+"""A recovery share consists of its index and ten limbs. Each is a 32-bit little-endian number."""
 _SMALLEST_ENCRYPTED_SHARE = 256
 
 
 @dataclass(frozen=True)
 class Certificate:
-    """A member's certificate."""
+    """Holds a member's certificate, with the member ID and public key that derive from it."""
 
     pem: str
     member_id: str
@@ -51,7 +51,7 @@ def _is_share(value: bytes) -> bool:
 
 
 def load_certificate(file: Path) -> Certificate:
-    """A member's certificate. Raises Failure."""
+    """Load a member's certificate. Raises Failure if the file is missing or invalid."""
     return parse_certificate(read_bytes(file, "the member's certificate"), name_of(file))
 
 
@@ -72,7 +72,7 @@ def load_service_certificate(file: Path) -> str:
 
 
 def load_member(certificate: Path, key: Path) -> Member:
-    """A member that signs with a key file. Raises Failure, also if key and certificate do not belong together."""
+    """Load a member that signs with a key file. Raises Failure if a file is invalid or the two do not match."""
     public = read_bytes(certificate, "the member's certificate")
     private = public if key == certificate else read_bytes(key, "the member's signing key")  # a pipe is read once
     with refusing_bad_input():

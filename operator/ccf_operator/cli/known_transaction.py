@@ -20,29 +20,31 @@ async def check_known_transaction(
     client: GovernanceClient, expected: Expected, answers: NodeAnswers, known: TxID
 ) -> Check:
     """Return a BAD check unless the node shows that its ledger contains the transaction."""
-    unproven = f"it cannot show that its ledger contains transaction {known}"
+    unproven = f"The node cannot prove that its ledger contains transaction {known}"
     network = answers.network
     if network is None or network.create_tx_id is None:
-        return Check(ServiceFinding.BAD, f"{unproven}: it does not report when its service was created")
+        return Check(ServiceFinding.BAD, f"{unproven}. It does not report when its service was created.")
     # A recovered service numbers its transactions from the end of the recovered ledger, so it reuses lost TxIDs.
     after_recovery = network.recovery_count > 0 and known.seqno >= network.create_tx_id.seqno
     if after_recovery and expected.recovered_from is not None:
         end = network.create_tx_id.seqno - 1
         return Check(
-            ServiceFinding.BAD, f"the recovered ledger does not contain transaction {known}: it ends at seqno {end}"
+            ServiceFinding.BAD, f"The recovered ledger does not contain transaction {known}. It ends at seqno {end}."
         )
     try:
         status = await client.transaction_status(str(known))
     except (GovernanceError, Unreadable, NotEndorsed, NotTheNode, BadCertificate) as error:
         return Check(ServiceFinding.BAD, f"{unproven}: {error}")
     if status == TransactionStatus.INVALID:
-        return Check(ServiceFinding.BAD, f"its ledger does not contain transaction {known}: CCF reports it as Invalid")
+        return Check(ServiceFinding.BAD, f"The ledger does not contain transaction {known}. CCF reports it as Invalid.")
     if status != TransactionStatus.COMMITTED:
-        return Check(ServiceFinding.BAD, f"{unproven}: CCF reports it as {status[:40]!r}, not as Committed")
+        return Check(ServiceFinding.BAD, f"{unproven}. CCF reports it as {status[:40]!r}, not as Committed.")
     if after_recovery:
         return Check(
             ServiceFinding.DOUBT,
-            f"transaction {known} was committed after the last recovery, at {network.create_tx_id}. If you saw this "
-            "TxID before that recovery, your transaction was lost and this is a different one",
+            f"Transaction {known} was committed after the last recovery, which took place at {network.create_tx_id}. "
+            "If you saw this TxID before that recovery, your transaction was lost and this is a different one.",
         )
-    return Check(ServiceFinding.GOOD, f"its ledger contains transaction {known}, which you know was committed")
+    return Check(
+        ServiceFinding.GOOD, f"The ledger contains transaction {known}, which you specified with --known-txid."
+    )

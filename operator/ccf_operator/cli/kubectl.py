@@ -1,4 +1,4 @@
-"""Kubernetes as the user's kubectl sees it: its kubeconfig, context, namespace, credentials and plugins for these."""
+"""Accesses Kubernetes through the user's kubectl, so that their kubeconfig and credential plugins apply."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ _LISTENING = re.compile(r"127\.0\.0\.1:(\d+)")
 
 
 class KubectlFailed(Exception):
-    """kubectl ended with an error; the message is what it said."""
+    """Reports that kubectl failed. The message is kubectl's error output."""
 
 
 @dataclass(frozen=True)
 class Kubectl:
-    """kubectl, with the flags that say which cluster and namespace; None leaves the choice to kubectl."""
+    """Runs kubectl against one cluster and namespace. A field that is None uses kubectl's default."""
 
     kubeconfig: str | None = None
     context: str | None = None
@@ -36,51 +36,51 @@ class Kubectl:
 
     @property
     def flags(self) -> list[str]:
-        """The same flags again, for commands that are shown to people."""
+        """Return the flags that select the cluster and the namespace. Suggested commands include them too."""
         named = {"--kubeconfig": self.kubeconfig, "--context": self.context, "--namespace": self.namespace}
         return [part for flag, value in named.items() if value is not None for part in (flag, value)]
 
     def within(self, namespace: str) -> Kubectl:
-        """The same in a given namespace."""
+        """Return a copy that uses the given namespace."""
         return Kubectl(self.kubeconfig, self.context, namespace)
 
     async def run(self, *arguments: str, stdin: str | None = None) -> str:
-        """Run kubectl; what it printed. Raises KubectlFailed with what it said on the error stream."""
+        """Run kubectl and return its standard output. Raises KubectlFailed if it exits with an error."""
         process = await self._start(*arguments, stdin=stdin is not None)
-        said, complaint = await process.communicate(stdin.encode() if stdin is not None else None)
+        output, stderr = await process.communicate(stdin.encode() if stdin is not None else None)
         if process.returncode != 0:
-            raise KubectlFailed(_in_short(complaint) or f"exit code {process.returncode}")
-        return said.decode(errors="replace")
+            raise KubectlFailed(_error_summary(stderr) or f"exit code {process.returncode}")
+        return output.decode(errors="replace")
 
     async def get(self, kind: str, name: str) -> Object | None:
-        """One object; None if it does not exist. Raises KubectlFailed."""
+        """Return an object, or None if it does not exist. Raises KubectlFailed for other errors."""
         text = await self.run("get", kind, name, "--ignore-not-found", "--output", "json")
         found: Object | None = json.loads(text) if text.strip() else None
         return found
 
     async def list(self, kind: str, selector: str) -> list[Object]:
-        """The objects that a label selector picks. Raises KubectlFailed."""
+        """Return the objects that match a label selector. Raises KubectlFailed if kubectl fails."""
         return list(json.loads(await self.run("get", kind, "--selector", selector, "--output", "json"))["items"])
 
     async def apply(self, manifest: Mapping[str, Any], *options: str) -> str:
-        """kubectl apply of one object; what it said. Raises KubectlFailed."""
+        """Apply one object and return kubectl's output. Raises KubectlFailed if kubectl fails."""
         return await self.run("apply", "--filename", "-", *options, stdin=json.dumps(manifest))
 
     async def create(self, manifest: Mapping[str, Any]) -> str:
-        """kubectl create of one object; what it said. Raises KubectlFailed."""
+        """Create one object and return kubectl's output. Raises KubectlFailed if kubectl fails."""
         return await self.run("create", "--filename", "-", stdin=json.dumps(manifest))
 
     async def lines(self, *arguments: str) -> AsyncIterator[str]:
-        """Run kubectl and give its output line by line as it comes. Raises KubectlFailed at its end."""
+        """Run kubectl and yield each line of output as it arrives. Raises KubectlFailed at the end if it failed."""
         process = await self._start(*arguments)
         assert process.stdout is not None
         assert process.stderr is not None
         try:
             async for line in process.stdout:
                 yield line.decode(errors="replace").rstrip("\n")
-            complaint = await process.stderr.read()
+            stderr = await process.stderr.read()
             if await process.wait() != 0:
-                raise KubectlFailed(_in_short(complaint) or f"exit code {process.returncode}")
+                raise KubectlFailed(_error_summary(stderr) or f"exit code {process.returncode}")
         finally:
             if process.returncode is None:
                 process.terminate()
@@ -88,21 +88,27 @@ class Kubectl:
 
     @asynccontextmanager
     async def forward(self, pod: str, port: int) -> AsyncIterator[str]:
-        """`127.0.0.1:port` that reaches a pod's port through the API server while the context is open.
+        """Forward a local port to a pod while the context is open, and yield `127.0.0.1:port`.
 
-        Raises KubectlFailed."""
+        Raises KubectlFailed if port forwarding does not start.
+        """
         process = await self._start("port-forward", f"pod/{pod}", f":{port}")
         try:
             assert process.stdout is not None
             try:
                 async with asyncio.timeout(FORWARD_TIMEOUT):
-                    said = (await process.stdout.readline()).decode(errors="replace")
+                    output = (await process.stdout.readline()).decode(errors="replace")
             except TimeoutError as error:
-                raise KubectlFailed(f"port-forward to {pod} did not start within {FORWARD_TIMEOUT:g} s") from error
-            found = _LISTENING.search(said)
+                raise KubectlFailed(
+                    f"Port forwarding to pod {pod} did not start within {FORWARD_TIMEOUT:g} seconds."
+                ) from error
+            found = _LISTENING.search(output)
             if found is None:
                 assert process.stderr is not None
-                raise KubectlFailed(_in_short(await process.stderr.read()) or f"port-forward to {pod} said {said!r}")
+                raise KubectlFailed(
+                    _error_summary(await process.stderr.read())
+                    or f"Port forwarding to pod {pod} printed unexpected output: {output!r}"
+                )
             yield f"127.0.0.1:{found.group(1)}"
         finally:
             if process.returncode is None:
@@ -114,8 +120,8 @@ class Kubectl:
         if program is None:
             raise Failure(
                 Exit.CLUSTER,
-                "kubectl was not found",
-                "install kubectl and put it on the PATH, or name it in the environment variable KUBECTL",
+                "The plugin cannot find kubectl.",
+                "Install kubectl in your PATH, or set the KUBECTL environment variable to its path.",
             )
         return await asyncio.create_subprocess_exec(
             program,
@@ -128,23 +134,23 @@ class Kubectl:
         )
 
 
-def _in_short(complaint: bytes) -> str:
-    """What kubectl said, without the lines it logs for its developers."""
-    lines = complaint.decode(errors="replace").strip().splitlines()
+def _error_summary(stderr: bytes) -> str:
+    """Return kubectl's error output on one line, without its debug log lines."""
+    lines = stderr.decode(errors="replace").strip().splitlines()
     return "; ".join(line.removeprefix("error: ") for line in lines if not _LOG_LINE.match(line))
 
 
 def cluster_failure(error: KubectlFailed) -> Failure:
-    """What kubectl said, with what to do about it."""
-    said = str(error)
-    if "the server doesn't have a resource type" in said or "no matches for kind" in said:
-        do = "install the operator's chart on this cluster (its CRDs are missing), or choose another --context"
-    elif "Forbidden" in said or "forbidden" in said:
-        do = "ask whoever runs the cluster for the permission that the message names"
-    elif said.startswith("stat ") and "no such file" in said:
-        do = "give a kubeconfig that is there, by --kubeconfig or the environment variable KUBECONFIG"
-    elif "context" in said and "does not exist" in said:
-        do = "kubectl config get-contexts lists the contexts there are"
+    """Convert a kubectl error into a Failure that suggests a fix."""
+    output = str(error)
+    if "the server doesn't have a resource type" in output or "no matches for kind" in output:
+        fix = "The operator's CRDs are missing. Install its Helm chart, or select another cluster with --context."
+    elif "Forbidden" in output or "forbidden" in output:
+        fix = "Ask your cluster administrator for the RBAC permission that the error names."
+    elif output.startswith("stat ") and "no such file" in output:
+        fix = "Set --kubeconfig or the KUBECONFIG environment variable to a file that exists."
+    elif "context" in output and "does not exist" in output:
+        fix = "To list the available contexts, run: kubectl config get-contexts"
     else:
-        do = "check that `kubectl get ccf` works with the same --kubeconfig, --context and --namespace"
-    return Failure(Exit.CLUSTER, said, do)
+        fix = "Check that this command works with the same --kubeconfig, --context and --namespace: kubectl get ccf"
+    return Failure(Exit.CLUSTER, output, fix)

@@ -14,10 +14,12 @@ from typing import Any, ClassVar
 import typer
 from typer.core import TyperCommand, TyperGroup
 
+from ccf_operator.cli.examples import write_examples
+
 
 @dataclass(frozen=True)
 class LazyCommand:
-    """What the list of commands shows about a command, and where its code is."""
+    """Holds a command's summary for `--help` and the location of its code."""
 
     target: str
     """`module:name` of a function or a `typer.Typer`, relative to `ccf_operator.cli.commands`."""
@@ -29,21 +31,34 @@ class LazyCommand:
         return pkgutil.resolve_name(f"ccf_operator.cli.commands.{self.target}")
 
 
-class LazyGroup(TyperGroup):
-    """A group whose commands come from `table`, which a subclass sets."""
+class _Command(TyperCommand):
+    def format_epilog(self, ctx: Any, formatter: Any) -> None:
+        write_examples(ctx, formatter)
 
-    table: ClassVar[Mapping[str, LazyCommand]]
+
+class _Group(TyperGroup):
+    def format_epilog(self, ctx: Any, formatter: Any) -> None:
+        write_examples(ctx, formatter)
+
+
+class LazyGroup(_Group):
+    """Loads its commands on demand. A subclass sets `groups`, which maps each help heading to its commands."""
+
+    groups: ClassVar[Mapping[str, Mapping[str, LazyCommand]]]
 
     def __init__(self, **settings: Any) -> None:
         super().__init__(**settings)
-        self.commands = _Commands(self.table)  # type: ignore[assignment]
+        table = {name: command for group in self.groups.values() for name, command in group.items()}
+        self.commands = _Commands(table)  # type: ignore[assignment]
 
     def list_commands(self, ctx: Any) -> list[str]:
-        return list(self.table)
+        return list(self.commands)
 
     def format_commands(self, ctx: Any, formatter: Any) -> None:
-        placeholders = [TyperCommand(name, help=command.summary) for name, command in self.table.items()]
-        TyperGroup(commands=placeholders).format_commands(ctx, formatter)
+        width = max(map(len, self.commands))  # aligns the summaries of all groups
+        for heading, group in self.groups.items():
+            with formatter.section(heading):
+                formatter.write_dl([(name.ljust(width), command.summary) for name, command in group.items()])
 
 
 class _Commands(Mapping[str, Any]):
@@ -68,7 +83,9 @@ class _Commands(Mapping[str, Any]):
 def _build(name: str, target: Any) -> Any:
     parent = typer.Typer(rich_markup_mode=None)
     if isinstance(target, typer.Typer):
-        parent.add_typer(target, name=name)
+        for subcommand in target.registered_commands:
+            subcommand.cls = _Command
+        parent.add_typer(target, name=name, cls=_Group)
     else:
-        parent.command(name)(target)
+        parent.command(name, cls=_Command)(target)
     return typer.main.get_group(parent).commands[name]

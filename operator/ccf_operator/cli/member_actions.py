@@ -1,4 +1,7 @@
-"""What each of the members' commands makes of its arguments: something to sign, whoever signs it and wherever."""
+"""Turns the arguments of each member command into a signing request.
+
+The commands that sign with a key file and the `prepare` commands share these builders.
+"""
 
 from __future__ import annotations
 
@@ -15,101 +18,108 @@ from ccf_operator.cli.session import Session
 from ccf_operator.cli.signing import SigningRequest
 
 Build = Callable[[Session, str], Awaitable[SigningRequest | str]]
-"""Of a session and a member's id: what to sign, or a sentence where nothing is left to."""
+"""A builder takes a session and a member ID. It returns the request, or a message if there is nothing to sign."""
 
 
-async def build_ack(at: Session, member: str) -> SigningRequest | str:
-    """An acknowledgement; a sentence where the member is active already."""
-    found = await proposal_messages.insist_on_member(at, member, MemberStatus.ACCEPTED, MemberStatus.ACTIVE)
+async def build_ack(session: Session, member: str) -> SigningRequest | str:
+    """Build an acknowledgement, or return a message if the member is already active."""
+    found = await proposal_messages.require_member(session, member, MemberStatus.ACCEPTED, MemberStatus.ACTIVE)
     if found.status == MemberStatus.ACTIVE:
-        return "you are active already"
-    return proposal_messages.acknowledge(at, member)
+        return "You are already an active member."
+    return proposal_messages.acknowledge(session, member)
 
 
 def build_proposal(file: Path) -> Build:
-    """A proposal of the actions in a file. Raises Failure."""
+    """Return a builder that proposes the actions in a file. Raises Failure if the file is invalid."""
     actions = read_proposal(file)
 
-    async def build(at: Session, member: str) -> SigningRequest | str:
-        await proposal_messages.insist_on_member(at, member, MemberStatus.ACTIVE)
-        return proposal_messages.propose_actions(at, actions)
+    async def build(session: Session, member: str) -> SigningRequest | str:
+        await proposal_messages.require_member(session, member, MemberStatus.ACTIVE)
+        return proposal_messages.propose_actions(session, actions)
 
     return build
 
 
 def build_vote(proposal_id: str, choice: str) -> Build:
-    """A ballot: `yes`, `no`, or the JavaScript of a file. Raises Failure."""
-    plain = {"yes": (messages.YES, "a vote for"), "no": (messages.NO, "a vote against")}
-    source, words = plain.get(choice) or (read_ballot(Path(choice)), f"the ballot in {choice} on")
+    """Return a builder for a ballot. `choice` is `yes`, `no` or a JavaScript file.
 
-    async def build(at: Session, member: str) -> SigningRequest | str:
-        await proposal_messages.insist_on_member(at, member, MemberStatus.ACTIVE)
-        one = await proposal_messages.proposal(at, proposal_id)
-        return proposal_messages.vote(at, one, member, source, words)
+    Raises Failure if the file is invalid.
+    """
+    plain = {"yes": (messages.YES, "A vote for"), "no": (messages.NO, "A vote against")}
+    source, words = plain.get(choice) or (read_ballot(Path(choice)), f"The ballot in {choice} for")
+
+    async def build(session: Session, member: str) -> SigningRequest | str:
+        await proposal_messages.require_member(session, member, MemberStatus.ACTIVE)
+        one = await proposal_messages.proposal(session, proposal_id)
+        return proposal_messages.vote(session, one, member, source, words)
 
     return build
 
 
 def build_withdrawal(proposal_id: str) -> Build:
-    """The withdrawal of one's own proposal."""
+    """Return a builder that withdraws the member's own proposal."""
 
-    async def build(at: Session, member: str) -> SigningRequest | str:
-        return proposal_messages.withdraw(at, await proposal_messages.proposal(at, proposal_id), member)
+    async def build(session: Session, member: str) -> SigningRequest | str:
+        return proposal_messages.withdraw(session, await proposal_messages.proposal(session, proposal_id), member)
 
     return build
 
 
-async def build_trust(at: Session, member: str) -> SigningRequest | str:
-    """A proposal that replaces ended nodes by those that wait to be trusted; a sentence where there are none."""
-    await proposal_messages.insist_on_member(at, member, MemberStatus.ACTIVE)
-    actions = await proposal_messages.replacements(at)
-    if not actions and (rollout := at.network.status.rollout) is not None and rollout.waiting:
-        return f"nothing is signed: the new node's turn has not come ({rollout.message}); run this again once it has"
+async def build_trust(session: Session, member: str) -> SigningRequest | str:
+    """Build a proposal that trusts pending nodes and removes terminated ones, or a message if there are none."""
+    await proposal_messages.require_member(session, member, MemberStatus.ACTIVE)
+    actions = await proposal_messages.replacements(session)
+    if not actions and (rollout := session.network.status.rollout) is not None and rollout.waiting:
+        return (
+            "Nothing was signed because the rollout is not ready for the new node. Run this command again when it "
+            f"is. Rollout status: {rollout.message}"
+        )
     if not actions:
-        return "no node waits that could join now, and none that has ended is still part of the service"
-    return await proposal_messages.propose_or_vote(at, actions, member)
+        return "There is nothing to sign. No pending node can join now, and no terminated node needs to be removed."
+    return await proposal_messages.propose_or_vote(session, actions, member)
 
 
 def build_renewal(days: int | None) -> Build:
-    """A proposal that renews certificates, or a vote for it."""
+    """Return a builder that proposes a certificate renewal, or votes for an existing proposal."""
 
-    async def build(at: Session, member: str) -> SigningRequest | str:
-        await proposal_messages.insist_on_member(at, member, MemberStatus.ACTIVE)
-        return await proposal_messages.propose_or_vote(at, proposal_messages.renewal(at, days), member)
+    async def build(session: Session, member: str) -> SigningRequest | str:
+        await proposal_messages.require_member(session, member, MemberStatus.ACTIVE)
+        return await proposal_messages.propose_or_vote(session, proposal_messages.renewal(session, days), member)
 
     return build
 
 
 def build_share(encryption_key: Path | None, share: Path | None) -> Build:
-    """One's recovery share. Raises Failure."""
+    """Return a builder that submits the member's recovery share. Raises Failure if the options are invalid."""
     if (encryption_key is None) == (share is None):
         raise Failure(
             Exit.USAGE,
-            "your share must be decrypted: here with --enc-key, or elsewhere (--share)",
-            "give --enc-key FILE; for a key in an HSM see kubectl ccf share --help",
+            "Specify exactly one of --enc-key and --share.",
+            "Use --enc-key FILE to decrypt your share locally, or --share FILE if you have already decrypted it. If "
+            "your key is in an HSM, run: kubectl ccf share --help",
         )
 
     clear = read_share(share) if share is not None else None
 
-    async def build(at: Session, member: str) -> SigningRequest | str:
-        if (unneeded := await proposal_messages.insist_on_waiting_for_shares(at)) is not None:
+    async def build(session: Session, member: str) -> SigningRequest | str:
+        if (unneeded := await proposal_messages.check_shares_needed(session)) is not None:
             return unneeded
-        await proposal_messages.insist_on_member(at, member, MemberStatus.ACTIVE)
+        await proposal_messages.require_member(session, member, MemberStatus.ACTIVE)
         if clear is not None:
-            return proposal_messages.submit_share(at, member, clear)
+            return proposal_messages.submit_share(session, member, clear)
         assert encryption_key is not None
-        return proposal_messages.submit_share(at, member, await _decrypted(at, member, encryption_key))
+        return proposal_messages.submit_share(session, member, await _decrypted(session, member, encryption_key))
 
     return build
 
 
-async def _decrypted(at: Session, member: str, key: Path) -> bytes:
-    encrypted = await proposal_messages.encrypted_share(at, member)
+async def _decrypted(session: Session, member: str, key: Path) -> bytes:
+    encrypted = await proposal_messages.encrypted_share(session, member)
     try:
         return messages.decrypt_share(load_encryption_key(key), encrypted)
     except (ValueError, TypeError) as error:
         raise Failure(
             Exit.USAGE,
-            f"your share cannot be decrypted with {key}: {error}",
-            "give the RSA key whose public part the consortium has as yours",
+            f"The key in {key} cannot decrypt your recovery share: {error}",
+            "Provide the RSA private key that matches the encryption public key registered for you in the consortium.",
         ) from error

@@ -1,4 +1,4 @@
-"""One network as Kubernetes knows it: the CCFNetwork object and its pods."""
+"""Loads a network from Kubernetes: the CCFNetwork object and its pods."""
 
 from __future__ import annotations
 
@@ -17,20 +17,20 @@ from ccf_operator.model.command_lines import plugin_command
 
 @dataclass(frozen=True)
 class Pod:
-    """A pod of the network's namespace that bears its label."""
+    """Describes a pod that has the network's label and is in its namespace."""
 
     name: str
     uid: str
     ip: str | None
     machine: str | None
     running: bool
-    helps: str | None = None
-    """UID of the network for which the operator has made it to read a volume, where it is no node."""
+    helper_for: str | None = None
+    """For a helper pod that reads a volume, this is the UID of the network that owns it. Otherwise it is None."""
 
 
 @dataclass(frozen=True)
 class Network:
-    """The object, its status, and the pods that bear the network's label, whoever made them."""
+    """Holds a CCFNetwork and all pods that have its label, including pods that the operator did not create."""
 
     name: str
     namespace: str
@@ -41,22 +41,22 @@ class Network:
 
     @property
     def foreign_pods(self) -> list[Pod]:
-        """Pods that bear the network's label and are not the operator's."""
+        """Return the pods that have the network's label but that the operator did not create."""
         ours = {record.name: record.pod_uid for record in self.status.nodes}
         others = [p for p in self.pods.values() if p.name not in ours or ours[p.name] not in (None, p.uid)]
-        return [p for p in others if p.helps != self.uid]
+        return [p for p in others if p.helper_for != self.uid]
 
 
 async def load(kubectl: Kubectl, name: str) -> Network:
-    """The network of this name. Raises Failure."""
+    """Load the network with this name. Raises Failure if it does not exist or cannot be read."""
     try:
         raw = await kubectl.get(f"{labels.PLURAL}.{labels.GROUP}", name)
         if raw is None:
             where = f"namespace {kubectl.namespace}" if kubectl.namespace else "the current namespace"
             raise Failure(
                 Exit.NOT_FOUND,
-                f"there is no CCFNetwork {name!r} in {where}",
-                "kubectl get ccf --all-namespaces lists the networks there are; choose one with --namespace",
+                f"CCFNetwork {name!r} does not exist in {where}.",
+                "Check the name and --namespace. To list all networks, run: kubectl get ccf --all-namespaces",
             )
         pods = await kubectl.within(raw["metadata"]["namespace"]).list("pods", f"{labels.NETWORK}={name}")
     except KubectlFailed as error:
@@ -65,7 +65,7 @@ async def load(kubectl: Kubectl, name: str) -> Network:
 
 
 async def with_pod(kubectl: Kubectl, network: Network, name: str) -> Network:
-    """The network with a pod that somebody says is part of it, whatever label that bears. Raises Failure."""
+    """Add the pod that the user named to the network, regardless of its labels. Raises Failure if it is missing."""
     if name in network.pods:
         return network
     try:
@@ -75,14 +75,14 @@ async def with_pod(kubectl: Kubectl, network: Network, name: str) -> Network:
     if raw is None:
         raise Failure(
             Exit.NOT_FOUND,
-            f"there is no pod {name!r} in namespace {network.namespace}",
-            f"{plugin_command('status', network.name)} lists the nodes there are",
+            f"Pod {name!r} does not exist in namespace {network.namespace}.",
+            f"To list the nodes, run: {plugin_command('status', network.name)}",
         )
     return replace(network, pods={**network.pods, name: _pod(raw)})
 
 
 def from_objects(raw: Object, pods: list[Object]) -> Network:
-    """The network of a CCFNetwork object and a list of pods. Raises Failure if its status is not to be understood."""
+    """Build a Network from a CCFNetwork object and its pods. Raises Failure if the status is malformed."""
     metadata = raw["metadata"]
     status = read_status(NetworkStatus, from_stored(raw.get("status") or {}), metadata["name"])
     return Network(

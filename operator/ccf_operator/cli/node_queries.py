@@ -1,4 +1,4 @@
-"""What the nodes themselves say, each having proven who it is."""
+"""Queries the CCF nodes directly. Each node must prove its identity before its responses are used."""
 
 from __future__ import annotations
 
@@ -14,29 +14,29 @@ from ccf_operator.model.names import OPERATOR_PORT
 ANSWER_TIMEOUT = 4.0
 
 
-async def ask_pod(ways: Routes, pod: Pod, expected_node_id: str | None) -> NodeAnswers:
-    """The answers of the node in a pod; never raises: `problem` says what is missing."""
-    answers = await _ask(ways, pod, expected_node_id)
-    if not answers.reached and await ways.give_up(pod):
-        return await _ask(ways, pod, expected_node_id)
+async def query_pod(pod_routes: Routes, pod: Pod, expected_node_id: str | None) -> NodeAnswers:
+    """Query the node in a pod. Errors are not raised. They are reported in the result's `problem` field."""
+    answers = await _query(pod_routes, pod, expected_node_id)
+    if not answers.reached and await pod_routes.discard(pod):
+        return await _query(pod_routes, pod, expected_node_id)
     return answers
 
 
-async def _ask(ways: Routes, pod: Pod, expected_node_id: str | None) -> NodeAnswers:
+async def _query(pod_routes: Routes, pod: Pod, expected_node_id: str | None) -> NodeAnswers:
     try:
-        address = await ways.to(pod, OPERATOR_PORT)
+        address = await pod_routes.to(pod, OPERATOR_PORT)
     except NoRoute as error:
         return NodeAnswers(problem=str(error))
     host, _, port = address.rpartition(":")
     return await ask(host.strip("[]"), int(port), expected_node_id=expected_node_id, timeout=ANSWER_TIMEOUT)
 
 
-async def ask_nodes(ways: Routes, network: Network) -> Mapping[str, NodeAnswers]:
-    """The answers of every running pod of the network, foreign ones too, side by side."""
+async def query_nodes(pod_routes: Routes, network: Network) -> Mapping[str, NodeAnswers]:
+    """Query all running pods of the network concurrently, including foreign pods."""
     known = {record.name: record.node_id for record in network.status.nodes}
     running = [pod for pod in network.pods.values() if pod.running]
     foreign = {pod.name for pod in network.foreign_pods}
     answers = await asyncio.gather(
-        *(ask_pod(ways, pod, None if pod.name in foreign else known.get(pod.name)) for pod in running)
+        *(query_pod(pod_routes, pod, None if pod.name in foreign else known.get(pod.name)) for pod in running)
     )
     return {pod.name: found for pod, found in zip(running, answers, strict=True)}

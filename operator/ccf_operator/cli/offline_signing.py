@@ -1,4 +1,4 @@
-"""A message on its way to a key that is elsewhere: what is kept in a file between `prepare` and `finish`."""
+"""Stores an unsigned message between `prepare` and `finish`, so that an HSM or a key vault can sign it."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ class _Stored(BaseModel):
 
 @dataclass(frozen=True)
 class UnsignedMessage:
-    """A message that waits for its signature. `node`: the pod it is meant for, None for whichever suits."""
+    """Holds a message that is waiting for its signature. `node` is the pod to send it to, or None for any pod."""
 
     network: str
     node: str | None
@@ -46,25 +46,27 @@ class UnsignedMessage:
 
     @property
     def message(self) -> ToSign:
-        """The COSE message without its signature."""
+        """Return the COSE message without its signature."""
         return to_sign(
             self.request.payload, self.certificate.key, self.certificate.member_id.encode(), self.request.header
         )
 
     @property
     def is_secret(self) -> bool:
-        """Whether the files hold a recovery share in the clear."""
+        """Return whether the files contain an unencrypted recovery share."""
         return self.request.type is MessageType.RECOVERY_SHARE
 
     @property
     def digest_name(self) -> str:
-        """The digest that the signature is over: `sha256`, `sha384` or `sha512`."""
+        """Return the hash algorithm of the signature: `sha256`, `sha384` or `sha512`."""
         return digest_of(self.certificate.key).name
 
     def save(self, file: Path) -> Path:
-        """Write the message, and beside it (`.tbs`) the bytes to sign; that second path.
+        """Write the message to `file` and the bytes to sign to a `.tbs` file. Return the path of the `.tbs` file.
 
-        Only the owner can read them: a recovery share is a secret. Raises Failure if one of them exists."""
+        Only the owner can read the files, because they can contain a recovery share. Raises Failure if either file
+        exists.
+        """
         stored = _Stored(
             version=PREPARED_MESSAGE.version,
             network=self.network,
@@ -78,53 +80,58 @@ class UnsignedMessage:
             proposal_id=self.request.proposal_id,
             then=self.then,
         )
-        to_be_signed = beside(file)
+        to_be_signed = tbs_path(file)
         write_new(file, (stored.model_dump_json(indent=1) + "\n").encode())
         try:
             write_new(to_be_signed, self.message.sig_structure)
         except Failure:
-            file.unlink()  # it can contain a recovery share, and it would block the next try
+            file.unlink()  # it can contain a recovery share, and it would block a retry
             raise
         return to_be_signed
 
     def sign(self, signature: bytes) -> Message:
-        """The signed message, of a signature as `read_signature` gives it. Raises Failure if it is not one of this."""
+        """Attach a signature from `read_signature` to the message. Raises Failure if the signature does not match."""
         try:
             r_s = side_by_side(signature, self.certificate.key)
         except ValueError as error:
-            raise Failure(Exit.USAGE, f"this is no signature: {error}", _HOW) from error
+            raise Failure(Exit.USAGE, f"The signature is malformed: {error}", _SIGNATURE_FORMATS) from error
         if not is_signed_by(self.certificate.key, self.message, r_s):
             raise Failure(
                 Exit.USAGE,
-                "the signature is not one of these bytes by the key of this certificate",
-                f"sign the .tbs file whole, with {self.digest_name} and the member's own key",
+                "The signature does not match the prepared message and the member's certificate.",
+                f"Sign the entire .tbs file with {self.digest_name} and the member's signing key.",
             )
         return Message(self.request.path, assemble(self.message, r_s))
 
 
-def beside(file: Path) -> Path:
-    """The file with the bytes to sign, beside the one with the message."""
+def tbs_path(file: Path) -> Path:
+    """Return the path of the file that holds the bytes to sign for a prepared message."""
     return Path(f"{file}.tbs")
 
 
-_HOW = "give what the signer wrote: DER or r and s side by side, binary, in base64 or hex, or in JSON under 'value'"
+_SIGNATURE_FORMATS = (
+    "Provide the signer's unmodified output. The signature can be DER or r and s concatenated. It can be binary, "
+    "base64, hex, or the 'value' field of a JSON object."
+)
 _RAW_SIGNATURE_SIZES = (64, 96, 132)
-"""Bytes of r and s together on P-256, P-384 and P-521."""
+"""These are the combined sizes of r and s in bytes for P-256, P-384 and P-521."""
 
 
 def load(file: Path) -> UnsignedMessage:
-    """A message written by `save`. Raises Failure."""
-    text = read_text(file, "the prepared request", limits.SIGNING_FILE, "give the file that prepare has written")
+    """Load a message that `save` wrote. Raises Failure if the file is invalid or has a newer format."""
+    text = read_text(file, "the prepared request", limits.SIGNING_FILE, "Provide the file that 'prepare' wrote.")
     try:
         limits.check_json(text, name_of(file))
         PREPARED_MESSAGE.check_json(text, name_of(file))
         stored = _Stored.model_validate_json(text)
         payload = base64.b64decode(stored.payload)
     except NewerFormat as newer:
-        raise Failure(Exit.USAGE, str(newer), "run finish with the plugin that ran prepare, or a later one") from newer
+        raise Failure(
+            Exit.USAGE, str(newer), "Run 'finish' with the plugin version that ran 'prepare', or with a newer one."
+        ) from newer
     except (ValidationError, ValueError) as error:
         raise Failure(
-            Exit.USAGE, f"{file} was not written by prepare", "give the file that prepare has written"
+            Exit.USAGE, f"File {file} is not a prepared message.", "Provide the file that 'prepare' wrote."
         ) from error
     request = Request(stored.path, stored.type, payload, stored.created_at, stored.proposal_id)
     certificate = parse_certificate(stored.certificate, str(file))
@@ -135,7 +142,7 @@ def read_signature(file: Path) -> bytes:
     """Return the ECDSA signature in a file, in any form that `decode_binary` accepts. Raise Failure."""
     signature = decode_binary(read_bytes(file, "the signature"), name_of(file), _is_signature)
     if signature is None:
-        raise Failure(Exit.USAGE, f"{name_of(file)} does not contain an ECDSA signature", _HOW)
+        raise Failure(Exit.USAGE, f"{name_of(file)} does not contain an ECDSA signature", _SIGNATURE_FORMATS)
     return signature
 
 
@@ -148,11 +155,15 @@ def _is_signature(value: bytes) -> bool:
 
 
 def write_new(file: Path, content: bytes) -> None:
-    """Write a file that only its owner can read. Raises Failure if it exists."""
+    """Create a file that only its owner can read. Raises Failure if it exists or cannot be written."""
     try:
         file.touch(mode=0o600, exist_ok=False)
         file.write_bytes(content)
     except FileExistsError as error:
-        raise Failure(Exit.USAGE, f"{file} exists", "name another file with --out, or remove this one") from error
+        raise Failure(
+            Exit.USAGE, f"File {file} already exists.", "Delete it, or specify another file with --out."
+        ) from error
     except OSError as error:
-        raise Failure(Exit.USAGE, f"{file}: {error.strerror}", "name a file that can be written with --out") from error
+        raise Failure(
+            Exit.USAGE, f"Cannot write {file}: {error.strerror}", "Specify a writable path with --out."
+        ) from error

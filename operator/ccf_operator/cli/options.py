@@ -1,4 +1,4 @@
-"""Options and arguments that several commands share, and how a command runs."""
+"""Defines the options that several commands share, and the decorator that turns a coroutine into a command."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ from ccf_operator.cli import completion_words
 from ccf_operator.cli.connectivity import Route
 from ccf_operator.cli.kubectl import Kubectl
 
-_CLUSTER = "Which cluster"
-_MEMBER = "Who signs"
-_SERVICE = "Which node"
+_CLUSTER = "Cluster options"
+_MEMBER = "Member options"
+_SERVICE = "Node options"
 
 
 class Format(StrEnum):
-    """How the answer is written."""
+    """Lists the output formats."""
 
     TEXT = "text"
     JSON = "json"
@@ -33,10 +33,12 @@ class Format(StrEnum):
 NetworkName = Annotated[
     str, typer.Argument(metavar="NETWORK", help="Name of the CCFNetwork.", autocompletion=completion_words.networks)
 ]
-Output = Annotated[Format, typer.Option("--output", "-o", help="For people, or for programs.")]
+Output = Annotated[Format, typer.Option("--output", "-o", help="Output format. Use json or yaml in scripts.")]
 Certificate = Annotated[
     Path,
-    typer.Option("--cert", metavar="FILE", envvar="CCF_MEMBER_CERT", help="Your certificate.", rich_help_panel=_MEMBER),
+    typer.Option(
+        "--cert", metavar="FILE", envvar="CCF_MEMBER_CERT", help="Your member certificate.", rich_help_panel=_MEMBER
+    ),
 ]
 Key = Annotated[
     Path,
@@ -44,7 +46,7 @@ Key = Annotated[
         "--key",
         metavar="FILE",
         envvar="CCF_MEMBER_KEY",
-        help="Your signing key. It never leaves this machine; for one in an HSM see 'prepare'.",
+        help="Your signing key. It never leaves this computer. If your key is in an HSM, use 'prepare' instead.",
         rich_help_panel=_MEMBER,
     ),
 ]
@@ -54,7 +56,7 @@ EncryptionKey = Annotated[
         "--enc-key",
         metavar="FILE",
         envvar="CCF_MEMBER_ENC_KEY",
-        help="Your RSA encryption key, which decrypts your recovery share here.",
+        help="Your RSA encryption key. The plugin uses it to decrypt your recovery share locally.",
         rich_help_panel=_MEMBER,
     ),
 ]
@@ -63,17 +65,18 @@ DecryptedShare = Annotated[
     typer.Option(
         "--share",
         metavar="FILE",
-        help="Your recovery share, decrypted elsewhere (see 'share'), instead of --enc-key; - is the standard input.",
+        help="Your decrypted recovery share (see 'share'). Use it instead of --enc-key. Specify - to read the "
+        "standard input.",
         rich_help_panel=_MEMBER,
     ),
 ]
-Yes = Annotated[bool, typer.Option("--yes", "-y", help="Do not ask before signing. What must not be signed never is.")]
+Yes = Annotated[bool, typer.Option("--yes", "-y", help="Sign without prompting. Safety checks still apply.")]
 Node = Annotated[
     str | None,
     typer.Option(
         "--node",
         metavar="POD",
-        help="Deal with this node (default: the best).",
+        help="Connect to this node. By default, the plugin selects a suitable node.",
         rich_help_panel=_SERVICE,
         autocompletion=completion_words.nodes,
     ),
@@ -83,7 +86,8 @@ Connectivity = Annotated[
     typer.Option(
         "--connectivity",
         "--reach",
-        help="Pods' addresses, kubectl port-forward, or what works.",
+        help="How to connect to pods: direct uses the pod IP, forward uses kubectl port-forward, and auto tries both "
+        "in that order.",
         rich_help_panel=_SERVICE,
     ),
 ]
@@ -93,8 +97,8 @@ Known = Annotated[
         "--known-service",
         metavar="FILE",
         envvar="CCF_KNOWN_SERVICE",
-        help="The service's certificate as you know it from elsewhere (before the recovery): compared with what is "
-        "offered, so that you need not believe the cluster.",
+        help="Your own copy of the service certificate. During a recovery, use the certificate from before the "
+        "recovery. The plugin checks the service against it, so you do not have to trust the cluster.",
         rich_help_panel=_SERVICE,
     ),
 ]
@@ -109,19 +113,20 @@ KnownTxID = Annotated[
     ),
 ]
 Out = Annotated[Path, typer.Option("--out", metavar="FILE", help="The file to write.")]
-Why = Annotated[str | None, typer.Option("--reason", metavar="TEXT", help="Why, for the record.")]
-Unasked = Annotated[bool, typer.Option("--yes", "-y", help="Decide without being asked once more.")]
-DryRun = Annotated[bool, typer.Option("--dry-run", help="Print the object that would be written; write nothing.")]
+Why = Annotated[str | None, typer.Option("--reason", metavar="TEXT", help="Reason to record with the decision.")]
+SkipPrompt = Annotated[bool, typer.Option("--yes", "-y", help="Submit the decision without prompting.")]
+DryRun = Annotated[bool, typer.Option("--dry-run", help="Print the object or patch without applying it.")]
 
 _Kubeconfig = Annotated[
-    str | None, typer.Option("--kubeconfig", metavar="FILE", help="As kubectl's.", rich_help_panel=_CLUSTER)
+    str | None,
+    typer.Option("--kubeconfig", metavar="FILE", help="Path of the kubeconfig file.", rich_help_panel=_CLUSTER),
 ]
 _Context = Annotated[
     str | None,
     typer.Option(
         "--context",
         metavar="NAME",
-        help="As kubectl's.",
+        help="Name of the kubeconfig context.",
         rich_help_panel=_CLUSTER,
         autocompletion=completion_words.contexts,
     ),
@@ -131,7 +136,7 @@ _Namespace = Annotated[
     typer.Option(
         *("--namespace", "-n"),
         metavar="NAME",
-        help="As kubectl's.",
+        help="Namespace. The default is the namespace of the context.",
         rich_help_panel=_CLUSTER,
         autocompletion=completion_words.namespaces,
     ),
@@ -140,7 +145,7 @@ _Namespace = Annotated[
 
 @dataclass(frozen=True)
 class ServiceOptions:
-    """Which node a member deals with, how it is reached, and what the member knows of its service."""
+    """Groups the options that select a node, connect to it and verify its service."""
 
     node: Node = None
     connectivity: Connectivity = Route.AUTO
@@ -150,7 +155,7 @@ class ServiceOptions:
 
 @dataclass(frozen=True)
 class SigningOptions:
-    """Who signs here, with a key file."""
+    """Groups the options for signing with a local key file."""
 
     cert: Certificate
     key: Key
@@ -160,7 +165,7 @@ class SigningOptions:
 
 @dataclass(frozen=True)
 class PreparingOptions:
-    """Who will sign elsewhere, and where what is to be signed is written."""
+    """Groups the options for preparing a message that an external key signs."""
 
     cert: Certificate
     out: Out
@@ -169,19 +174,21 @@ class PreparingOptions:
 
 @dataclass(frozen=True)
 class DecidingOptions:
-    """How a person decides."""
+    """Groups the options for submitting a recovery decision."""
 
     reason: Why = None
-    yes: Unasked = False
+    yes: SkipPrompt = False
     dry_run: DryRun = False
     output: Output = Format.TEXT
 
 
 def on_cluster(command: Callable[..., Coroutine[Any, Any, None]]) -> Callable[..., None]:
-    """Make a command of a coroutine whose first parameter is a `Kubectl`: it gets kubectl's flags for where it is.
+    """Turn a coroutine whose first parameter is a `Kubectl` into a command.
 
-    A parameter that is one of the groups of options above becomes those options. A kubectl plugin sees only the flags
-    after its name, so that every command takes kubectl's itself."""
+    The command gets the --namespace, --context and --kubeconfig options. Every command needs them, because kubectl
+    passes a plugin only the flags that follow its name. A parameter whose type is one of the option groups above is
+    expanded into that group's options.
+    """
     hints = get_type_hints(command, include_extras=True)
     given = [p.replace(annotation=hints[p.name]) for p in list(inspect.signature(command).parameters.values())[1:]]
     groups: dict[str, Any] = {p.name: p.annotation for p in given if is_dataclass(p.annotation)}

@@ -1,4 +1,4 @@
-"""The same answer for people and for programs."""
+"""Writes command output as JSON or YAML, and provides the layout elements for text output."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ from rich.text import Text
 
 from ccf_operator.cli.options import Format
 from ccf_operator.cli.service import Check, ServiceFinding
-from ccf_operator.cli.terminal import complaints, console, harmless
+from ccf_operator.cli.terminal import console, error_console, escape_controls
 
 
 def write(document: Any, form: Format) -> None:
-    """A JSON-like document on the standard output, as JSON or YAML."""
+    """Print a JSON-compatible document to the standard output as JSON or YAML."""
     text = _serialized(document, form, escaped=False)
     print(text if is_safe_to_print(text) else _serialized(document, form, escaped=True), end="", flush=True)
 
@@ -36,28 +36,28 @@ def _serialized(document: Any, form: Format, *, escaped: bool) -> str:
 def is_safe_to_print(text: str) -> bool:
     """Return whether the standard output writes the text as UTF-8, and a terminal would only display it."""
     try:
-        return text.encode(sys.stdout.encoding or "utf-8") == text.encode() and harmless(text) == text
+        return text.encode(sys.stdout.encoding or "utf-8") == text.encode() and escape_controls(text) == text
     except UnicodeError:
         return False
 
 
-def for_people(form: Format) -> Console:
-    """Where words for people go: to the error stream, if the standard output is for a program."""
-    return console() if form is Format.TEXT else complaints()
+def message_console(form: Format) -> Console:
+    """Return the console for messages. This is the standard error stream if the output format is JSON or YAML."""
+    return console() if form is Format.TEXT else error_console()
 
 
 def checks(found: tuple[Check, ...]) -> RenderableType:
-    """What was looked at, one line each."""
+    """Render the results of the safety checks, one per line."""
     marks = {ServiceFinding.GOOD: ("✓", "good"), ServiceFinding.DOUBT: ("!", "warn"), ServiceFinding.BAD: ("✗", "bad")}
     lines = [(*marks[one.finding], one) for one in found]
     return titled(
-        "Checked",
+        "Safety checks",
         *(marked(mark, Text(one.what, style="" if mark == "✓" else style), style) for mark, style, one in lines),
     )
 
 
 def marked(mark: str, text: str | Text, style: str = "") -> RenderableType:
-    """A line behind a mark; where it is longer than the screen is wide, it goes on below its own beginning."""
+    """Render text after a marker. Wrapped lines are indented to the start of the text."""
     grid = Table.grid(padding=(0, 1))
     grid.add_column(no_wrap=True)
     grid.add_column(overflow="fold")
@@ -67,16 +67,18 @@ def marked(mark: str, text: str | Text, style: str = "") -> RenderableType:
 
 @dataclass(frozen=True)
 class Commands:
-    """Commands to copy, each with what it is for: never cut nor broken into lines, however long."""
+    """Renders commands, each with an optional note. A command is never truncated or wrapped, so you can copy it."""
 
     commands: tuple[tuple[str, str], ...]
 
     def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
         widest = max((len(command) for command, _ in self.commands), default=0)
-        beside = all(_INDENT + widest + 2 + len(purpose) <= options.max_width for _, purpose in self.commands)
+        same_line = all(_INDENT + widest + 2 + len(purpose) <= options.max_width for _, purpose in self.commands)
         for command, purpose in self.commands:
             line = Text(" " * _INDENT, no_wrap=True, overflow="ignore").append(command, style="command")
-            if beside:
+            if not purpose:
+                yield line
+            elif same_line:
                 yield line.append(f"{' ' * (widest - len(command) + 2)}{purpose}", style="dim")
             else:
                 yield line
@@ -87,13 +89,13 @@ _INDENT = 4
 
 
 def titled(title: str, *parts: RenderableType) -> RenderableType:
-    """A section: a heading and what belongs to it, indented."""
+    """Render a section with a heading and indented content."""
     inside = (part if isinstance(part, Commands) else Padding(part, (0, 0, 0, 2)) for part in parts)
     return Group(Text(title, style="title"), *inside)
 
 
 def labelled_values(pairs: list[tuple[str, RenderableType]]) -> RenderableType:
-    """Names and values in two columns."""
+    """Render labels and values in two columns."""
     grid = Table.grid(padding=(0, 2))
     grid.add_column(style="dim", no_wrap=True)
     grid.add_column(overflow="fold")
@@ -104,10 +106,16 @@ def labelled_values(pairs: list[tuple[str, RenderableType]]) -> RenderableType:
 
 Cell = str | Text
 
+KUBERNETES_NODE = "k8s node"
+"""This is the heading of a column that contains the names of Kubernetes nodes."""
+
 
 class Rows:
-    """A table as kubectl draws it. Where it is too wide, names lose the network's name that they all begin with, and
-    machines their domains, each leaving a `…`; what is then still too wide is folded, never cut."""
+    """Renders a table in the style of kubectl.
+
+    If the table is too wide, `…` replaces the network name at the start of object names and the domain of Kubernetes
+    node names. Cells that are still too wide are wrapped, never truncated.
+    """
 
     def __init__(self, *headings: str, network: str = "") -> None:
         self._headings = headings
@@ -118,21 +126,23 @@ class Rows:
         self._rows.append(cells)
 
     def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
-        whole = self._table(self._rows)
-        fits = Measurement.get(console, options.update(max_width=_ANY_WIDTH), whole).maximum <= options.max_width
-        yield whole if fits else self._table([tuple(map(self._shorten, self._headings, row)) for row in self._rows])
+        full_table = self._table(self._rows)
+        fits = Measurement.get(console, options.update(max_width=_ANY_WIDTH), full_table).maximum <= options.max_width
+        yield (
+            full_table if fits else self._table([tuple(map(self._shorten, self._headings, row)) for row in self._rows])
+        )
 
     def _table(self, rows: list[tuple[Cell, ...]]) -> Table:
-        made = Table(box=None, padding=(0, 2, 0, 0), show_edge=False, pad_edge=False, header_style="dim")
+        table = Table(box=None, padding=(0, 2, 0, 0), show_edge=False, pad_edge=False, header_style="dim")
         for heading in self._headings:
-            made.add_column(heading if heading == "TxID" else heading.upper(), overflow="fold")
+            table.add_column(heading if heading == "TxID" else heading.upper(), overflow="fold")
         for row in rows:
-            made.add_row(*row)
-        return made
+            table.add_row(*row)
+        return table
 
     def _shorten(self, heading: str, cell: Cell) -> Cell:
         plain = str(cell)
-        if heading == "machine" and "." in plain:
+        if heading == KUBERNETES_NODE and "." in plain:
             return f"{plain.partition('.')[0]}.…"
         if self._network and plain.startswith(f"{self._network}-"):
             rest = cell[len(self._network) :]
@@ -145,7 +155,7 @@ _ANY_WIDTH = 1000
 
 @dataclass(frozen=True)
 class Steps:
-    """Short texts in a row, broken into lines between them only."""
+    """Renders short items in a row. Line breaks occur only between items."""
 
     steps: tuple[str, ...]
 
@@ -161,7 +171,7 @@ class Steps:
             yield Text(line, style="dim")
 
 
-def say(console: Console, *parts: RenderableType) -> None:
+def print_sections(console: Console, *parts: RenderableType) -> None:
     """Print sections with an empty line after each."""
     for part in parts:
         console.print(part, crop=False)
@@ -170,7 +180,7 @@ def say(console: Console, *parts: RenderableType) -> None:
 
 @dataclass(frozen=True)
 class Fitted:
-    """As much of something as a screen holds; where that is not all, the last line says so."""
+    """Renders as many lines as fit on the screen. If lines are hidden, the last line reports how many."""
 
     inside: RenderableType
 
@@ -184,4 +194,4 @@ class Fitted:
             if number < height - 1:
                 yield Segment.line()
         if len(lines) > height:
-            yield Text(f"… {hidden} more lines: make the window higher, or leave --watch out", style="dim", end="")
+            yield Text(f"… {hidden} more lines. Enlarge the window, or run without --watch.", style="dim", end="")

@@ -1,4 +1,8 @@
-"""Whether a proposal opens the service that the operator offers, and lets in only its nodes, and such as can join."""
+"""Checks a proposal before a member supports it.
+
+A safe proposal opens only the service that the operator selected. It trusts only nodes that the operator created and
+that are able to join.
+"""
 
 from __future__ import annotations
 
@@ -16,17 +20,20 @@ from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.identity import shorten
 
 _OBJECTIONS = {
-    TrustObjection.ENDED: "has ended",
+    TrustObjection.ENDED: "has terminated",
     TrustObjection.STOPPING: "is being stopped",
-    TrustObjection.TARGET_GONE: "joins through {target}, which has ended or was removed",
-    TrustObjection.TARGET_SILENT: "joins through {target}, which does not answer or knows no primary",
-    TrustObjection.TARGET_UNKNOWN: "joins through {target}, whose state this version of the plugin does not know",
-    TrustObjection.NO_QUORUM: "would join a service of which no quorum is seen",
+    TrustObjection.TARGET_GONE: "is joining through {target}, which has terminated or was removed",
+    TrustObjection.TARGET_SILENT: "is joining through {target}, which is unresponsive or knows of no primary",
+    TrustObjection.TARGET_UNKNOWN: "is joining through {target}, whose state this plugin version does not recognize",
+    TrustObjection.NO_QUORUM: "is joining a service that has no observed quorum",
 }
 
 
 def proposal_problem(actions: Iterable[Action], expected: Expected, nodes: Container[str]) -> str:
-    """Why nobody should vote for these actions; empty if nothing speaks against it. `nodes`: ids of the operator's."""
+    """Return why members must not vote for these actions, or an empty string if they are safe.
+
+    `nodes` contains the IDs of the nodes that the operator created.
+    """
     listed = list(actions)
     return opening_problem(listed, expected) or _foreign_node(listed, nodes)
 
@@ -36,7 +43,7 @@ def _foreign_node(actions: Iterable[Action], nodes: Container[str]) -> str:
         node = _arguments(action).get("node_id")
         known = isinstance(node, str) and node in nodes
         if action.get("name") == ActionName.TRANSITION_NODE_TO_TRUSTED and not known:
-            return f"it would let in a node that the operator does not know: {shorten(str(node))}"
+            return f"The proposal trusts node {shorten(str(node))}, which the operator does not know."
     return ""
 
 
@@ -47,29 +54,34 @@ def _arguments(action: Action) -> Mapping[str, Any]:
 
 
 def opening_problem(actions: Iterable[Action], expected: Expected) -> str:
-    """Why an opening among the actions is not one of the service that the operator offers; empty if there is nothing
-    wrong with it, or there is none."""
+    """Return why the actions would open an unexpected service, or an empty string if they would not."""
     for action in actions:
         if action.get("name") != ActionName.TRANSITION_SERVICE_TO_OPEN:
             continue
         args = _arguments(action)
         if key_in(args.get("next_service_identity")) != expected.key:
-            return "it would open another service than the one the operator offers: a fork"
+            return "The proposal opens a fork instead of the service that the operator selected."
         previous = args.get("previous_service_identity")
         if expected.recovered_from is not None and key_in(previous) != expected.recovered_from:
-            return "it names another service than the known one as the one that was recovered"
+            return "The proposal names the wrong previous service for this recovery."
     return ""
 
 
-def insist_on_able_joiners(network: Network, actions: Iterable[Action]) -> None:
-    """Raises Failure if the actions would trust a node that cannot join."""
+def require_viable_joiners(network: Network, actions: Iterable[Action]) -> None:
+    """Raise Failure if the actions would trust a node that cannot join."""
     for joiner, objection in trust_objections(network.status, actions):
-        why = f"{joiner.name} {_OBJECTIONS[objection].format(target=joiner.join_target)}"
-        problem = f"{why}: it could count in the quorum without taking part"
+        why = f"Node {joiner.name} {_OBJECTIONS[objection].format(target=joiner.join_target)}."
+        problem = f"{why} If it is trusted now, it could count toward the quorum without taking part in consensus."
         if objection in (TrustObjection.TARGET_SILENT, TrustObjection.TARGET_UNKNOWN, TrustObjection.NO_QUORUM):
             raise Failure(
-                Exit.NOT_NOW, problem, f"wait until {plugin_command('status', network.name)} asks for it again"
+                Exit.NOT_NOW,
+                problem,
+                "Wait until the status requests this vote again. To check, run: "
+                f"{plugin_command('status', network.name)}",
             )
         raise Failure(
-            Exit.UNSAFE, problem, f"tell the others; {plugin_command('trust', network.name)} proposes what is due"
+            Exit.UNSAFE,
+            problem,
+            "Warn the other members. To propose the node changes that are needed now, run: "
+            f"{plugin_command('trust', network.name)}",
         )

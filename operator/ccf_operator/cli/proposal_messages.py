@@ -1,4 +1,7 @@
-"""From what a member wants to what it signs: the messages, explained. Nothing is signed here."""
+"""Builds and checks the governance messages that members sign, each with a description for the member to review.
+
+This module signs nothing.
+"""
 
 from __future__ import annotations
 
@@ -19,8 +22,8 @@ from ccf_operator.ccf.node_responses import NodeRow
 from ccf_operator.ccf.response_parsing import Unreadable, parse_nodes
 from ccf_operator.ccf.states import MemberStatus, NodeStatus, ServiceState, VotingState
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.proposal_check import insist_on_able_joiners, opening_problem, proposal_problem
-from ccf_operator.cli.service import insist_on_asked
+from ccf_operator.cli.proposal_check import opening_problem, proposal_problem, require_viable_joiners
+from ccf_operator.cli.service import require_members_requested
 from ccf_operator.cli.session import Session
 from ccf_operator.cli.signing import SigningRequest, Then
 from ccf_operator.domain.membership.abandoned_rows import abandoned_rows, rows_for_members
@@ -28,10 +31,12 @@ from ccf_operator.domain.membership.trust_objections import trust_objection
 from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.plurals import counted
 
+_TITLE = "You are about to sign"
+
 
 @dataclass(frozen=True)
 class Proposed:
-    """A proposal as the service has it."""
+    """Holds a proposal as the service reports it."""
 
     proposal_id: str
     proposer: str
@@ -41,20 +46,20 @@ class Proposed:
 
 
 async def proposals(session: Session) -> list[Proposed]:
-    """All proposals the service remembers."""
+    """Return all proposals that the service still stores."""
     listed = await session.read("/gov/members/proposals", parse_proposals)
     return list(await asyncio.gather(*(_proposed(session, one) for one in listed)))
 
 
 async def proposal(session: Session, proposal_id: str) -> Proposed:
-    """One proposal, by its id or the beginning of it. Raises Failure."""
+    """Return the proposal whose ID starts with this prefix. Raises Failure unless exactly one matches."""
     found = [one for one in await proposals(session) if one.proposal_id.startswith(proposal_id)]
     if len(found) == 1:
         return found[0]
     raise Failure(
         Exit.NOT_FOUND,
-        f"{'no proposal has' if not found else 'several proposals have'} an id that begins with {proposal_id}",
-        f"{plugin_command('proposals', session.network.name)} lists them",
+        f"{'No' if not found else 'More than one'} proposal has an ID that starts with {proposal_id}.",
+        f"To list the proposals, run: {plugin_command('proposals', session.network.name)}",
     )
 
 
@@ -63,32 +68,32 @@ async def _proposed(session: Session, one: ProposalRow) -> Proposed:
     return Proposed(one.proposal_id, one.proposer_id, one.state, one.ballots, actions)
 
 
-async def insist_on_member(session: Session, member: str, *states: str) -> MemberState:
-    """The member as the service knows it. Raises Failure if it does not, or in another state than these."""
+async def require_member(session: Session, member: str, *states: str) -> MemberState:
+    """Return the member's record. Raises Failure if the member is unknown or is not in one of these states."""
     members = await session.read("/gov/service/members", parse_members)
     found = next((one for one in members if one.member_id == member), None)
     if found is None:
         raise Failure(
             Exit.REFUSED,
-            f"the service has no member with this certificate ({member[:8]}…)",
-            f"check --cert; {plugin_command('members', session.network.name)} lists the members",
+            f"The service has no member with this certificate (member ID {member[:8]}…).",
+            f"Check --cert. To list the members, run: {plugin_command('members', session.network.name)}",
         )
     if found.status not in states:
         raise Failure(
             Exit.NOT_NOW,
-            f"the member is {found.status}, not {' or '.join(states)}",
-            f"acknowledge the state first: {plugin_command('ack', session.network.name)}",
+            f"Your member status is {found.status}, but this command requires {' or '.join(states)}.",
+            f"Acknowledge the service state first: {plugin_command('ack', session.network.name)}",
         )
     return found
 
 
 def acknowledge(session: Session, member: str) -> SigningRequest:
-    """Become an active member."""
+    """Build the request that makes a member active."""
     return SigningRequest(
-        "You would sign",
+        _TITLE,
         (
-            "a request for the digest of the service's present state",
-            "then an acknowledgement of that digest: you have seen the service and take part in its governance",
+            "A request for the digest of the current service state",
+            "An acknowledgement of that digest, which confirms that you have seen the service and activates you",
         ),
         messages.state_digest_update(member, session.now()),
         Then.ACKNOWLEDGE,
@@ -96,33 +101,40 @@ def acknowledge(session: Session, member: str) -> SigningRequest:
 
 
 async def open_service(session: Session, member: str) -> SigningRequest | str:
-    """Propose the opening, or vote for it where it has been proposed; a sentence where nothing is left to sign.
+    """Build a proposal to open the service, or a vote for an existing one.
 
-    Raises Failure."""
+    Return a message if there is nothing to sign. Raises Failure if the member is not active or a check fails.
+    """
     status = (await session.get("/node/network"))["service_status"]
     if status == ServiceState.OPEN:
-        return "the service is open already"
+        return "The service is already open."
     if status == ServiceState.WAITING_FOR_RECOVERY_SHARES:
         return (
-            f"the recovered service is accepted already; next: {plugin_command('submit-share', session.network.name)}"
+            "The members have already accepted the recovered service. Next, submit your recovery share: "
+            f"{plugin_command('submit-share', session.network.name)}"
         )
-    await insist_on_member(session, member, MemberStatus.ACTIVE)
+    await require_member(session, member, MemberStatus.ACTIVE)
     return await propose_or_vote(session, [await _opening(session)], member)
 
 
 async def propose_or_vote(session: Session, actions: Sequence[Action], member: str) -> SigningRequest | str:
-    """A vote for a proposal of just these actions, where one is open, else the proposal; a sentence where the member
-    has voted. Signing the same proposal again would make another one."""
+    """Build a vote for an open proposal with the same actions, or a new proposal if there is none.
+
+    Return a message if the member has already voted. Submitting the same actions again would create a second proposal.
+    """
     for one in await proposals(session):
         if one.state == VotingState.OPEN and are_equivalent(one.actions, actions):
             if await session.find(f"/gov/members/proposals/{one.proposal_id}/ballots/{member}") is not None:
-                return f"you have voted for it: proposal {one.proposal_id[:8]}… waits for other members"
-            return vote(session, one, member, messages.YES, "a vote for")
+                return f"You have already voted on proposal {one.proposal_id[:8]}…. It is waiting for other members."
+            return vote(session, one, member, messages.YES, "A vote for")
     return propose_actions(session, actions)
 
 
 def renewal(session: Session, days: int | None) -> list[Action]:
-    """New certificates, from the beginning of yesterday (UTC; clocks differ), for the service and all nodes."""
+    """Return the actions that renew the certificates of the service and all nodes.
+
+    The certificates are valid from the start of yesterday (UTC), which allows for clock skew.
+    """
     since = gov_api.since_yesterday(session.now())
     return [
         gov_api.set_service_certificate_validity(since, days),
@@ -148,11 +160,11 @@ def row_removals(status: NetworkStatus, network: str, uid: str, rows: Iterable[N
 
 
 def node_changes(status: NetworkStatus, rows: Mapping[str, str], since: str) -> list[Action]:
-    """Trust the operator's nodes that wait for it, and remove those that have provably ended.
+    """Return the actions that trust the operator's pending nodes and remove nodes whose termination is proven.
 
-    With those that a rollout replaces now; a new node whose turn has not come is not trusted yet. Nor is one that has a
-    `trust_objection`. `rows` are the states of the service's nodes by id; `since` is the `valid_from` of new
-    certificates.
+    Nodes that a rollout is replacing now are removed too. A pending node is not trusted if the rollout is not ready for
+    it or if it has a `trust_objection`. `rows` maps node IDs to their status in the service. `since` is the
+    `valid_from` value for new certificates.
     """
     records = {r.node_id: r for r in status.nodes if r.node_id is not None}
     replaced = status.rollout.remove if status.rollout is not None else []
@@ -178,34 +190,38 @@ def node_changes(status: NetworkStatus, rows: Mapping[str, str], since: str) -> 
 
 
 async def _opening(session: Session) -> Action:
-    """The opening of exactly the service that was checked. Both identities are read from the node itself: a renewed
-    certificate has another text, and CCF compares texts (CCF facts §8.8)."""
+    """Return the action that opens exactly the service that was checked.
+
+    Both certificates are read from the node. CCF compares them as text, and a renewal changes the text (CCF facts
+    §8.8).
+    """
     following = (await session.get("/node/network"))["service_certificate"]
     previous = None
     if session.expected.recovered_from is not None:
         previous = (await session.get("/node/service/previous_identity"))["previous_service_identity"]
     action = gov_api.transition_service_to_open(following, previous)
     if problem := opening_problem([action], session.expected):
-        raise Failure(Exit.UNSAFE, problem, "sign nothing, and tell whoever runs the cluster")
+        raise Failure(Exit.UNSAFE, problem, "Do not sign anything. Notify the cluster administrator.")
     return action
 
 
 def propose_actions(session: Session, actions: Sequence[Action]) -> SigningRequest:
-    """A proposal, and one's own vote for it. Raises Failure if it would open a fork, or let a foreign node in."""
-    _insist_on_offer(session, actions)
+    """Build a proposal and a vote for it. Raises Failure if it would open a fork or trust a foreign node."""
+    _check_preconditions(session, actions)
     if problem := proposal_problem(actions, session.expected, names(session)):
         network = session.network.name
         right = (
-            f"{plugin_command('open', network)} and {plugin_command('trust', network)} propose what the operator offers"
+            "Do not submit this proposal. Use the commands that propose what the operator expects:\n"
+            f"  {plugin_command('open', network)}\n  {plugin_command('trust', network)}"
         )
         raise Failure(Exit.UNSAFE, problem, right)
     first, *others = describe_actions(actions, names(session)) or ["do nothing"]
     return SigningRequest(
-        "You would sign",
+        _TITLE,
         (
-            f"a proposal to {first}",
-            *(f"in the same proposal, to {line}" for line in others),
-            "then, unless it is decided by then, your own vote for it",
+            f"A proposal to {first}",
+            *(f"In the same proposal: {line}" for line in others),
+            "Your vote for the proposal, if it is still open after you submit it",
         ),
         messages.proposal(actions, session.now()),
         Then.VOTE_YES,
@@ -213,27 +229,37 @@ def propose_actions(session: Session, actions: Sequence[Action]) -> SigningReque
 
 
 def vote(session: Session, one: Proposed, member: str, source: str, words: str) -> SigningRequest:
-    """A ballot, of which `words` say what it is. Raises Failure if it is a yes to a fork or a foreign node or comes too
-    soon, or the proposal is decided."""
+    """Build a ballot. `words` describes the ballot to the member.
+
+    Raises Failure if the proposal is not open. Unless the ballot is a vote against, it also raises Failure if the
+    proposal opens a fork, trusts a foreign node or comes too early.
+    """
     if one.state != VotingState.OPEN:
         raise Failure(
             Exit.NOT_NOW,
-            f"proposal {one.proposal_id[:8]}… is {one.state}: no more ballots are taken",
-            f"{plugin_command('proposals', session.network.name)} lists open ones",
+            f"Proposal {one.proposal_id[:8]}… is {one.state}, so it accepts no more ballots.",
+            f"To list the open proposals, run: {plugin_command('proposals', session.network.name)}",
         )
     if source != messages.NO:
-        _insist_on_offer(session, one.actions)
+        _check_preconditions(session, one.actions)
     problem = proposal_problem(one.actions, session.expected, names(session))
     if problem and source != messages.NO:
-        raise Failure(Exit.UNSAFE, f"proposal {one.proposal_id[:8]}…: {problem}", "do not vote for it; tell the others")
+        raise Failure(
+            Exit.UNSAFE,
+            f"Proposal {one.proposal_id[:8]}… is unsafe. {problem}",
+            "Do not vote for it. Warn the other members.",
+        )
     proposer = names(session).get(one.proposer, f"member {one.proposer[:8]}…")
-    which = f"proposal {one.proposal_id[:8]}… of {proposer}, {counted(one.ballots, 'ballot')} in"
-    lines = (f"{words} {which}, which would:", *describe_actions(one.actions, names(session)))
-    return SigningRequest("You would sign", lines, messages.ballot(member, one.proposal_id, source, session.now()))
+    which = f"proposal {one.proposal_id[:8]}… from {proposer} ({counted(one.ballots, 'ballot')} so far)"
+    lines = (f"{words} {which}, which has these actions:", *describe_actions(one.actions, names(session)))
+    return SigningRequest(_TITLE, lines, messages.ballot(member, one.proposal_id, source, session.now()))
 
 
 async def supported_actions(session: Session, request: Request) -> Sequence[Action]:
-    """What a message proposes, or may vote for; empty for a vote against and for other messages. Raises Failure."""
+    """Return the actions that a message proposes or may vote for.
+
+    The result is empty for a vote against and for other message types. Raises Failure if the proposal cannot be read.
+    """
     if request.type is MessageType.PROPOSAL:
         return list(json.loads(request.payload)["actions"])
     if request.type is MessageType.BALLOT and json.loads(request.payload)["ballot"] != messages.NO:
@@ -241,71 +267,84 @@ async def supported_actions(session: Session, request: Request) -> Sequence[Acti
     return []
 
 
-def insist_on_the_same(session: Session, actions: Sequence[Action]) -> None:
-    """Of the `supported_actions` of a message that was prepared earlier: the service that is offered may be another by
-    now, and a joiner may have ended. Raises Failure."""
-    _insist_on_offer(session, actions)
+def recheck_actions(session: Session, actions: Sequence[Action]) -> None:
+    """Repeat the safety checks for the `supported_actions` of a message that was prepared earlier.
+
+    The operator may have selected another service since then, or a joiner may have terminated. Raises Failure if a
+    check fails.
+    """
+    _check_preconditions(session, actions)
     if problem := proposal_problem(actions, session.expected, names(session)):
-        raise Failure(Exit.UNSAFE, problem, "begin anew: the network has changed since the message was prepared")
+        raise Failure(
+            Exit.UNSAFE,
+            problem,
+            "The network has changed since the message was prepared. Start again with a new message.",
+        )
 
 
-def _insist_on_offer(session: Session, actions: Sequence[Action]) -> None:
+def _check_preconditions(session: Session, actions: Sequence[Action]) -> None:
     if any(action["name"] == ActionName.TRANSITION_SERVICE_TO_OPEN for action in actions):
-        insist_on_asked(session.network)
-    insist_on_able_joiners(session.network, actions)
+        require_members_requested(session.network)
+    require_viable_joiners(session.network, actions)
 
 
 def withdraw(session: Session, one: Proposed, member: str) -> SigningRequest:
-    """Withdraw one's own proposal. Raises Failure."""
+    """Build the withdrawal of a proposal. Raises Failure if another member proposed it."""
     if one.proposer != member:
         raise Failure(
             Exit.REFUSED,
-            f"proposal {one.proposal_id[:8]}… was made by member {one.proposer[:8]}…, not by you",
-            f"vote against it: {plugin_command('vote', session.network.name, one.proposal_id[:8], 'no')}",
+            f"You cannot withdraw proposal {one.proposal_id[:8]}… because member {one.proposer[:8]}… submitted it.",
+            f"To vote against it, run: {plugin_command('vote', session.network.name, one.proposal_id[:8], 'no')}",
         )
-    lines = ("the withdrawal of your proposal, which would:", *describe_actions(one.actions, names(session)))
-    return SigningRequest("You would sign", lines, messages.withdrawal(one.proposal_id, session.now()))
+    lines = (
+        "The withdrawal of your proposal, which has these actions:",
+        *describe_actions(one.actions, names(session)),
+    )
+    return SigningRequest(_TITLE, lines, messages.withdrawal(one.proposal_id, session.now()))
 
 
 async def encrypted_share(session: Session, member: str) -> str:
-    """The member's recovery share, encrypted for it (base64). Raises Failure."""
+    """Return the member's encrypted recovery share in base64. Raises Failure if the member has none."""
     found = await session.find(f"/gov/recovery/encrypted-shares/{member}")
     if found is None:
         raise Failure(
             Exit.REFUSED,
-            f"the service has no recovery share for member {member[:8]}…",
-            "recovery members alone have one: those with an encryption key",
+            f"The service has no recovery share for member {member[:8]}….",
+            "Check --cert. Only recovery members, who have registered an encryption key, have a share.",
         )
     return str(found["encryptedShare"])
 
 
-async def insist_on_waiting_for_shares(session: Session) -> str | None:
-    """None while shares are taken; a sentence where none is needed any more. Raises Failure where it is too early."""
-    insist_on_asked(session.network)
+async def check_shares_needed(session: Session) -> str | None:
+    """Return None if the service is waiting for shares, or a message if it no longer needs them.
+
+    Raises Failure if it is too early to submit a share.
+    """
+    require_members_requested(session.network)
     status = (await session.get("/node/network"))["service_status"]
     if status == ServiceState.OPEN:
-        return "the service is open already: no share is needed"
+        return "The service is already open and needs no more shares."
     if status != ServiceState.WAITING_FOR_RECOVERY_SHARES:
         raise Failure(
             Exit.NOT_NOW,
-            f"the service does not take shares while it is {status}",
-            f"first the members accept it: {plugin_command('open', session.network.name)}",
+            f"The service does not accept recovery shares while its status is {status}.",
+            f"The members must accept the recovered service first: {plugin_command('open', session.network.name)}",
         )
     return None
 
 
 def submit_share(session: Session, member: str, share: bytes) -> SigningRequest:
-    """Hand in a decrypted share."""
+    """Build the request that submits a decrypted share."""
     return SigningRequest(
-        "You would sign and send",
+        _TITLE,
         (
-            "your recovery share, in the clear within the connection to the node: with enough of them the service can "
-            "decrypt its whole ledger",
+            "Your decrypted recovery share. Only the TLS connection to the node protects it. With enough shares, the "
+            "service can decrypt its entire ledger.",
         ),
         messages.recovery_share(member, share, session.now()),
     )
 
 
 def names(session: Session) -> dict[str, str]:
-    """Names of nodes by their ids."""
+    """Map node IDs to node names."""
     return {r.node_id: r.name for r in session.network.status.nodes if r.node_id is not None}

@@ -1,4 +1,4 @@
-"""Who could recover a service today: whose shares there are, and how many of those may be absent."""
+"""Checks whether the active members hold enough shares to recover the service, even if one member is absent."""
 
 from __future__ import annotations
 
@@ -13,36 +13,41 @@ from ccf_operator.model.plurals import counted
 
 @dataclass(frozen=True)
 class Recoverability:
-    """What is said of it, in a sentence, and the style that says how bad it is."""
+    """Holds the result as a message, and a terminal style that indicates its severity."""
 
     words: str
     style: str
 
     @property
     def is_warning(self) -> bool:
-        """Whether a recovery is impossible, or one absence would make it so."""
+        """Return whether a recovery is impossible, or would be if one member were absent."""
         return self.style in ("warn", "bad")
 
 
 def recoverability(people: Sequence[ConsortiumMember], threshold: int | None) -> Recoverability:
-    """Whether the active members could recover the service, and still could without any one of them.
+    """Assess whether the active members can recover the service, with and without any one of them.
 
-    The share of an owner suffices alone; of participants it takes as many as the threshold.
+    One recovery owner's share is sufficient. Otherwise, the number of participants must reach the threshold.
     """
     active = [one for one in people if one.status == MemberStatus.ACTIVE]
     holders = [one for one in active if one.recovery in (RecoveryRole.PARTICIPANT, RecoveryRole.OWNER)]
     if threshold is None:
-        return Recoverability("how many recovery shares are needed is not known", "dim")
-    if not _suffice(holders, threshold):
-        words = f"nobody could recover the service: {counted(len(holders), 'active member')} hold a share"
-        return Recoverability(f"{words}, and {threshold} must; have more members acknowledge its state", "bad")
-    needed = [one.name for one in holders if not _suffice([it for it in holders if it is not one], threshold)]
+        return Recoverability("The recovery threshold is unknown.", "dim")
+    if not _have_enough_shares(holders, threshold):
+        words = (
+            f"The service cannot be recovered. It requires {counted(threshold, 'recovery share')}, but the active "
+            f"members hold {len(holders)}."
+        )
+        return Recoverability(f"{words} Ask more recovery members to acknowledge the service state.", "bad")
+    needed = [
+        one.name for one in holders if not _have_enough_shares([it for it in holders if it is not one], threshold)
+    ]
     if needed:
-        words = f"if {' or '.join(needed)} is absent, nobody can recover the service"
-        return Recoverability(f"{words}: add recovery members, or lower the threshold by a proposal", "warn")
-    return Recoverability("the service can be recovered, whichever one member is absent", "good")
+        words = f"The service cannot be recovered if {' or '.join(needed)} is unavailable."
+        return Recoverability(f"{words} Add recovery members, or propose a lower recovery threshold.", "warn")
+    return Recoverability("The service can be recovered even if any one member is unavailable.", "good")
 
 
-def _suffice(holders: Sequence[ConsortiumMember], threshold: int) -> bool:
+def _have_enough_shares(holders: Sequence[ConsortiumMember], threshold: int) -> bool:
     roles = [one.recovery for one in holders]
     return RecoveryRole.OWNER in roles or roles.count(RecoveryRole.PARTICIPANT) >= threshold

@@ -1,4 +1,7 @@
-"""What the operator does about a loss, and why; what may be missing; what a person can decide. Nothing is done here."""
+"""Explains the operator's recovery plan: its next action, the reasons, the possible data loss and the user's options.
+
+This module only reads the status. It changes nothing.
+"""
 
 from __future__ import annotations
 
@@ -14,11 +17,12 @@ from ccf_operator.api.reasons import Reason
 from ccf_operator.api.restore_status import OrphanedVolumes
 from ccf_operator.api.service_status import QuorumEvidence, Verdict
 from ccf_operator.api.spec import RecoveryMode
-from ccf_operator.cli.advice import about_silent_machines
-from ccf_operator.cli.attempt_view import details, how_far
+from ccf_operator.cli.advice import out_of_service_commands
+from ccf_operator.cli.attempt_view import describe_progress, details
 from ccf_operator.cli.formatting import by_number, sentence, shorten
 from ccf_operator.cli.network import Network
 from ccf_operator.cli.output import Commands, Rows, marked, titled
+from ccf_operator.cli.status_text import paragraphs
 from ccf_operator.domain.quorum.quorum_loss import deciding_minority
 from ccf_operator.domain.recovery.ranking import best_candidate, recovered_candidates
 from ccf_operator.model.command_lines import plugin_command
@@ -26,7 +30,7 @@ from ccf_operator.model.command_lines import plugin_command
 
 @dataclass(frozen=True)
 class RecoveryPlan:
-    """In sentences: what happens now, why, what may be missing; and the commands that are open to a person."""
+    """Holds the text of a plan. Each choice is a command and a description of its effect."""
 
     now: str
     why: tuple[str, ...]
@@ -35,114 +39,136 @@ class RecoveryPlan:
 
 
 def plan(network: Network, flags: Sequence[str] = ()) -> RecoveryPlan:
-    """The plan for what is known now."""
+    """Return the plan for the network's current status. The kubectl `flags` are appended to each command."""
     status = network.status
 
     def command(*words: str) -> str:
         return plugin_command("recovery", *words, network.name, *flags)
 
-    def about(action: str, volume: str) -> str:
+    def volume_command(action: str, volume: str) -> str:
         return plugin_command("recovery", action, network.name, volume, *flags)
 
     if status.outdated is not None:
         found = status.orphaned_volumes
         return RecoveryPlan(
-            "Nothing: the status is older than what was found, and nothing is decided from it. "
-            f"{sentence(status.next_step)}.",
+            "The operator takes no action because the status is older than what it found in the "
+            f"cluster.\n{sentence(status.next_step)}",
             tuple(f"{one.where}: {one.what}" for one in status.outdated.evidence),
             (),
-            _about_orphaned_volumes(found, command) if found is not None and found.token is not None else (),
+            _orphaned_volume_choices(found, command) if found is not None and found.token is not None else (),
         )
     if status.paused is not None:
         reason = f" ({status.paused.reason})" if status.paused.reason else ""
         return RecoveryPlan(
-            "Nothing: recovery is paused.",
-            (f"attempt {status.paused.attempt} was ended by {status.paused.decision}{reason}",),
+            "Recovery is paused, so the operator takes no action.",
+            (f"Decision {status.paused.decision} aborted attempt {status.paused.attempt}{reason}.",),
             (),
-            ((command("resume"), "lets a new attempt begin"),),
+            ((command("resume"), "Allows a new attempt to start."),),
         )
     if status.orphaned_volumes is not None:
         decidable = status.orphaned_volumes.token is not None
+        next_step = "" if decidable else f"\n{sentence(status.next_step)}"
         return RecoveryPlan(
-            "Nothing: volumes of an earlier network of this name were found, and no new service is started over "
-            f"ledgers that may be needed.{'' if decidable else f' {sentence(status.next_step)}.'}",
+            "The operator found volumes from a previous network with this name. It does not start a new service, "
+            f"because you may still need their ledgers.{next_step}",
             tuple(f"{volume.name}: {volume.shows}" for volume in status.orphaned_volumes.volumes),
             (),
-            _about_orphaned_volumes(status.orphaned_volumes, command) if decidable else (),
+            _orphaned_volume_choices(status.orphaned_volumes, command) if decidable else (),
         )
     if status.start is not None:
         return _started(network, status.start, command("abort"))
     if status.attempt is None:
         return _without_attempt(network, command("start"), flags)
     attempt = status.attempt
-    abort = (command("abort"), "ends the attempt; ledgers stay")
-    if attempt.reason is Reason.TWO_SERVICES and (going_on := attempt.winner or best_candidate(attempt)) is not None:
+    abort = (command("abort"), "Aborts the attempt and keeps the ledgers.")
+    if (
+        attempt.reason is Reason.TWO_SERVICES
+        and (kept_candidate := attempt.winner or best_candidate(attempt)) is not None
+    ):
         return RecoveryPlan(
-            f"The operator waits: {shorten(attempt.message)}. Only one can go on, and what the other has committed is "
-            "given up. Find out which of them clients have used since.",
+            "The operator is waiting for your decision. Only one of the two services can continue, and the "
+            "transactions that only the other one committed are lost. Find out which service clients have been "
+            f"using.\n{sentence(attempt.message)}",
             _reasons(attempt),
             tuple(attempt.possible_loss),
             (
-                (command("approve"), f"goes on with the recovered one ({going_on.tx_id}), and ends the other"),
-                (command("abort"), "goes on with the other, and removes the recovered one"),
+                (command("approve"), f"Keeps the recovered service ({kept_candidate.tx_id}) and terminates the other."),
+                (command("abort"), "Keeps the other service and removes the recovered one."),
             ),
         )
     if attempt.winner is not None:
         return RecoveryPlan(
-            f"The network goes on from {attempt.winner.volume} with {attempt.winner.tx_id}; "
-            f"{shorten(status.message) or 'nodes are joining'}",
+            f"The operator selected volume {attempt.winner.volume}, recovered up to TxID "
+            f"{attempt.winner.tx_id}.\n{sentence(status.message) or 'Nodes are joining.'}",
             _reasons(attempt),
             tuple(attempt.approved_loss),
             (abort,),
         )
-    left_out = [(about("exclude", c.volume), f"leaves {c.volume} out") for c in attempt.candidates if c.result is None][
-        :1
+    pending = [candidate.volume for candidate in attempt.candidates if candidate.result is None]
+    exclusions = [
+        (volume_command("exclude", volume), f"Excludes {volume} from this attempt.") for volume in pending[:1]
     ]
     if attempt.phase is AttemptPhase.AWAITING_APPROVAL:
         ranking = recovered_candidates(attempt.candidates)
         best = next((c for c in ranking if c.volume == attempt.pinned), ranking[0] if ranking else None)
         if best is None:
             return RecoveryPlan(
-                "Nothing can be recovered from what is there. Bring back a volume or a machine that is missing.",
+                "None of the available volumes can be recovered. Bring back a missing volume or Kubernetes node.",
                 _reasons(attempt),
                 tuple(attempt.possible_loss),
                 (abort,),
             )
         if attempt.reason is Reason.MAY_HAVE_OPENED:
             return RecoveryPlan(
-                f"The operator waits: the members may have opened the service that attempt {attempt.base_attempt} "
-                "made, and the ledgers that are there do not tell. With an approval what it may have committed is "
-                "given up, and the service before it is recovered.",
+                "The operator is waiting for your approval. The members may have opened the service that attempt "
+                f"{attempt.base_attempt} created, and the available ledgers do not show whether they did. If you "
+                "approve, the operator recovers the service that preceded it. Any transactions that the newer "
+                "service committed are lost.",
                 _reasons(attempt),
                 tuple(attempt.possible_loss),
-                ((command("approve"), "gives up what that service may have committed"), abort),
+                ((command("approve"), "Accepts the loss of that service's transactions."), abort),
             )
-        others = [(about("pin", c.volume), f"takes {c.tx_id} instead") for c in ranking if c is not best]
+        others = [
+            (volume_command("pin", c.volume), f"Recovers up to TxID {c.tx_id} instead.")
+            for c in ranking
+            if c is not best
+        ]
         return RecoveryPlan(
-            f"The operator waits. With an approval it recovers {best.volume} with {best.tx_id}. Without one it goes on "
-            "by itself as soon as enough of the missing volumes or machines come back; waiting loses nothing.",
+            f"The operator is waiting for your approval. If you approve, it recovers volume {best.volume} up to TxID "
+            f"{best.tx_id}. {_without_approval(network)} No data is lost while you wait.",
             _reasons(attempt),
             tuple(attempt.possible_loss),
-            ((command("approve"), f"recovers {best.tx_id}"), *others, abort),
+            ((command("approve"), f"Recovers up to TxID {best.tx_id}."), *others, abort),
         )
     done = sum(c.result is not None for c in attempt.candidates)
     return RecoveryPlan(
-        f"{done} of {len(attempt.candidates)} candidates have a result. When all have one, or their time is up, the "
-        "greatest TxID is chosen, view first, if nothing that was committed can be missing from it.",
+        f"Candidates with a result: {done} of {len(attempt.candidates)}. When all candidates have finished or timed "
+        "out, the operator selects the highest TxID, comparing views first. It continues only if no committed "
+        "transaction can be missing from that ledger.",
         _reasons(attempt),
         tuple(attempt.possible_loss),
-        (*left_out, abort),
+        (*exclusions, abort),
     )
 
 
-def _about_orphaned_volumes(found: OrphanedVolumes, command: Callable[..., str]) -> tuple[tuple[str, str], ...]:
+def _mode(network: Network) -> str:
+    return str((network.spec.get("recovery") or {}).get("mode", RecoveryMode.AUTOMATIC))
+
+
+def _without_approval(network: Network) -> str:
+    if _mode(network) == RecoveryMode.MANUAL:
+        return "In Manual mode, every recovery needs your approval."
+    return "Otherwise, it continues automatically when enough missing volumes or Kubernetes nodes return."
+
+
+def _orphaned_volume_choices(found: OrphanedVolumes, command: Callable[..., str]) -> tuple[tuple[str, str], ...]:
     chosen = [
-        (command("adopt", "--volume", volume), f"recovers the service that {volume} holds")
+        (command("adopt", "--volume", volume), f"Recovers the service that is stored on {volume}.")
         for volume in found.to_choose_from
     ]
     return (
-        *(chosen or [(command("adopt"), "recovers the earlier network from them")]),
-        (command("ignore"), "leaves them alone for ever and starts a new service"),
+        *(chosen or [(command("adopt"), "Recovers the previous network from these volumes.")]),
+        (command("ignore"), "Ignores these volumes permanently and starts a new service."),
     )
 
 
@@ -150,14 +176,14 @@ def _reasons(attempt: Attempt) -> tuple[str, ...]:
     count = len(attempt.configuration)
     reasons = [*_observations(attempt.evidence)]
     need = deciding_minority(count)
-    reasons.append(f"nothing committed is missing if {need} of the {count} nodes' ledgers are whole")
+    reasons.append(f"No committed transaction is lost if {need} of the {count} nodes' ledgers are intact.")
     if attempt.base_high_water_mark:
-        reasons.append(f"{attempt.base_high_water_mark} was seen committed before the loss")
+        reasons.append(f"The operator saw TxID {attempt.base_high_water_mark} committed before the failure.")
     if attempt.pinned:
-        reasons.append(f"a person has chosen {attempt.pinned}")
+        reasons.append(f"An administrator pinned volume {attempt.pinned}.")
     if attempt.excluded:
-        reasons.append(f"a person has left out {', '.join(attempt.excluded)}")
-    return tuple([*reasons, *(f"fork: {fork}" for fork in attempt.forks)])
+        reasons.append(f"An administrator excluded these volumes: {', '.join(attempt.excluded)}.")
+    return tuple([*reasons, *(f"Fork: {fork}" for fork in attempt.forks)])
 
 
 def _observations(evidence: Sequence[QuorumEvidence]) -> tuple[str, ...]:
@@ -168,14 +194,18 @@ def _observations(evidence: Sequence[QuorumEvidence]) -> tuple[str, ...]:
 
 def _started(network: Network, start: Start, abort: str) -> RecoveryPlan:
     reason = f" ({start.reason})" if start.reason else ""
-    why = (f"{start.decision} has started it{reason}",)
+    why = (f"Decision {start.decision} started this recovery{reason}.",)
     if start.ending_since is None:
-        now = f"The service gets no new clients; then its nodes are ended, and attempt {start.attempt} begins."
-        return RecoveryPlan(now, why, (), ((abort, "calls it off; nothing has been ended yet"),))
+        now = (
+            "The operator stops routing new clients to the service. It then terminates the nodes and starts attempt "
+            f"{start.attempt}."
+        )
+        return RecoveryPlan(now, why, (), ((abort, "Cancels the recovery. No node has been terminated yet."),))
     left = ", ".join(record.name for record in network.status.nodes if record.ended is None)
     return RecoveryPlan(
-        f"The nodes are being ended. Attempt {start.attempt} begins once so many have provably ended that no quorum "
-        f"can form again; then it can be aborted. Not ended yet: {left or 'none'}.",
+        f"The operator is terminating the nodes. Attempt {start.attempt} starts when so many nodes are proven to have "
+        "terminated that no quorum can form again. You can abort the attempt after that. Nodes that have not "
+        f"terminated yet: {left or 'none'}.",
         why,
     )
 
@@ -183,71 +213,81 @@ def _started(network: Network, start: Start, abort: str) -> RecoveryPlan:
 def _without_attempt(network: Network, start: str, flags: Sequence[str]) -> RecoveryPlan:
     status = network.status
     evidence = _observations(status.quorum.evidence)
-    mode = (network.spec.get("recovery") or {}).get("mode", RecoveryMode.AUTOMATIC)
+    mode = _mode(network)
     if status.service.opened_at is None:
-        return RecoveryPlan("Nothing: the service has never been open, so there is nothing to recover.", evidence)
+        return RecoveryPlan("The service has never been open, so there is nothing to recover.", evidence)
     if status.quorum.verdict is Verdict.LOST and mode == RecoveryMode.DISABLED:
         return RecoveryPlan(
-            "Nothing: spec.recovery.mode is Disabled, so that no recovery begins by itself.",
+            "The operator does not start a recovery automatically because spec.recovery.mode is Disabled.",
             evidence,
             (),
-            ((start, "recovers the service once; the mode stays"),),
+            ((start, "Recovers the service once, without changing the mode."),),
         )
     if status.quorum.verdict is Verdict.LOST:
         then = (
-            "then waits for approval"
+            "It then waits for your approval."
             if mode == RecoveryMode.MANUAL
-            else "then chooses the best by itself, if that is safe"
+            else "It then selects the best result automatically, if that is safe."
         )
-        return RecoveryPlan(f"The operator begins a recovery of every surviving volume, {then}.", evidence)
+        return RecoveryPlan(f"The operator starts a recovery from every surviving volume. {then}", evidence)
     if status.quorum.verdict is Verdict.SUSPECTED:
-        now = "The operator waits for the quorum to come back, or for proof that it cannot: silence proves nothing."
+        now = (
+            "The operator is waiting until the quorum returns or its loss is proven. Unresponsive nodes may still be "
+            "running, so they do not prove a loss."
+        )
         if status.reason == Reason.OPERATOR_ISOLATED:
             return RecoveryPlan(now, (status.message, *evidence))
-        ends = (start, "if you cannot wait: ends all nodes, recovers what they leave")
-        return RecoveryPlan(now, evidence, (), (*about_silent_machines(network, flags), ends))
-    return RecoveryPlan("Nothing: the quorum holds.", evidence)
+        ends = (start, "If you cannot wait: terminates all CCF nodes and recovers from their volumes.")
+        return RecoveryPlan(now, evidence, (), (*out_of_service_commands(network, flags), ends))
+    return RecoveryPlan("The service has a quorum, so no recovery is needed.", evidence)
 
 
-def what_a_start_does(network: Network) -> RenderableType:
-    """What follows if a person starts a recovery now, for people."""
+def render_start_effects(network: Network) -> RenderableType:
+    """Render the consequences of starting a recovery now."""
     status = network.status
     lost = status.quorum.verdict is Verdict.LOST
     running = [record.name for record in status.nodes if record.ended is None]
     count = len(status.configuration.nodes) if status.configuration is not None else len(running)
-    ends = f"ends {', '.join(running)}: the service stops for everybody" if running and not lost else ""
+    ends = (
+        f"The service becomes unavailable to all clients. The operator terminates these nodes: {', '.join(running)}."
+        if running and not lost
+        else ""
+    )
     lines = (
         ends,
-        f"recovers the service from its volumes; nothing committed is missing if {deciding_minority(count)} of the "
-        f"{count} nodes' ledgers are whole, else you are asked",
-        "the members must then accept the recovered service and submit recovery shares: without them it stays closed",
-        "clients need the new service certificate",
+        "The operator recovers the service from its volumes. No committed transaction is lost if "
+        f"{deciding_minority(count)} of the {count} nodes' ledgers are intact. Otherwise, the recovery requires your "
+        "approval.",
+        "The members must then accept the recovered service and submit recovery shares. It stays closed until they do.",
+        "Clients need the new service certificate.",
     )
-    return titled("What starting a recovery does", *(marked("-", line) for line in lines if line))
+    return titled("What happens when you start a recovery", *(marked("-", line) for line in lines if line))
 
 
-def render(network: Network, made: RecoveryPlan, now: datetime) -> RenderableType:
-    """The plan for people."""
-    parts: list[RenderableType] = [titled("What the operator does now", Text(made.now))]
+def render(network: Network, current_plan: RecoveryPlan, now: datetime) -> RenderableType:
+    """Render the plan for a terminal."""
+    parts: list[RenderableType] = [titled("What the operator is doing", *paragraphs(current_plan.now))]
     attempt = network.status.attempt
     if attempt is not None:
         parts.append(
             titled(f"Candidates of attempt {attempt.number}, best first", _ranking(network.name, attempt, now))
         )
-    if made.possible_loss:
-        lines = [marked("✗", shorten(line), "bad") for line in made.possible_loss]
-        parts.append(titled("What may be missing", *lines))
-    elif attempt is not None and _is_judged(attempt):
-        parts.append(titled("What may be missing", Text.assemble(("✓ ", "good"), "nothing that was committed")))
-    if made.why:
-        parts.append(titled("Why", *(marked("-", shorten(line)) for line in made.why)))
-    if made.choices:
-        parts.append(titled("What you can decide", Commands(made.choices)))
+    if current_plan.possible_loss:
+        lines = [marked("✗", shorten(line), "bad") for line in current_plan.possible_loss]
+        parts.append(titled("Possible data loss", *lines))
+    elif attempt is not None and _is_loss_assessed(attempt):
+        parts.append(
+            titled("Possible data loss", Text.assemble(("✓ ", "good"), "No committed transaction is missing."))
+        )
+    if current_plan.why:
+        parts.append(titled("Why", *(marked("-", shorten(line)) for line in current_plan.why)))
+    if current_plan.choices:
+        parts.append(titled("Your options", Commands(current_plan.choices)))
     return Group(*(line for part in parts for line in (part, "")))
 
 
-def _is_judged(attempt: Attempt) -> bool:
-    """Whether all that the candidates gave has been weighed, so that an empty possible loss says something."""
+def _is_loss_assessed(attempt: Attempt) -> bool:
+    """Return whether all results have been evaluated. Only then does an empty `possible_loss` mean no loss."""
     waits = attempt.phase is AttemptPhase.AWAITING_APPROVAL and bool(recovered_candidates(attempt.candidates))
     return attempt.winner is not None or waits
 
@@ -255,11 +295,11 @@ def _is_judged(attempt: Attempt) -> bool:
 def _ranking(network: str, attempt: Attempt, now: datetime) -> RenderableType:
     ranking = recovered_candidates(attempt.candidates)
     every = [*ranking, *(c for c in attempt.candidates if c not in ranking)]
-    rows = Rows("volume", "result", "TxID", "survey", network=network)
+    rows = Rows("volume", "result", "TxID", "last signed", network=network)
     for candidate in every:
         survey = candidate.survey
         seen = "–" if survey is None else f"{survey.last_signed or 'empty'}{'' if survey.sound else ', damaged'}"
         seen += ", not compared" if candidate.awaits_comparison else ""
-        result = candidate.result.value if candidate.result else how_far(candidate, now)
+        result = candidate.result.value if candidate.result else describe_progress(candidate, now)
         rows.add(candidate.volume, result.rstrip(), str(candidate.tx_id or "–"), seen)
     return Group(rows, *details(every))

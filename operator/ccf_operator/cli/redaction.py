@@ -1,4 +1,4 @@
-"""What must not leave the cluster in a bug report."""
+"""Removes secrets from the text that goes into a bug report."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ _NAMED = re.compile(r"(?i)((?:password|passwd|secret|api[_-]?key)\"?\s*[:=]\s*\"
 
 
 def redact(text: str) -> str:
-    """The text without private keys, tokens and passwords."""
+    """Return the text without private keys, tokens and passwords."""
     text = _PRIVATE_KEY.sub("[a private key was removed]", text)
     text = _TOKEN.sub(r"\1[removed]", text)
     text = _JWT.sub("[a token was removed]", text)

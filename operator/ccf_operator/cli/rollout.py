@@ -1,4 +1,4 @@
-"""What people change in a network's spec to steer how its nodes are replaced, as merge patches."""
+"""Builds the merge patches with which the rollout commands change a network's spec, and describes a rollout."""
 
 from __future__ import annotations
 
@@ -20,28 +20,29 @@ Patch = dict[str, Any]
 
 
 def pause_patch() -> Patch:
-    """Nodes that are well stay as they are."""
+    """Return the patch that stops the replacement of healthy nodes."""
     return {"spec": {"rollout": {"paused": True}}}
 
 
 def resume_patch(now: datetime) -> Patch:
-    """The rollout goes on, though it was paused or had stopped by itself."""
+    """Return the patch that resumes a rollout that was paused or that stopped automatically."""
     return {"spec": {"rollout": {"paused": False, "resumedAt": now.isoformat(timespec="seconds")}}}
 
 
 def abort_patch(network: Network) -> Patch:
-    """What the nodes were made of before. Raises Failure where there is nothing to go back to, or no way."""
+    """Return the patch that restores the previous revision. Raises Failure if there is none or it cannot be used."""
     rollout = in_progress(network)
     if rollout is None:
         raise Failure(
             Exit.REFUSED,
-            f"no rollout of {network.name} is in progress",
-            "to go back, change the spec (to an older release of CCF with rollout.allowDowngrade): kubectl edit ccf",
+            f"Network {network.name} has no rollout in progress.",
+            "To revert a completed rollout, change the spec. An older CCF release also requires "
+            f"spec.rollout.allowDowngrade. Run: {kubectl_command('edit', 'ccf', network.name)}",
         )
     if rollout.rollback and rollout.failure is None:
-        raise _goes_back_already(network, rollout.to.image)
+        raise _already_rolling_back(network, rollout.to.image)
     if (refused := refused_return(network.status, rollout.previous.image)) is not None:
-        raise Failure(Exit.REFUSED, *_no_way_back(network, rollout, refused))
+        raise Failure(Exit.REFUSED, *_explain_refused_rollback(network, rollout, refused))
     changed: Patch = {}
     current = network.status.current_revision
     if current is not None and current.is_same(rollout.previous):
@@ -59,18 +60,19 @@ def abort_patch(network: Network) -> Patch:
         if rollout.from_storage_class != (network.spec.get("storage") or {}).get("storageClassName"):
             changed["storage"] = {"storageClassName": rollout.from_storage_class}
         elif not changed:
-            raise _goes_back_already(network, f"storage class {rollout.from_storage_class}")
+            raise _already_rolling_back(network, f"storage class {rollout.from_storage_class}")
     if not changed:
         raise Failure(
             Exit.REFUSED,
-            "neither the image nor the command has changed, and the operator knows no more of what was before",
-            f"take the last change of the spec back: {kubectl_command('edit', 'ccf', network.name)}",
+            "The plugin cannot roll back. The image and the command have not changed, and the operator has no record "
+            "of other previous settings.",
+            f"Revert your last change to the spec: {kubectl_command('edit', 'ccf', network.name)}",
         )
     return {"spec": {**changed, "rollout": {"paused": False}}}
 
 
 def _check_settings_are_known(network: Network, settings: str | None) -> None:
-    """Raises Failure if this plugin could restore only a part of the previous settings."""
+    """Raise Failure if this plugin could restore only a part of the previous settings."""
     try:
         previous = json.loads(settings or "{}")
     except ValueError:
@@ -80,16 +82,16 @@ def _check_settings_are_known(network: Network, settings: str | None) -> None:
         raise Failure(Exit.REFUSED, why, UPGRADE)
 
 
-def _goes_back_already(network: Network, to: str) -> Failure:
+def _already_rolling_back(network: Network, to: str) -> Failure:
     return Failure(
         Exit.REFUSED,
-        f"the rollout of {network.name} goes back already, to {to}",
-        f"see how far it is: {plugin_command('rollout', 'status', network.name)}",
+        f"Network {network.name} is already rolling back to {to}.",
+        f"To see the progress, run: {plugin_command('rollout', 'status', network.name)}",
     )
 
 
 def _merge_patch(now: Patch, wanted: Patch) -> Patch:
-    """What makes the one of the other (RFC 7386)."""
+    """Return the JSON merge patch (RFC 7386) that turns `now` into `wanted`."""
     patch: Patch = dict.fromkeys(now.keys() - wanted.keys())
     for name, value in wanted.items():
         if (there := now.get(name)) != value:
@@ -97,48 +99,48 @@ def _merge_patch(now: Patch, wanted: Patch) -> Patch:
     return patch
 
 
-def _no_way_back(network: Network, rollout: RolloutStatus, refused: Refused) -> tuple[str, str]:
-    """Why the nodes of before cannot come back, and what to do instead."""
+def _explain_refused_rollback(network: Network, rollout: RolloutStatus, refused: Refused) -> tuple[str, str]:
+    """Return why the previous image cannot be used again, and what to do instead."""
     written, image = network.status.service.versions, rollout.previous.image
-    assert written is not None, "of a ledger that nobody knows nothing speaks against an image"
+    assert written is not None, "a rollback is refused only if the ledger's versions are known"
     newest, name = written.newest, network.name
     return (
-        f"nodes of CCF {newest} have joined {name}: those of {image} can neither join them nor read what they write "
-        f"({refused.why})",
-        f"go on to another image of CCF {newest.partition('.')[0]}: set spec.image "
-        f"({kubectl_command('edit', 'ccf', name)}); "
-        f"meanwhile the nodes can stay as they are: {plugin_command('rollout', 'pause', name)}",
+        f"Network {name} cannot roll back because CCF {newest} nodes have joined it. Nodes that run {image} cannot "
+        f"join them or read what they write: {refused.why}",
+        f"Set spec.image to another CCF {newest.partition('.')[0]} image:\n  "
+        f"{kubectl_command('edit', 'ccf', name)}\nTo keep the current nodes until then, pause the rollout:\n  "
+        f"{plugin_command('rollout', 'pause', name)}",
     )
 
 
 def replace_patch(network: Network, node: str) -> Patch:
-    """Another node in the place of this one. Raises Failure if the network has no such node."""
-    living = [record.name for record in network.status.nodes if record.ended is None and record.stop is None]
-    if node not in living:
+    """Return the patch that requests a node's replacement. Raises Failure if no such node is running."""
+    running = [record.name for record in network.status.nodes if record.ended is None and record.stop is None]
+    if node not in running:
         raise Failure(
             Exit.NOT_FOUND,
-            f"{network.name} has no node {node!r} that runs",
-            f"name one of these: {', '.join(living) or 'none runs'}",
+            f"Network {network.name} has no running node named {node!r}.",
+            f"Specify one of these nodes: {', '.join(running)}" if running else "Wait until a node is running.",
         )
     before = (network.spec.get("rollout") or {}).get("replace") or []
-    return {"spec": {"rollout": {"replace": [*(name for name in before if name in living and name != node), node]}}}
+    return {"spec": {"rollout": {"replace": [*(name for name in before if name in running and name != node), node]}}}
 
 
 def in_progress(network: Network) -> RolloutStatus | None:
-    """The rollout that is not complete."""
+    """Return the current rollout, or None if there is none or it is complete."""
     rollout = network.status.rollout
     return rollout if rollout is not None and rollout.phase is not RolloutPhase.COMPLETE else None
 
 
 def describe(rollout: RolloutStatus | None) -> list[str]:
-    """How far a rollout is, in lines."""
+    """Return lines that describe the progress of a rollout."""
     if rollout is None:
-        return ["no node has been replaced yet but those that had ended"]
-    lines = [f"{rollout.phase.value}: {rollout.done} of {rollout.total} nodes are as the spec wants them"]
+        return ["This network has had no rollout. The replacement of terminated nodes does not count as one."]
+    lines = [f"{rollout.phase.value}: {rollout.done} of {rollout.total} nodes are up to date."]
     if rollout.previous.image != rollout.to.image:
-        lines.append(f"from {rollout.previous.image} to {rollout.to.image}")
+        lines.append(f"The image changes from {rollout.previous.image} to {rollout.to.image}.")
     if rollout.failure is not None and rollout.phase is not RolloutPhase.STOPPED:
-        lines.append(f"it goes back, for {rollout.failure.message}")
+        lines.append(f"The operator is rolling back after a failure: {rollout.failure.message}")
     if rollout.drained_machines:
-        lines.append(f"for machines that are drained: {', '.join(rollout.drained_machines)}")
+        lines.append(f"Kubernetes nodes that are being drained: {', '.join(rollout.drained_machines)}")
     return [*lines, rollout.message] if rollout.message else lines

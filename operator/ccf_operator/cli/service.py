@@ -1,7 +1,7 @@
-"""Which service a member should find behind a node, and whether it is the one that is offered.
+"""Determines which service a member should find on a node, and checks that the node runs that service.
 
-A recovered service is offered by one node only, the operator's winner, and by those that joined it. Any other
-recovered service is a fork: it has another key, though everything in its ledger may be the same (CCF facts §8.3).
+Only the operator's winner and the nodes that joined it run the recovered service. Any other recovered service is a
+fork. A fork has a different key, even if its ledger has the same contents (CCF facts §8.3).
 """
 
 from __future__ import annotations
@@ -26,8 +26,10 @@ from ccf_operator.model.txid import TxID, recovered_tx_id
 
 @dataclass(frozen=True)
 class Expected:
-    """The service that the operator says is the network's: certificate (PEM) and public key; the public key of the
-    service that it goes on from, where it is a recovered one that waits for its members."""
+    """Identifies the service that the operator reports for the network, by its certificate (PEM) and public key.
+
+    `recovered_from` is the previous service's public key. It is set while a recovered service waits for its members.
+    """
 
     certificate: str
     key: str
@@ -35,7 +37,7 @@ class Expected:
 
 
 class ServiceFinding(StrEnum):
-    """How a check came out."""
+    """Lists the possible results of a safety check."""
 
     GOOD = "good"
     DOUBT = "doubt"
@@ -44,7 +46,7 @@ class ServiceFinding(StrEnum):
 
 @dataclass(frozen=True)
 class Check:
-    """One thing that was looked at, and what was found."""
+    """Holds the result of one safety check and its explanation."""
 
     finding: ServiceFinding
     what: str
@@ -52,8 +54,11 @@ class Check:
 
 @dataclass(frozen=True)
 class KnownService:
-    """What a member knows from elsewhere, whatever the cluster says: the certificate (PEM) of the service as it was
-    before the recovery, where there was one; a TxID that was committed in it."""
+    """Holds what a member knows independently of the cluster.
+
+    `service` is the service certificate (PEM). During a recovery, it is the certificate from before the recovery.
+    `tx_id` is a transaction that this service committed.
+    """
 
     service: str | None = None
     tx_id: TxID | None = None
@@ -63,48 +68,50 @@ NOTHING = KnownService()
 
 
 def expected_service(network: Network) -> Expected:
-    """The service that members deal with now: the winner's once one is chosen, else the known one.
+    """Return the service that members should work with: the winner's during a recovery, otherwise the current one.
 
-    Raises Failure (NOT_NOW) where there is none yet."""
+    Raises Failure (NOT_NOW) if that service does not exist yet.
+    """
     status = network.status
     attempt = status.attempt
     if attempt is not None:
         if attempt.winner is None:
             raise Failure(
                 Exit.NOT_NOW,
-                f"the network is being recovered and no ledger has been chosen yet ({status.phase.value}: "
-                f"{shorten(status.message)})",
-                f"wait until {plugin_command('status', network.name)} says AwaitingMembers",
+                "The network is being recovered, and the operator has not selected a ledger yet. The phase is "
+                f"{status.phase.value}: {shorten(status.message)}",
+                f"Wait for the phase AwaitingMembers. To check, run: {plugin_command('status', network.name)}",
             )
         return Expected(attempt.winner.service_certificate, attempt.winner.public_key, attempt.base_service)
     service = status.service
     if service.certificate is None or service.public_key is None:
         raise Failure(
             Exit.NOT_NOW,
-            f"the service has not been created yet ({shorten(status.message)})",
-            f"wait until {plugin_command('status', network.name)} says AwaitingOpen",
+            f"The service has not been created yet: {shorten(status.message)}",
+            f"Wait for the phase AwaitingOpen. To check, run: {plugin_command('status', network.name)}",
         )
     return Expected(service.certificate, service.public_key)
 
 
-def insist_on_asked(network: Network) -> None:
-    """Raises Failure (NOT_NOW) while the operator does not ask the members to go on with the service it recovers.
+def require_members_requested(network: Network) -> None:
+    """Raise Failure (NOT_NOW) during a recovery until the operator requests the members' votes or shares.
 
-    Another candidate may still run, the lost service may be back, or nodes that could join now would have to wait.
+    Before that, another candidate may still be running or the lost service may have returned. Accepting the service
+    early would also delay nodes that can join now.
     """
-    _insist_on_known_step(network)
+    _require_known_step(network)
     attempt = network.status.attempt
     doubted = attempt is not None and attempt.reason in (Reason.LOSS_DOUBTED, Reason.TWO_SERVICES)
     if attempt is not None and (attempt.phase is not AttemptPhase.AWAITING_MEMBERS or doubted):
         raise Failure(
             Exit.NOT_NOW,
-            f"the members are not asked to go on with it yet ({network.status.phase.value}: "
-            f"{shorten(network.status.message)})",
-            f"wait until {plugin_command('status', network.name)} says AwaitingMembers",
+            "The operator is not ready for the members to accept the recovered service. The phase is "
+            f"{network.status.phase.value}: {shorten(network.status.message)}",
+            f"Wait for the phase AwaitingMembers. To check, run: {plugin_command('status', network.name)}",
         )
 
 
-def _insist_on_known_step(network: Network) -> None:
+def _require_known_step(network: Network) -> None:
     """An unknown reason may be a new kind of doubt, so it passes only if the operator explicitly asks the members."""
     attempt, required = network.status.attempt, network.status.required_action
     if attempt is None:
@@ -126,121 +133,147 @@ def check(
     node_answers: Mapping[str, NodeAnswers],
     known: KnownService = NOTHING,
 ) -> list[Check]:
-    """Whether `node` offers what the operator says and what the member knows, and nothing else is offered.
+    """Check that `node` runs the service that the operator and the member expect, and look for forks.
 
-    The known TxID needs a query to the node, so `cli.known_transaction` checks it."""
+    The known TxID needs a query to the node, so `cli.known_transaction` checks it.
+    """
     answers = node_answers[node]
-    checks = [_is_the_operators(network, node, answers), _has_the_key(expected, answers)]
+    checks = [_check_node_identity(network, node, answers), _check_service_key(expected, answers)]
     if expected.recovered_from is not None:
-        checks += _recovered(network, expected, answers)
+        checks += _check_recovery(network, expected, answers)
     if known.service is not None:
-        checks.append(_is_known(expected, answers, known.service))
-    checks.append(_its_nodes(network, answers))
-    checks += _others(network, expected, node, node_answers)
+        checks.append(_check_known_service(expected, answers, known.service))
+    checks.append(_check_trusted_nodes(network, answers))
+    checks += _check_foreign_pods(network, expected, node, node_answers)
     return checks
 
 
-def _is_the_operators(network: Network, node: str, answers: NodeAnswers) -> Check:
+def _check_node_identity(network: Network, node: str, answers: NodeAnswers) -> Check:
     record = network.status.node(node)
     if record is None or node in {pod.name for pod in network.foreign_pods}:
-        return Check(ServiceFinding.BAD, f"{node} is not a node that the operator made")
+        return Check(ServiceFinding.BAD, f"The operator did not create pod {node}.")
     if record.node_id is None:
-        return Check(ServiceFinding.BAD, f"the operator does not know {node}'s key yet")
+        return Check(ServiceFinding.BAD, f"The operator does not know the key of node {node} yet.")
     if answers.impostor or answers.node_id != record.node_id:
-        return Check(ServiceFinding.BAD, f"{node} does not hold the key that the operator knows as its node's")
+        return Check(ServiceFinding.BAD, f"Node {node} does not have the key that the operator recorded for it.")
     winner = network.status.attempt.winner if network.status.attempt is not None else None
-    role = ", the operator's winner" if winner is not None and winner.node == node else ""
-    return Check(ServiceFinding.GOOD, f"{node}{role}, proved that it is node {(answers.node_id or '')[:8]}…")
+    role = ", the operator's winner," if winner is not None and winner.node == node else ""
+    return Check(ServiceFinding.GOOD, f"Node {node}{role} proved its identity ({(answers.node_id or '')[:8]}…).")
 
 
-def _has_the_key(expected: Expected, answers: NodeAnswers) -> Check:
+def _check_service_key(expected: Expected, answers: NodeAnswers) -> Check:
     if answers.network is None:
-        return Check(
-            ServiceFinding.BAD, f"it does not say which service it is part of ({answers.problem or 'no answer'})"
-        )
+        return Check(ServiceFinding.BAD, f"The node did not report its service: {answers.problem or 'no response'}")
     found = answers.network.service_key
     if found == expected.key:
-        return Check(ServiceFinding.GOOD, f"its service is the operator's: key {found[:8]}…")
+        return Check(ServiceFinding.GOOD, f"The node runs the expected service (key {found[:8]}…).")
     return Check(
-        ServiceFinding.BAD, f"its service is another one: key {found[:8]}…, the operator's has {expected.key[:8]}…"
+        ServiceFinding.BAD,
+        f"The node runs a different service. Its key is {found[:8]}…, but the operator expects {expected.key[:8]}….",
     )
 
 
-def _recovered(network: Network, expected: Expected, answers: NodeAnswers) -> list[Check]:
+def _check_recovery(network: Network, expected: Expected, answers: NodeAnswers) -> list[Check]:
     attempt = network.status.attempt
     assert attempt is not None
     assert attempt.winner is not None
     winner = attempt.winner
     checks = []
     if answers.previous_identity_key == expected.recovered_from:
-        checks.append(Check(ServiceFinding.GOOD, f"it goes on from the known service: key {attempt.base_service[:8]}…"))
+        checks.append(
+            Check(
+                ServiceFinding.GOOD,
+                f"The service was recovered from the expected previous service (key {attempt.base_service[:8]}…).",
+            )
+        )
     else:
         found = f"key {answers.previous_identity_key[:8]}…" if answers.previous_identity_key else "none"
-        checks.append(Check(ServiceFinding.BAD, f"it goes on from another service than the known one: {found}"))
+        checks.append(
+            Check(
+                ServiceFinding.BAD,
+                "The service was not recovered from the expected previous service. It reports this previous "
+                f"identity: {found}",
+            )
+        )
     if answers.network is not None:
         created = answers.network.create_tx_id
         same = (answers.network.recovery_count, created) == (winner.recovery_count, winner.create_tx_id)
-        found = f"recovery {answers.network.recovery_count}, created at {created}: recovered up to {winner.tx_id}"
-        other = f"recovery {winner.recovery_count}, created at {winner.create_tx_id}"
+        found = (
+            f"Recovery {answers.network.recovery_count} created the service at {created}. The ledger was recovered up "
+            f"to {winner.tx_id}."
+        )
+        other = f"recovery {winner.recovery_count} at {winner.create_tx_id}"
         checks.append(
             Check(ServiceFinding.GOOD, found)
             if same
             else Check(
-                ServiceFinding.BAD, f"recovery {answers.network.recovery_count}, created at {created}; chosen: {other}"
+                ServiceFinding.BAD,
+                f"The node reports recovery {answers.network.recovery_count} at {created}, but the operator selected "
+                f"{other}.",
             )
         )
-    checks += _what_was_recovered(winner, attempt.approved_loss)
+    checks += _check_recovered_ledger(winner, attempt.approved_loss)
     if attempt.timeline.losers_gone_at is None:
         checks.append(
-            Check(ServiceFinding.BAD, "other candidates of this recovery may still run: two forks could be offered")
+            Check(
+                ServiceFinding.BAD,
+                "Other candidates of this recovery may still be running, so members could accept different forks.",
+            )
         )
     return checks
 
 
-def _what_was_recovered(winner: Winner, approved_loss: Sequence[str]) -> list[Check]:
-    if not _goes_with(winner):
-        what = f"{winner.tx_id} does not go with a service created at {winner.create_tx_id}"
-        return [Check(ServiceFinding.BAD, f"the operator's status contradicts itself: {what}")]
+def _check_recovered_ledger(winner: Winner, approved_loss: Sequence[str]) -> list[Check]:
+    if not _is_consistent(winner):
+        what = f"A service that was created at {winner.create_tx_id} cannot have been recovered up to {winner.tx_id}."
+        return [Check(ServiceFinding.BAD, f"The operator's status is inconsistent. {what}")]
     return [
-        Check(ServiceFinding.DOUBT, f"a person approved what may be missing: {shorten(one)}") for one in approved_loss
+        Check(ServiceFinding.DOUBT, f"An administrator approved this possible data loss: {shorten(one)}")
+        for one in approved_loss
     ]
 
 
-def _goes_with(winner: Winner) -> bool:
+def _is_consistent(winner: Winner) -> bool:
     try:
         return recovered_tx_id(winner.create_tx_id) == winner.tx_id
     except ValueError:
         return False
 
 
-def _is_known(expected: Expected, answers: NodeAnswers, known: str) -> Check:
+def _check_known_service(expected: Expected, answers: NodeAnswers, known: str) -> Check:
     try:
         key = key_fingerprint(known)
     except BadCertificate as error:
-        raise Failure(Exit.USAGE, f"the known service's certificate: {error}", "give a PEM file") from error
+        raise Failure(
+            Exit.USAGE, f"The --known-service certificate is invalid: {error}", "Provide a PEM certificate file."
+        ) from error
     offered = answers.previous_identity_key if expected.recovered_from is not None else expected.key
-    what = "goes on from" if expected.recovered_from is not None else "is"
+    what = "previous service" if expected.recovered_from is not None else "service"
     if offered == key:
-        return Check(ServiceFinding.GOOD, f"it {what} the service in your own file: key {key[:8]}…")
+        return Check(ServiceFinding.GOOD, f"The {what} matches your --known-service certificate (key {key[:8]}…).")
     return Check(
-        ServiceFinding.BAD, f"your own file has another service: key {key[:8]}…, this one {what} {offered or 'none'}"
+        ServiceFinding.BAD,
+        f"The {what} does not match your --known-service certificate. Your certificate has key {key[:8]}…, but the "
+        f"{what} has this key: {offered or 'none'}",
     )
 
 
-def _its_nodes(network: Network, answers: NodeAnswers) -> Check:
+def _check_trusted_nodes(network: Network, answers: NodeAnswers) -> Check:
     names = {record.node_id: record.name for record in network.status.nodes if record.node_id is not None}
     members = [row for row in answers.nodes if row.status == NodeStatus.TRUSTED]
     unknown = [row.node_id for row in members if row.node_id not in names]
     if unknown:
         listed = ", ".join(f"{node[:8]}…" for node in unknown)
-        return Check(ServiceFinding.BAD, f"nodes are part of it that the operator does not know: {listed}")
+        return Check(ServiceFinding.BAD, f"The service trusts nodes that the operator does not know: {listed}")
     if not members:
-        return Check(ServiceFinding.BAD, "it does not say which nodes are part of it")
+        return Check(ServiceFinding.BAD, "The node did not report the service's trusted nodes.")
     listed = ", ".join(f"{names[row.node_id]} ({row.node_id[:8]}…)" for row in members)
-    return Check(ServiceFinding.GOOD, f"its nodes are the operator's: {listed}")
+    return Check(ServiceFinding.GOOD, f"The operator created all trusted nodes: {listed}")
 
 
-def _others(network: Network, expected: Expected, node: str, node_answers: Mapping[str, NodeAnswers]) -> list[Check]:
+def _check_foreign_pods(
+    network: Network, expected: Expected, node: str, node_answers: Mapping[str, NodeAnswers]
+) -> list[Check]:
     checks = []
     for pod in network.foreign_pods:
         if pod.name == node:
@@ -251,11 +284,13 @@ def _others(network: Network, expected: Expected, node: str, node_answers: Mappi
             checks.append(
                 Check(
                     ServiceFinding.DOUBT,
-                    f"a fork is offered besides: pod {pod.name}, service {offered[:8]}…; not the operator's",
+                    f"Pod {pod.name} runs a fork (service {offered[:8]}…). The operator did not create this pod.",
                 )
             )
         else:
             checks.append(
-                Check(ServiceFinding.DOUBT, f"pod {pod.name} bears the network's label and is not the operator's")
+                Check(
+                    ServiceFinding.DOUBT, f"Pod {pod.name} has the network's label, but the operator did not create it."
+                )
             )
     return checks

@@ -1,4 +1,4 @@
-"""Where a member deals with the service: one node that has proven to be of the service the operator names."""
+"""Connects a member to the service through one node, and checks that the node belongs to the expected service."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.known_transaction import check_known_transaction
 from ccf_operator.cli.kubectl import Kubectl
 from ccf_operator.cli.network import Network, Pod, load, with_pod
-from ccf_operator.cli.node_queries import ask_nodes
+from ccf_operator.cli.node_queries import query_nodes
 from ccf_operator.cli.service import NOTHING, Check, Expected, KnownService, ServiceFinding, check, expected_service
 from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.identity import BadCertificate
@@ -39,7 +39,7 @@ T = TypeVar("T")
 
 @dataclass(frozen=True)
 class Session:
-    """A way to talk to the service through one node, and what was found out about both."""
+    """Holds a connection to the service through one node, and the results of the safety checks."""
 
     network: Network
     expected: Expected
@@ -50,21 +50,21 @@ class Session:
 
     @property
     def bad(self) -> list[str]:
-        """What forbids to sign anything here."""
+        """Return the messages of the failed checks. A member must not sign anything if there are any."""
         return [one.what for one in self.checks if one.finding is ServiceFinding.BAD]
 
-    def insist(self) -> None:
-        """Raises Failure (UNSAFE) unless the service is the operator's."""
+    def require_safe(self) -> None:
+        """Raise Failure (UNSAFE) if a safety check failed."""
         if self.bad:
             raise Failure(
                 Exit.UNSAFE,
-                "this is not the service that the operator offers: " + "; ".join(self.bad),
-                "sign nothing for it. Leave --node out to deal with the operator's own choice, and tell the other "
-                "members and whoever runs the cluster",
+                "The service failed the safety checks:" + "".join(f"\n  - {problem}" for problem in self.bad),
+                "Do not sign anything for this service. If you used --node, omit it to connect to the node that the "
+                "operator selected. Notify the other members and the cluster administrator.",
             )
 
     async def get(self, path: str) -> Any:
-        """What anyone may read. Raises Failure."""
+        """Read an endpoint that needs no authentication. Raises Failure if the request fails."""
         try:
             return await self.client.get(path)
         except GovernanceError as error:
@@ -72,19 +72,19 @@ class Session:
         except (NotEndorsed, NotTheNode, BadCertificate) as error:
             raise _not_endorsed(self.node, error) from error
 
-    async def read(self, path: str, understand: Callable[[object], T]) -> T:
-        """The same, understood (`ccf.governance.parsing`). Raises Failure."""
+    async def read(self, path: str, parse: Callable[[object], T]) -> T:
+        """Read an endpoint and parse it with a function from `ccf.governance.parsing`. Raises Failure on errors."""
         try:
-            return understand(await self.get(path))
+            return parse(await self.get(path))
         except Unreadable as error:
             raise Failure(
                 Exit.REFUSED,
-                f"what {self.node} answers to {path} cannot be understood: {error}",
-                "install the version of kubectl-ccf that belongs to the operator on this cluster",
+                f"The plugin cannot parse the response of node {self.node} to {path}: {error}",
+                "Install the version of kubectl-ccf that matches the operator on this cluster.",
             ) from error
 
     async def find(self, path: str) -> Any | None:
-        """The same; None where CCF says that there is none (404)."""
+        """Read an endpoint like `get`, but return None if CCF responds with 404."""
         try:
             return await self.get(path)
         except Failure as failure:
@@ -94,14 +94,14 @@ class Session:
             raise
 
     async def post(self, message: Message) -> Answer:
-        """Send a signed message and wait until what it wrote is committed. Raises Failure."""
+        """Send a signed message and wait until its transaction is committed. Raises Failure if either fails."""
         answer = await self.send(message)
         if answer.transaction_id is not None:
             await self._committed(answer.transaction_id)
         return answer
 
     async def send(self, message: Message) -> Answer:
-        """Send a signed message. Raises Failure."""
+        """Send a signed message without waiting for the commit. Raises Failure if the request fails."""
         try:
             return await self.client.post(message)
         except GovernanceError as error:
@@ -115,33 +115,39 @@ class Session:
         except NotCommitted as error:
             raise Failure(
                 Exit.REFUSED,
-                f"CCF took the message, but it was not committed: {error}",
-                "look at kubectl ccf status; then give the same command again: nothing is done twice",
+                f"CCF accepted the message but did not commit it: {error}",
+                "Check the network, then run the same command again. Nothing is applied twice. To check the network, "
+                f"run: {plugin_command('status', self.network.name)}",
             ) from error
 
     def now(self) -> int:
-        """The `created_at` of a message."""
+        """Return the current time for the `created_at` field of a message."""
         return int(time.time())
 
 
 @asynccontextmanager
 async def open_session(
-    kubectl: Kubectl, name: str, *, node: str | None = None, way: Route = Route.AUTO, known: KnownService = NOTHING
+    kubectl: Kubectl,
+    name: str,
+    *,
+    node: str | None = None,
+    connectivity: Route = Route.AUTO,
+    known: KnownService = NOTHING,
 ) -> AsyncIterator[Session]:
-    """A session at `node`, or at the one that suits best. Raises Failure where there is none."""
+    """Open a session with `node`, or with the most suitable node. Raises Failure if none is available."""
     network = await load(kubectl, name)
     expected = expected_service(network)
     if node is not None:
         network = await with_pod(kubectl, network, node)
-    async with routes(kubectl.within(network.namespace), way) as open_ways:
-        node_answers = await ask_nodes(open_ways, network)
-        async with connect_session(open_ways, network, expected, node_answers, node=node, known=known) as made:
-            yield made
+    async with routes(kubectl.within(network.namespace), connectivity) as open_routes:
+        node_answers = await query_nodes(open_routes, network)
+        async with connect_session(open_routes, network, expected, node_answers, node=node, known=known) as session:
+            yield session
 
 
 @asynccontextmanager
 async def connect_session(
-    open_ways: Routes,
+    open_routes: Routes,
     network: Network,
     expected: Expected,
     node_answers: Mapping[str, NodeAnswers],
@@ -149,18 +155,18 @@ async def connect_session(
     node: str | None = None,
     known: KnownService = NOTHING,
 ) -> AsyncIterator[Session]:
-    """The same, where the nodes have been asked already."""
+    """Open a session like `open_session`, from node responses that the caller already has."""
     pod = _choose(network, node_answers, node)
     checks = tuple(check(network, expected, pod.name, node_answers, known))
-    async with await _client(open_ways, pod, expected, node_answers[pod.name]) as client:
+    async with await _client(open_routes, pod, expected, node_answers[pod.name]) as client:
         if known.tx_id is not None:
             checks += (await check_known_transaction(client, expected, node_answers[pod.name], known.tx_id),)
         yield Session(network, expected, pod.name, node_answers, checks, client)
 
 
-async def _client(open_ways: Routes, pod: Pod, expected: Expected, answers: NodeAnswers) -> GovernanceClient:
+async def _client(open_routes: Routes, pod: Pod, expected: Expected, answers: NodeAnswers) -> GovernanceClient:
     try:
-        address = await open_ways.to(pod, CLIENT_PORT)
+        address = await open_routes.to(pod, CLIENT_PORT)
     except NoRoute as error:
         raise _unreachable(str(error)) from error
     assert answers.node_id is not None
@@ -176,7 +182,7 @@ def _choose(network: Network, node_answers: Mapping[str, NodeAnswers], node: str
     reached = {n: a for n, a in node_answers.items() if a.reached and a.network is not None and n not in foreign}
     if not reached:
         problems = "; ".join(f"{name}: {a.problem}" for name, a in node_answers.items() if a.problem)
-        raise _unreachable(problems or "none of its pods runs")
+        raise _unreachable(problems or "No pod of the network is running.")
 
     def rank(name: str) -> tuple[bool, bool, bool, str]:
         answers = reached[name]
@@ -193,41 +199,45 @@ def _named(network: Network, node_answers: Mapping[str, NodeAnswers], node: str)
     if answers is not None and answers.impostor:
         raise Failure(
             Exit.UNSAFE,
-            f"{node} is not the node that the operator knows: {answers.problem}",
-            "sign nothing for it, and tell whoever runs the cluster",
+            f"Pod {node} does not have the node identity that the operator recorded: {answers.problem}",
+            "Do not sign anything for this node. Notify the cluster administrator.",
         )
     if answers is None or answers.node_id is None:
-        raise _unreachable(f"{node}: {answers.problem if answers is not None else 'its pod does not run'}")
+        raise _unreachable(f"{node}: {answers.problem if answers is not None else 'The pod is not running.'}")
     return network.pods[node]
 
 
 def _unreachable(why: str) -> Failure:
     return Failure(
         Exit.UNREACHABLE,
-        f"no node could be asked: {why}",
-        "try --connectivity forward (through the API server), or again in a moment; kubectl ccf status shows the nodes",
+        f"The plugin cannot reach a CCF node: {why}",
+        "Retry in a moment, or use --connectivity forward to connect through the API server. The 'status' command "
+        "shows the state of the nodes.",
     )
 
 
 def _not_endorsed(node: str, error: Exception) -> Failure:
     return Failure(
         Exit.UNSAFE,
-        f"{node} could not prove that it belongs to the service that the operator offers: {error}",
-        "sign nothing for it, and tell whoever runs the cluster",
+        f"Node {node} could not prove that it belongs to the expected service: {error}",
+        "Do not sign anything for this node. Notify the cluster administrator.",
     )
 
 
 _HELP: Mapping[Refusal | None, str] = {
-    Refusal.MEMBER_NOT_ACTIVE: "acknowledge the state first: kubectl ccf ack NETWORK",
-    Refusal.MEMBER_NOT_KNOWN: "check --cert: this certificate is not one of the consortium's members",
-    Refusal.NOT_WAITING_FOR_SHARES: "first the members accept the recovered service: kubectl ccf open NETWORK",
-    Refusal.FRONTEND_NOT_OPEN: "the node is not ready for members yet: try again in a moment",
-    Refusal.PROPOSAL_TOO_OLD: "set this machine's clock right, or prepare the message anew",
-    Refusal.PROPOSAL_NOT_OPEN: "the proposal has been decided: kubectl ccf proposals NETWORK --all",
-    Refusal.PROPOSAL_NOT_FOUND: "kubectl ccf proposals NETWORK lists the proposals there are",
-    Refusal.VOTE_EXISTS: "another ballot of yours is in; a ballot cannot be changed",
-    Refusal.INVALID_AUTHENTICATION: "check that the certificate is a member's, and the clock of this machine",
-    Refusal.ALREADY_RECOVERING: "enough shares are in; the service opens by itself: kubectl ccf status NETWORK --watch",
+    Refusal.MEMBER_NOT_ACTIVE: "Acknowledge the service state first: kubectl ccf ack NETWORK",
+    Refusal.MEMBER_NOT_KNOWN: "Check --cert. This certificate does not belong to a member of the consortium.",
+    Refusal.NOT_WAITING_FOR_SHARES: "The members must accept the recovered service first: kubectl ccf open NETWORK",
+    Refusal.FRONTEND_NOT_OPEN: "The node is not ready for governance requests yet. Retry in a moment.",
+    Refusal.PROPOSAL_TOO_OLD: "Correct this computer's clock, or prepare the message again.",
+    Refusal.PROPOSAL_NOT_OPEN: "The proposal is no longer open. To see its state, run: kubectl ccf proposals NETWORK "
+    "--all",
+    Refusal.PROPOSAL_NOT_FOUND: "To list the proposals, run: kubectl ccf proposals NETWORK",
+    Refusal.VOTE_EXISTS: "You have already voted on this proposal. You cannot change your ballot.",
+    Refusal.INVALID_AUTHENTICATION: "Check that the certificate belongs to a member and that this computer's clock "
+    "is correct.",
+    Refusal.ALREADY_RECOVERING: "The service has enough shares and opens automatically. To watch it, run: kubectl "
+    "ccf status NETWORK --watch",
 }
 
 
@@ -235,8 +245,8 @@ def _failure(error: GovernanceError, network: str) -> Failure:
     if isinstance(error, AnswerRejected):
         return Failure(
             Exit.UNREACHABLE,
-            f"the plugin cannot use the node's answer: {error}",
-            "choose another node with --node. If you sent a message, first check whether it took effect: "
+            f"The plugin cannot use the node's response: {error}",
+            "Select another node with --node. If you sent a message, first check whether it took effect: "
             f"{plugin_command('proposals', network)}",
         )
     if error.status == 0:
@@ -244,16 +254,16 @@ def _failure(error: GovernanceError, network: str) -> Failure:
     if error.may_have_been_done:
         return Failure(
             Exit.UNREACHABLE,
-            f"the primary did not answer in time, and may have done it all the same: {error}",
-            f"look at {plugin_command('proposals', network)} and {plugin_command('status', network)}; if it was not "
-            "done, give the same command again",
+            f"The primary did not respond in time, but it may have applied the message: {error}",
+            "Run the same command again only if the message was not applied. To check, run:\n  "
+            f"{plugin_command('proposals', network)}\n  {plugin_command('status', network)}",
         )
-    do = _HELP.get(error.refusal, "kubectl ccf status NETWORK says where it stands")
-    return Failure(Exit.REFUSED, f"CCF refused: {error}", do.replace("NETWORK", network))
+    fix = _HELP.get(error.refusal, "To see the state of the network, run: kubectl ccf status NETWORK")
+    return Failure(Exit.REFUSED, f"CCF refused the request: {error}", fix.replace("NETWORK", network))
 
 
 async def ballots_of(session: Session, proposal_id: str, members: list[str]) -> list[str]:
-    """Those of the members that have voted on a proposal."""
+    """Return the IDs of the given members who have voted on a proposal."""
     paths = [f"/gov/members/proposals/{proposal_id}/ballots/{member}" for member in members]
     found = await asyncio.gather(*(session.find(path) for path in paths))
     return [member for member, ballot in zip(members, found, strict=True) if ballot is not None]

@@ -1,4 +1,8 @@
-"""Telling the others, through an Event on the CCFNetwork, that a recovery share is in: CCF tells only its submitter."""
+"""Reports a submitted recovery share as an Event on the CCFNetwork.
+
+CCF returns the share count only to the member who submitted the share. The Event lets the operator and the other
+members see it too.
+"""
 
 from __future__ import annotations
 
@@ -21,9 +25,9 @@ from ccf_operator.model.identity import called
 async def report_share(
     out: Console, kubectl: Kubectl, session: Session, request: Request, reply: Mapping[str, Any] | None, member: str
 ) -> None:
-    """Publish what CCF said to the share of the member with this id; nothing where the request was another.
+    """Publish CCF's response to this member's share. Do nothing if the request is not a recovery share.
 
-    A member without the right to create events is told so: the share is in all the same.
+    If the Event cannot be created, print a warning. The share still counts.
     """
     if request.type is not MessageType.RECOVERY_SHARE or reply is None:
         return
@@ -40,8 +44,11 @@ async def report_share(
     except KubectlFailed as error:
         out.print(
             Text.assemble(
-                "The share is in, but the others cannot be told",
-                (f": {error}. Ask for the right to create events.events.k8s.io in {network.namespace}.", "dim"),
+                "Your share was submitted, but the plugin could not report it to the other members.",
+                (
+                    f" You need permission to create events.events.k8s.io in namespace {network.namespace}: {error}",
+                    "dim",
+                ),
             ),
             soft_wrap=True,
         )

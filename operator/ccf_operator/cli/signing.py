@@ -1,6 +1,6 @@
-"""What a member signs for the service: one message, or two where the second rests on the answer to the first.
+"""Describes what a member signs: one message, and sometimes a second that depends on the response to the first.
 
-The same steps are taken whether the key is in a file here or in an HSM elsewhere: what differs is who signs.
+The steps are the same for a local key file and for an HSM. Only the signer differs.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from ccf_operator.ccf.states import VotingState
 
 
 class Then(StrEnum):
-    """What is signed next, on the answer to what was signed before."""
+    """Selects the follow-up message, which is built from the response to the first message."""
 
     NOTHING = "nothing"
     ACKNOWLEDGE = "acknowledge"
@@ -26,7 +26,7 @@ class Then(StrEnum):
 
 @dataclass(frozen=True)
 class SigningRequest:
-    """What a member is about to sign: in words, one line each, the first message, and what follows it."""
+    """Holds the first message that a member is about to sign, its follow-up, and lines that describe both."""
 
     title: str
     lines: tuple[str, ...]
@@ -36,13 +36,13 @@ class SigningRequest:
 
 @dataclass(frozen=True)
 class SigningResult:
-    """A message that CCF took, and its answer."""
+    """Holds a message that CCF accepted, and CCF's response."""
 
     request: Request
     answer: Answer
 
     def document(self) -> dict[str, Any]:
-        """The same for programs."""
+        """Return the result for JSON or YAML output."""
         return {
             "type": self.request.type.value,
             "transactionId": self.answer.transaction_id,
@@ -51,7 +51,7 @@ class SigningResult:
 
 
 def document(network: str, member: str, done: Sequence[SigningResult], nothing: str = "") -> dict[str, Any]:
-    """What a member has done, for programs. `nothing`: why nothing was left to sign."""
+    """Return a member command's result for JSON or YAML output. `nothing` explains why nothing was signed."""
     return {
         "network": network,
         "member": member,
@@ -61,7 +61,7 @@ def document(network: str, member: str, done: Sequence[SigningResult], nothing: 
 
 
 def follow_up(then: Then, member: str, reply: Mapping[str, Any] | None, created_at: int) -> Request | None:
-    """The next message to sign, if there is one."""
+    """Return the next message to sign, or None if there is none."""
     if then is Then.ACKNOWLEDGE and reply is not None:
         return messages.acknowledgement(member, str(reply["stateDigest"]), created_at)
     if then is Then.VOTE_YES and reply is not None and reply.get("proposalState") == VotingState.OPEN:
@@ -70,24 +70,24 @@ def follow_up(then: Then, member: str, reply: Mapping[str, Any] | None, created_
 
 
 def outcome(request: Request, reply: Mapping[str, Any] | None) -> str:
-    """What CCF's answer means, in a sentence."""
-    said = reply or {}
+    """Describe CCF's response in a sentence."""
+    body = reply or {}
     if request.type is MessageType.ACK:
-        return "acknowledged: the member is active"
+        return "You acknowledged the service state and are now an active member."
     if request.type is MessageType.STATE_DIGEST:
-        return f"state digest {said.get('stateDigest')}"
+        return f"State digest: {body.get('stateDigest')}"
     if request.type in (MessageType.PROPOSAL, MessageType.BALLOT):
-        count = int(said.get("ballotCount", 0))
-        ballots = f"{count} ballot{'' if count == 1 else 's'} in"
-        identity = f"{str(said.get('proposalId'))[:8]}…"
-        state = said.get("proposalState")
+        count = int(body.get("ballotCount", 0))
+        ballots = f"{count} ballot{'' if count == 1 else 's'}"
+        identity = f"{str(body.get('proposalId'))[:8]}…"
+        state = body.get("proposalState")
         if state == VotingState.ACCEPTED:
-            return f"proposal {identity} is accepted and applied"
+            return f"Proposal {identity} was accepted and applied."
         if state == VotingState.OPEN:
-            return f"proposal {identity} is open, {ballots}: it waits for other members"
-        return f"proposal {identity} is {state}, {ballots}"
+            return f"Proposal {identity} is open with {ballots}. It needs more votes."
+        return f"Proposal {identity} is {state} with {ballots}."
     if request.type is MessageType.WITHDRAWAL:
-        return f"proposal {str(request.proposal_id)[:8]}… is withdrawn"
+        return f"Proposal {str(request.proposal_id)[:8]}… was withdrawn."
     if request.type is MessageType.RECOVERY_SHARE:
-        return str(said.get("message", "the share is in"))
-    return "sent"
+        return str(body.get("message", "Your share was submitted."))
+    return "The message was sent."

@@ -1,4 +1,4 @@
-"""Where output goes: coloured on a terminal, plain and 80 columns wide elsewhere."""
+"""Creates the consoles for text output. Output is coloured on a terminal, and plain and 80 columns wide otherwise."""
 
 from __future__ import annotations
 
@@ -22,41 +22,42 @@ _STYLES = {
     "busy": "color(31)",
     "command": "bold",
 }
-"""Colours that are read on black as well as on white: a terminal's own yellow and green are not on a light one."""
+"""These colours are readable on dark and light backgrounds. A terminal's own yellow and green are not."""
 
 
 _PADDING = re.compile(r"[ \t]+(?=\n)")
 _COMMANDS = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028\u2029\u202a-\u202e\u2066-\u2069]")
 
 
-def harmless(text: str) -> str:
-    """The text with a picture in place of each character that a terminal would obey (commands, changes of direction).
+def escape_controls(text: str) -> str:
+    """Replace terminal control characters and text direction overrides with visible symbols.
 
-    What others have written, such as the arguments of a proposal, must not be able to rewrite what is shown."""
-    return _COMMANDS.sub(_picture, text)
+    Untrusted text, such as the arguments of a proposal, must not be able to change what the terminal shows.
+    """
+    return _COMMANDS.sub(_visible_symbol, text)
 
 
-def _picture(found: re.Match[str]) -> str:
+def _visible_symbol(found: re.Match[str]) -> str:
     code = ord(found.group())
     return chr(0x2400 + code) if code < 0x20 else "\ufffd"
 
 
-class _Careful(Console):
-    """A console on which nothing that is printed is a command to the terminal but its own styles."""
+class _EscapingConsole(Console):
+    """Escapes control characters in everything that it prints, except for its own styles."""
 
     def render(self, renderable: RenderableType, options: ConsoleOptions | None = None) -> Iterable[Segment]:
-        # Texts are made harmless before they are laid out: longer than they were measured, they would be cropped.
+        # Escape before the layout. Text that grows after it was measured would be cropped.
         if isinstance(renderable, str):
-            renderable = harmless(renderable)
+            renderable = escape_controls(renderable)
         elif isinstance(renderable, Text) and _COMMANDS.search(renderable.plain):
             renderable = renderable.copy()
-            renderable.plain = harmless(renderable.plain)
+            renderable.plain = escape_controls(renderable.plain)
         for segment in super().render(renderable, options):
-            yield segment if segment.control else Segment(harmless(segment.text), segment.style)
+            yield segment if segment.control else Segment(escape_controls(segment.text), segment.style)
 
 
 class _Trimmed:
-    """A file in which no line ends with blanks."""
+    """Wraps a file and removes trailing whitespace from each line."""
 
     def __init__(self, file: TextIO) -> None:
         self._file = file
@@ -69,7 +70,7 @@ class _Trimmed:
 
 
 def console() -> Console:
-    """The output people read."""
+    """Return the console for the standard output."""
     if sys.stdout.isatty():
         return _console()
     trimmed: TextIO = _Trimmed(sys.stdout)  # type: ignore[assignment]
@@ -77,14 +78,14 @@ def console() -> Console:
 
 
 def plain(width: int = 100) -> Console:
-    """Text without colours, to be kept."""
+    """Return a console without colours, for text that is saved to a file."""
     return _console(width=width, color_system=None)
 
 
-def complaints() -> Console:
-    """The error stream."""
+def error_console() -> Console:
+    """Return the console for the standard error stream."""
     return _console(file=sys.stderr)
 
 
 def _console(**options: Any) -> Console:
-    return _Careful(theme=Theme(_STYLES), highlight=False, emoji=False, markup=False, **options)
+    return _EscapingConsole(theme=Theme(_STYLES), highlight=False, emoji=False, markup=False, **options)

@@ -1,4 +1,4 @@
-"""Commands as the documentation has them."""
+"""Parses the plugin commands that appear in the documentation and in messages."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ COMMANDS: Any = typer.main.get_command(app)
 
 
 def parse(line: str) -> None:
-    """Raises if the line is not a complete command."""
+    """Raise an exception if the line is not a complete command."""
     command = COMMANDS
     words = shlex.split(line)
     while hasattr(command, "commands"):
         assert words[0] in command.commands, f"{line}: there is no {words[0]}"
         command = command.commands[words.pop(0)]
         if not words:
-            return  # named in a sentence, not shown as a line
+            return  # the text only names the command
     command.make_context(command.name, words)

@@ -1,4 +1,4 @@
-"""A program in kubectl's place that answers from files: what a test does not put there does not exist."""
+"""Replaces kubectl with a program that responds from files. Only the objects that a test adds exist."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ else:
 
 @dataclass(frozen=True)
 class Stub:
-    """The program, and the files it answers from."""
+    """Holds the directory with the stub program and the files that it responds from."""
 
     root: Path
 
@@ -52,24 +52,24 @@ class Stub:
         return str(self.root / "kubectl")
 
     def put(self, plural: str, raw: Any) -> None:
-        """Let an object exist."""
+        """Add an object."""
         (self.root / f"{plural}-{raw['metadata']['name']}.json").write_text(json.dumps(raw))
 
     def log(self, pod: str, text: str) -> None:
-        """Let a pod have logged this."""
+        """Set the log of a pod."""
         (self.root / f"log-{pod}").write_text(text)
 
     def fail(self, said: str) -> None:
-        """Say no to everything, as kubectl would."""
+        """Make every call fail with this error message."""
         (self.root / "error").write_text(said)
 
     def calls(self) -> list[list[str]]:
-        """What it was asked, word by word."""
+        """Return the arguments of each call."""
         return [json.loads(line) for line in (self.root / "calls").read_text().splitlines()]
 
 
 def stub(directory: Path) -> Stub:
-    """A stub that knows nothing yet."""
+    """Create a stub that has no objects."""
     made = Stub(directory)
     program = Path(made.program)
     program.write_text(_PROGRAM.format(python=sys.executable, root=str(directory)))

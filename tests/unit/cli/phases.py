@@ -1,4 +1,4 @@
-"""Networks in every phase, as a model of the cluster and the operator's own decisions bring them about."""
+"""Builds networks in every phase by running the operator's decisions against a model of the cluster."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from unit.domain.world import UID, World
 
 @dataclass(frozen=True)
 class ObservedNetwork:
-    """What a command sees."""
+    """Holds the data that a command observes."""
 
     network: Network
     node_answers: Mapping[str, NodeAnswers]
@@ -27,13 +27,13 @@ class ObservedNetwork:
 
 
 def network_object(world: World) -> dict[str, Any]:
-    """The CCFNetwork of a world, as kubectl gets it."""
+    """Return the world's CCFNetwork as kubectl returns it."""
     status = to_stored(json.loads(world.status.model_dump_json(by_alias=True, exclude_none=True)))
     return {"metadata": {"name": "bank", "namespace": "prod", "uid": UID}, "spec": {}, "status": status}
 
 
 def observe(world: World, *foreign: str) -> ObservedNetwork:
-    """What is seen of a world a minute after its last moment. Foreign pods are those the operator has not made."""
+    """Observe a world one minute after its last step. `foreign` names pods that the operator did not create."""
     observation = world.observe()
     pods = {
         name: Pod(name, world.pods[name].uid, "10.0.0.1", world.pods[name].machine, name in observation.answers)
@@ -77,7 +77,7 @@ def degraded() -> World:
 
 
 def suspected() -> World:
-    """The machines of two nodes are not heard of any more, and nor are these."""
+    """Return a world in which two CCF nodes and their Kubernetes nodes are unreachable."""
     world = running()
     for name in world.serving()[:2]:
         world.history.cluster.lose_sight(world.pods[name].machine or "")
@@ -88,7 +88,7 @@ def suspected() -> World:
 
 
 def not_answering() -> World:
-    """Two nodes run on machines that are Ready, and do not answer."""
+    """Return a world in which two CCF nodes are unresponsive although their Kubernetes nodes are Ready."""
     world = running()
     world.silence(*world.serving()[:2])
     world.settle()
@@ -132,7 +132,7 @@ def paused() -> World:
 
 
 def ending() -> World:
-    """A person has started a recovery of a service that runs."""
+    """Return a world in which an administrator has started the recovery of a running service."""
     world = running()
     assert world.status.recovery_token is not None
     world.decide(Action.START, world.status.recovery_token, reason="drill of March")
@@ -150,7 +150,7 @@ def volumes_found() -> World:
 
 
 def volumes_being_read() -> World:
-    """The claims say nothing, and the machines of two of them do not answer."""
+    """Return a world in which the PVCs have no annotations and two of their Kubernetes nodes are unreachable."""
     world = running()
     world.delete()
     world.forget_annotations()

@@ -8,7 +8,7 @@ from ccf_operator.api.governance_status import GovernanceStatus, MembersStatus, 
 from ccf_operator.api.node_status import PodState, Silence
 from ccf_operator.api.operator_member_status import AwaitedProposal, OperatorMemberStatus
 from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
-from ccf_operator.cli.advice import MEMBERS, SEE_SENTENCE, Advice, about_silent_machines, advise
+from ccf_operator.cli.advice import MEMBERS, NAMED_IN_TEXT, Advice, advise, out_of_service_commands
 from ccf_operator.cli.network import Network
 from ccf_operator.domain.presentation.member_instructions import how_to_open, how_to_submit_shares
 from ccf_operator.model.command_lines import NetworkCommands
@@ -25,7 +25,7 @@ KNOWN = GovernanceStatus(service="1" * 64, recovery_threshold=2, members=PEOPLE,
 
 
 def advised(governance: GovernanceStatus | None, kind: ActionKind = ActionKind.OPEN_SERVICE) -> Advice:
-    """What members are told who are asked for this."""
+    """Return the advice for members when this action is required."""
     opening = kind is ActionKind.OPEN_SERVICE
     network = observe(phases.awaiting_open() if opening else phases.awaiting_members()).network
     asked = {"governance": governance, "required_action": RequiredAction(actor=Actor.MEMBERS, kind=kind)}
@@ -36,18 +36,18 @@ def named(note: str) -> list[str]:
     return [name for name in ("alice", "bob", "carol") if name in note]
 
 
-def test_members_vote_for_what_the_operator_has_proposed_about_nodes() -> None:
+def test_members_are_advised_to_vote_on_the_operator_proposal() -> None:
     network = observe(phases.degraded()).network
     waits = AwaitedProposal(id="cd" * 32, what=["remove node bank-1"], ballots=0)
     own = OperatorMemberStatus(member_id="0e", usable=True, proposal=waits)
     vote = RequiredAction(actor=Actor.MEMBERS, kind=ActionKind.VOTE_ON_PROPOSAL, targets=[waits.id])
     asked = {"operator_member": own, "required_action": vote, "next_step": "members: vote for proposal cdcd"}
     found = advise(replace(network, status=network.status.model_copy(update=asked)))
-    assert (found.who, found.what) == (SEE_SENTENCE, "members: vote for proposal cdcd")
+    assert (found.who, found.what) == (NAMED_IN_TEXT, "members: vote for proposal cdcd")
     assert [command for command, _ in found.commands] == ["kubectl ccf vote bank cdcdcdcd yes"]
 
 
-def test_members_are_named_once_it_is_known_who_has_done_what(wording) -> None:
+def test_advice_names_the_members_who_still_have_to_act(wording) -> None:
     found = advised(KNOWN)
     assert found.who == MEMBERS
     (ack, to_ack), (opening, to_vote) = found.commands
@@ -57,32 +57,33 @@ def test_members_are_named_once_it_is_known_who_has_done_what(wording) -> None:
     assert found.commands == wording
 
 
-def test_who_is_active_is_not_asked_to_become_so(wording) -> None:
+def test_active_members_are_not_advised_to_acknowledge(wording) -> None:
     all_active = KNOWN.model_copy(update={"members": PEOPLE.model_copy(update={"not_active": []}), "proposals": []})
     [(command, note)] = advised(all_active).commands
     assert (command, named(note)) == ("kubectl ccf open bank", [])
     assert note == wording
 
 
-def test_nobody_is_named_where_nothing_is_known(wording) -> None:
+def test_advice_names_no_members_without_governance_status(wording) -> None:
     notes = [note for _, note in (*advised(None).commands, advised(None, ActionKind.SUBMIT_SHARES).commands[0])]
     assert [named(note) for note in notes] == [[], [], []]
     assert notes == wording
 
 
-def test_after_a_recovery_those_are_named_whose_votes_and_shares_are_missing() -> None:
+def test_recovery_advice_names_members_with_missing_votes_and_shares() -> None:
     note = advised(KNOWN, ActionKind.ACCEPT_SERVICE).commands[0][1]
     assert named(note) == ["bob"]
     assert "abababab" in note
     shares = SharesStatus(submitted=1, threshold=2, reported_by=["alice"])
     reported = KNOWN.model_copy(update={"shares": shares})
-    assert advised(reported, ActionKind.SUBMIT_SHARES).commands == (("kubectl ccf submit-share bank", "bob"),)
+    [(command, note)] = advised(reported, ActionKind.SUBMIT_SHARES).commands
+    assert (command, named(note)) == ("kubectl ccf submit-share bank", ["bob"])
 
 
 @pytest.mark.parametrize(
     "governance", [None, KNOWN, *(KNOWN.model_copy(update={"proposals": p}) for p in ([], [STUCK]))]
 )
-def test_the_commands_that_the_status_tells_are_commands(
+def test_commands_in_member_instructions_parse(
     governance: GovernanceStatus | None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for variable in ("CERT", "KEY", "ENC_KEY"):
@@ -95,20 +96,20 @@ def test_the_commands_that_the_status_tells_are_commands(
         parse(command.strip())
 
 
-def test_a_machine_that_is_ready_and_runs_its_node_is_not_offered_to_be_given_up() -> None:
+def test_no_taint_is_suggested_for_a_ready_kubernetes_node() -> None:
     network = observe(phases.suspected()).network
     status = network.status
-    assert len(about_silent_machines(network, [])) == 2
+    assert len(out_of_service_commands(network, [])) == 2
 
     def with_machines(ready: bool | None) -> Network:
         known = Silence(since=status.nodes[0].planned_at, machine_ready=ready)
         nodes = [record.model_copy(update={"silence": known}) for record in status.nodes]
         return replace(network, status=status.model_copy(update={"nodes": nodes}))
 
-    assert about_silent_machines(with_machines(True), []) == ()
-    assert len(about_silent_machines(with_machines(False), [])) == 2
-    assert len(about_silent_machines(with_machines(None), [])) == 2
+    assert out_of_service_commands(with_machines(True), []) == ()
+    assert len(out_of_service_commands(with_machines(False), [])) == 2
+    assert len(out_of_service_commands(with_machines(None), [])) == 2
     over = [record.model_copy(update={"state": PodState.REJECTED}) for record in status.nodes]
-    assert about_silent_machines(replace(network, status=status.model_copy(update={"nodes": over})), []) == ()
+    assert out_of_service_commands(replace(network, status=status.model_copy(update={"nodes": over})), []) == ()
     cut_off = status.model_copy(update={"reason": "OperatorIsolated"})
-    assert about_silent_machines(replace(network, status=cut_off), []) == ()
+    assert out_of_service_commands(replace(network, status=cut_off), []) == ()

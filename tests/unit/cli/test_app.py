@@ -28,15 +28,15 @@ def kubectl(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Stub:
     return made
 
 
-def test_the_reference_page_is_what_the_commands_say() -> None:
+def test_the_reference_page_is_up_to_date() -> None:
     assert (DOCS / "reference" / "cli.md").read_text() == cli_reference.page(), "run: make docs"
 
 
-@pytest.mark.parametrize("group", [[], ["recovery"], ["prepare"]])
-def test_what_each_command_is_for_is_said_in_a_line(group: list[str], capsys: pytest.CaptureFixture[str]) -> None:
-    assert run([*group, "--help"]) == Exit.DONE
-    commands = capsys.readouterr().out.partition("Commands:\n")[2].splitlines()
-    assert len(commands) >= 8
+@pytest.mark.parametrize("group", ["recovery", "prepare", "rollout", "constitution"])
+def test_subcommand_summaries_are_not_truncated(group: str, capsys: pytest.CaptureFixture[str]) -> None:
+    assert run([group, "--help"]) == Exit.DONE
+    commands = capsys.readouterr().out.partition("Commands:\n")[2].partition("\n\n")[0].splitlines()
+    assert commands
     assert [line for line in commands if line.endswith("...")] == []
 
 
@@ -56,7 +56,7 @@ def test_status_through_a_pipe(kubectl: Stub, capsys: pytest.CaptureFixture[str]
 
 
 @pytest.mark.parametrize("form", ["json", "yaml"])
-def test_status_for_programs(kubectl: Stub, capsys: pytest.CaptureFixture[str], form: str) -> None:
+def test_status_as_json_or_yaml(kubectl: Stub, capsys: pytest.CaptureFixture[str], form: str) -> None:
     raw = phases.network_object(phases.awaiting_members())
     kubectl.put("ccfnetworks", raw)
     assert run(["status", "bank", "--offline", "-o", form]) == Exit.DONE
@@ -80,7 +80,7 @@ def test_status_for_programs(kubectl: Stub, capsys: pytest.CaptureFixture[str], 
         pytest.param("The connection to the server was refused", Exit.CLUSTER, "kubectl get ccf", id="refused"),
     ],
 )
-def test_failures_have_an_exit_code_and_say_what_to_do(
+def test_failures_have_an_exit_code_and_a_fix(
     kubectl: Stub, capsys: pytest.CaptureFixture[str], said: str | None, code: Exit, hint: str, wording
 ) -> None:
     if said is not None:
@@ -93,7 +93,7 @@ def test_failures_have_an_exit_code_and_say_what_to_do(
     assert "error: error:" not in captured.err
 
 
-def test_wrong_command_lines(kubectl: Stub, tmp_path: Path, capsys: pytest.CaptureFixture[str], wording) -> None:
+def test_invalid_command_lines(kubectl: Stub, tmp_path: Path, capsys: pytest.CaptureFixture[str], wording) -> None:
     assert run(["status"]) == Exit.USAGE
     assert run(["nonsense"]) == Exit.USAGE
     assert run(["open", "bank"]) == Exit.USAGE
@@ -106,7 +106,7 @@ def test_wrong_command_lines(kubectl: Stub, tmp_path: Path, capsys: pytest.Captu
     assert capsys.readouterr().err == wording
 
 
-def test_what_is_wrong_with_a_file_is_said_with_what_it_should_be(
+def test_file_errors_describe_the_expected_content(
     kubectl: Stub, tmp_path: Path, capsys: pytest.CaptureFixture[str], wording
 ) -> None:
     member = generate_member("alice")
@@ -126,7 +126,7 @@ def test_what_is_wrong_with_a_file_is_said_with_what_it_should_be(
         assert capsys.readouterr().err == wording
 
 
-def test_an_empty_share_is_none(kubectl: Stub, tmp_path: Path, capsys: pytest.CaptureFixture[str], wording) -> None:
+def test_an_empty_share_is_refused(kubectl: Stub, tmp_path: Path, capsys: pytest.CaptureFixture[str], wording) -> None:
     member = generate_member("alice")
     (tmp_path / "cert").write_text(member.certificate_pem)
     (tmp_path / "share").touch()
@@ -135,14 +135,14 @@ def test_an_empty_share_is_none(kubectl: Stub, tmp_path: Path, capsys: pytest.Ca
     assert capsys.readouterr().err == wording
 
 
-def test_kubectls_flags_may_stand_before_the_command(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> None:
+def test_cluster_flags_can_precede_the_command(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> None:
     kubectl.put("ccfnetworks", phases.network_object(phases.running()))
     assert run(["-n", "prod", "--context=there", "status", "bank", "--offline"]) == Exit.DONE
     assert kubectl.calls()[0][:4] == ["--context", "there", "--namespace", "prod"]
     assert run(["-n"]) == Exit.USAGE
 
 
-def test_without_kubectl_it_says_so(
+def test_missing_kubectl_is_reported(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str], wording
 ) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
@@ -151,7 +151,7 @@ def test_without_kubectl_it_says_so(
     assert capsys.readouterr().err == wording
 
 
-def test_a_status_of_a_newer_operator_is_shown_as_it_is(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> None:
+def test_an_unknown_phase_is_shown(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> None:
     raw = phases.network_object(phases.running())
     raw["status"]["phase"] = "Teleporting"
     kubectl.put("ccfnetworks", raw)
@@ -159,7 +159,7 @@ def test_a_status_of_a_newer_operator_is_shown_as_it_is(kubectl: Stub, capsys: p
     assert "Teleporting" in capsys.readouterr().out
 
 
-def test_members_are_not_asked_to_sign_before_there_is_anything_to_sign_for(
+def test_members_cannot_sign_before_a_service_is_available(
     kubectl: Stub, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     member = generate_member("alice")
@@ -173,7 +173,7 @@ def test_members_are_not_asked_to_sign_before_there_is_anything_to_sign_for(
     assert capsys.readouterr().out == ""
 
 
-def test_decisions_are_printed_and_not_written(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> None:
+def test_dry_run_and_declined_decisions_are_not_created(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> None:
     world = phases.awaiting_approval()
     kubectl.put("ccfnetworks", phases.network_object(world))
     assert run(["recovery", "approve", "bank", "--reason", "gone", "--dry-run"]) == Exit.DONE
@@ -184,9 +184,7 @@ def test_decisions_are_printed_and_not_written(kubectl: Stub, capsys: pytest.Cap
     assert not [call for call in kubectl.calls() if "create" in call]
 
 
-def test_a_start_is_printed_in_the_form_that_is_asked_for(
-    kubectl: Stub, capsys: pytest.CaptureFixture[str], wording
-) -> None:
+def test_start_dry_run_uses_the_requested_format(kubectl: Stub, capsys: pytest.CaptureFixture[str], wording) -> None:
     world = phases.running()
     kubectl.put("ccfnetworks", phases.network_object(world))
     assert run(["recovery", "start", "bank", "--dry-run", "-o", "json"]) == Exit.DONE
@@ -205,7 +203,7 @@ def test_a_start_is_printed_in_the_form_that_is_asked_for(
         pytest.param({}, Exit.REFUSED, id="unanswered"),
     ],
 )
-def test_what_the_operator_makes_of_a_decision(
+def test_the_operator_response_to_a_decision_is_reported(
     kubectl: Stub,
     capsys: pytest.CaptureFixture[str],
     monkeypatch: pytest.MonkeyPatch,
@@ -232,7 +230,7 @@ def test_history(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["recovery", "history", "bank", "9"]) == Exit.NOT_FOUND
 
 
-def test_the_certificates(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> None:
+def test_cert_prints_the_current_and_previous_certificates(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> None:
     world = phases.running()
     known = generate_member("service").certificate_pem
     raw = phases.network_object(world)
@@ -255,7 +253,7 @@ def test_the_certificates(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> 
     assert capsys.readouterr().out == known
 
 
-def test_a_report_holds_what_is_needed_and_no_secret(kubectl: Stub, tmp_path: Path) -> None:
+def test_a_report_contains_diagnostics_and_no_secrets(kubectl: Stub, tmp_path: Path) -> None:
     world = phases.awaiting_members()
     kubectl.put("ccfnetworks", phases.network_object(world))
     metadata = {"name": "bank-0f1e2-3", "namespace": "prod", "uid": "u", "managedFields": ["noise"]}
@@ -283,7 +281,7 @@ def test_a_report_holds_what_is_needed_and_no_secret(kubectl: Stub, tmp_path: Pa
     assert run(["report", "bank", "--out", "report.tar.gz"]) == Exit.USAGE
 
 
-def test_logs_bear_the_name_of_their_node(kubectl: Stub, capsys: pytest.CaptureFixture[str], wording) -> None:
+def test_log_lines_start_with_the_node_name(kubectl: Stub, capsys: pytest.CaptureFixture[str], wording) -> None:
     kubectl.put("ccfnetworks", phases.network_object(phases.running()))
     for name in ("bank-a", "bank-b"):
         kubectl.put("pods", {"metadata": {"name": name, "uid": name}})

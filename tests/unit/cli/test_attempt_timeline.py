@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 from xml.etree import ElementTree
 
 from ccf_operator.api.attempt_status import AttemptResult, AttemptStep, AttemptSummary, Timeline
-from ccf_operator.cli.attempt_timeline import AttemptTimeline, attempt_timeline, document, drawn, picture
+from ccf_operator.cli.attempt_timeline import AttemptTimeline, attempt_timeline, document, render_bars, render_svg
 from ccf_operator.cli.terminal import plain
 from ccf_operator.domain.presentation.attempt_parts import TITLES
 from unit.cli import phases
@@ -39,11 +39,11 @@ DAY_OF_VOTING = Timeline(
 def lines(timeline: AttemptTimeline, width: int = 80) -> list[str]:
     out = plain(width)
     with out.capture() as captured:
-        out.print(drawn(timeline))
+        out.print(render_bars(timeline))
     return captured.get().splitlines()
 
 
-def test_a_part_begins_where_the_one_before_it_ended() -> None:
+def test_a_step_starts_when_the_previous_step_ends() -> None:
     assert {one["step"]: one["seconds"] for one in document(past(DAY_OF_VOTING, 86430))["parts"]} == {
         "proven": 4,
         "fenced": 1,
@@ -56,7 +56,7 @@ def test_a_part_begins_where_the_one_before_it_ended() -> None:
     }
 
 
-def test_a_day_that_members_took_does_not_hide_what_the_operator_did(wording) -> None:
+def test_a_long_vote_does_not_hide_the_automatic_steps(wording) -> None:
     found = {line.partition("  ")[0]: line for line in lines(past(DAY_OF_VOTING, 86430))}
     assert found[TITLES[AttemptStep.RECOVERED]].count("█") >= 3
     assert "24h00m" in found[TITLES[AttemptStep.ACCEPTED]]
@@ -64,7 +64,7 @@ def test_a_day_that_members_took_does_not_hide_what_the_operator_did(wording) ->
     assert max(map(len, found.values())) <= 80
 
 
-def test_an_attempt_that_was_given_up_ends_in_the_part_that_it_was_in() -> None:
+def test_an_abandoned_attempt_ends_in_its_last_step() -> None:
     stopped = past(Timeline(proven_at=START, fenced_at=after(2)), 60, AttemptResult.ABANDONED)
     assert [(row.step, row.took.total_seconds()) for row in stopped.rows] == [
         (AttemptStep.FENCED, 2),
@@ -72,7 +72,7 @@ def test_an_attempt_that_was_given_up_ends_in_the_part_that_it_was_in() -> None:
     ]
 
 
-def test_the_part_that_a_present_attempt_is_in_has_no_end() -> None:
+def test_the_current_step_has_no_end_time() -> None:
     waiting = phases.awaiting_members()
     assert waiting.status.attempt is not None
     found = attempt_timeline("bank", waiting.status.attempt, waiting.now + timedelta(hours=1))
@@ -83,9 +83,9 @@ def test_the_part_that_a_present_attempt_is_in_has_no_end() -> None:
     assert None not in [one["ended"] for one in done]
 
 
-def test_the_picture_has_a_bar_within_its_edges_for_each_part() -> None:
+def test_the_svg_has_one_bar_within_bounds_for_each_step() -> None:
     timeline = past(DAY_OF_VOTING, 86430)
-    root = ElementTree.fromstring(picture(timeline))
+    root = ElementTree.fromstring(render_svg(timeline))
     bars = [one.attrib for one in root.iter("{http://www.w3.org/2000/svg}rect") if one.get("height") == "16"]
     assert len(bars) == len(timeline.rows)
     assert all(220 <= float(bar["x"]) <= float(bar["x"]) + float(bar["width"]) <= 811 for bar in bars)

@@ -1,4 +1,4 @@
-"""kubectl ccf backup and restore: what they write."""
+"""Tests the objects that `backup` and `restore` create."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from ccf_operator.cli.commands.backups import location
 from ccf_operator.cli.errors import Exit, Failure
 
 
-def test_places_are_named_by_an_address() -> None:
+def test_backup_addresses_are_converted_to_locations() -> None:
     assert location("pvc://kept", None, None, None) == {"persistentVolumeClaim": {"claimName": "kept"}}
     assert location("s3://backups/prod/bank/", "https://s3.example", "keys", None) == {
         "s3": {"bucket": "backups", "endpoint": "https://s3.example", "credentialsSecretRef": {"name": "keys"}},
@@ -22,13 +22,13 @@ def test_places_are_named_by_an_address() -> None:
 
 
 @pytest.mark.parametrize("address", ["backups/bank", "gs://backups", "s3:///bank", "s3://backups"])
-def test_what_is_no_place_is_refused(address: str) -> None:
+def test_invalid_backup_addresses_are_refused(address: str) -> None:
     with pytest.raises(Failure) as refused:
         location(address, None, None, None)
     assert refused.value.code is Exit.USAGE
 
 
-def test_a_restore_is_the_manifest_with_the_backup_in_it(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_restore_adds_the_backup_source_to_the_manifest(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     manifest = tmp_path / "bank.yaml"
     manifest.write_text(
         "kind: ConfigMap\n---\n{kind: CCFNetwork, metadata: {name: bank, namespace: old, uid: old}, spec: {nodes: 3}}"

@@ -30,4 +30,4 @@ def test_a_running_network_has_no_recovery_to_decide(decide, wording):
     with pytest.raises(Failure) as raised:
         decide(observe(running()).network, None)
     assert raised.value.code is Exit.NOT_NOW
-    assert [raised.value.why, raised.value.do] == wording
+    assert [raised.value.why, raised.value.fix] == wording

@@ -11,7 +11,7 @@ from unit.cli.kubectl_stub import stub
 
 @pytest.fixture(autouse=True)
 def environment(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What completion sets is gone afterwards."""
+    """Restore the environment variables that completion sets."""
     for name in (COMPLETE_VARIABLE, "COMP_WORDS", "COMP_CWORD"):
         monkeypatch.setenv(name, "")
         monkeypatch.delenv(name)
@@ -25,9 +25,7 @@ def test_commands_sub_commands_and_options() -> None:
     assert suggestions(["status", "bank", "--output", "y"]) == ["yaml"]
 
 
-def test_names_are_those_that_the_cluster_knows_where_the_flags_say(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_names_come_from_the_selected_cluster_and_namespace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     made = stub(tmp_path)
     monkeypatch.setenv("KUBECTL", made.program)
     Path(made.program).write_text(
@@ -50,18 +48,18 @@ esac
     assert suggestions(["status", "bank", "--context", ""]) == ["there"]
 
 
-def test_without_kubectl_nothing_is_offered(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_no_names_are_suggested_without_kubectl(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("KUBECTL", "/nonexistent/kubectl")
     assert suggestions(["open", ""]) == []
 
 
-def test_kubectl_is_answered_as_it_expects() -> None:
+def test_completions_use_the_kubectl_format() -> None:
     assert answer(["stat"]) == "status\n:4"
     assert answer(["nonsense", "x"]) == ":0"
 
 
 @pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])
-def test_the_scripts_for_shells_name_the_program(
+def test_shell_scripts_name_the_program(
     shell: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("_TYPER_COMPLETE_TEST_DISABLE_SHELL_DETECTION", "1")

@@ -9,7 +9,7 @@ import pytest
 from ccf_operator.cli.connectivity import NoRoute, Route, routes
 from ccf_operator.cli.kubectl import Kubectl
 from ccf_operator.cli.network import Pod
-from ccf_operator.cli.node_queries import ask_pod
+from ccf_operator.cli.node_queries import query_pod
 
 FORWARDS = """#!/bin/sh
 echo $$ >> {pids}
@@ -20,7 +20,7 @@ exec sleep 60
 
 @pytest.fixture
 async def port() -> int:
-    """A port of this machine on which somebody listens who is no CCF node."""
+    """Return a local port with a listener that is not a CCF node."""
     server = await asyncio.start_server(lambda _, writer: writer.close(), "127.0.0.1", 0)
     asyncio.get_running_loop().call_later(30, server.close)
     number: int = server.sockets[0].getsockname()[1]
@@ -47,16 +47,14 @@ def alive(pid: int) -> bool:
     return True
 
 
-async def test_a_pod_is_reached_at_its_address_where_somebody_listens(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, port: int
-) -> None:
+async def test_a_reachable_pod_ip_is_used_directly(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, port: int) -> None:
     async with routes(kubectl(tmp_path, monkeypatch, "#!/bin/sh\nexit 1\n"), Route.AUTO) as found:
         assert await found.to(pod("127.0.0.1"), port) == f"127.0.0.1:{port}"
         with pytest.raises(NoRoute):
             await found.to(pod("127.0.0.1"), 1)
 
 
-async def test_else_through_kubectl_which_ends_with_the_command(
+async def test_port_forwarding_is_the_fallback_and_stops_on_exit(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     pids = tmp_path / "pids"
@@ -69,26 +67,26 @@ async def test_else_through_kubectl_which_ends_with_the_command(
     assert not alive(pid)
 
 
-async def test_somebody_else_at_the_pods_address_is_no_answer_the_api_server_is_tried(
+async def test_port_forwarding_is_tried_if_another_host_has_the_pod_ip(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, port: int
 ) -> None:
     pids = tmp_path / "pids"
     program = kubectl(tmp_path, monkeypatch, FORWARDS.format(pids=pids, port=port))
     monkeypatch.setattr("ccf_operator.cli.node_queries.OPERATOR_PORT", port)
     async with routes(program, Route.AUTO) as found:
-        answers = await ask_pod(found, pod("127.0.0.1"), "ab" * 32)
+        answers = await query_pod(found, pod("127.0.0.1"), "ab" * 32)
         assert not answers.reached
         assert len(pids.read_text().split()) == 1
 
 
-async def test_what_kubectl_said_is_told(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_port_forwarding_errors_are_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     program = kubectl(tmp_path, monkeypatch, "#!/bin/sh\necho 'Error: pods is forbidden' >&2\nexit 1\n")
     async with routes(program, Route.FORWARD) as found:
         with pytest.raises(NoRoute, match="forbidden"):
             await found.to(pod("127.0.0.1"), 8443)
 
 
-async def test_directly_or_not_at_all(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_direct_mode_does_not_fall_back(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     async with routes(kubectl(tmp_path, monkeypatch, "#!/bin/sh\nexit 1\n"), Route.DIRECT) as found:
         with pytest.raises(NoRoute, match="--connectivity forward"):
             await found.to(pod("127.0.0.1"), 1)

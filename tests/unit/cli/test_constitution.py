@@ -1,4 +1,4 @@
-"""`kubectl ccf constitution check`, on the constitution that the tests' services have and on broken ones."""
+"""Tests `kubectl ccf constitution check` with the test constitution and with broken variants."""
 
 from __future__ import annotations
 
@@ -42,20 +42,20 @@ def changed(before: str, after: str) -> str:
 
 
 def guarded() -> str:
-    """With what the page on governance says that `apply` must do first."""
+    """Return the constitution with the guard that the governance page adds to `apply`."""
     [guard] = [it.text for it in blocks("how-to/governance.md") if it.language == "js" and "insistOnWho" in it.text]
     called = "export function apply(proposal, proposalId) {\n"
     return guard + changed(called, f"{called}  insistOnWhoRecovers(JSON.parse(proposal).actions);\n")
 
 
-def test_what_must_be_refused_while_a_service_is_recovered(sample: SampleService) -> None:
+def test_membership_changes_must_be_refused_during_recovery(sample: SampleService) -> None:
     changes = {(name, "recovered service") for name in ("set_member", "remove_member", "set_recovery_threshold")}
     assert of(try_constitution(OURS, OLD, sample), Verdict.FAILS) == set()
     assert of(try_constitution(OURS, NEW, sample), Verdict.FAILS) == changes
     assert of(try_constitution(guarded(), NEW, sample), Verdict.FAILS) == set()
 
 
-def test_what_cannot_be_tried_is_not_taken_for_refused(sample: SampleService) -> None:
+def test_an_untestable_action_does_not_count_as_refused(sample: SampleService) -> None:
     source = changed("set_recovery_threshold(args) {", "set_recovery_threshold(args) { ccf.node.look();")
     found = try_constitution(source, NEW, sample)
     assert ("set_recovery_threshold", "recovered service") in of(found, Verdict.DOUBTFUL)
@@ -82,7 +82,7 @@ def test_converting_something_that_is_not_the_rsa_key_fails(sample: SampleServic
     assert ("set_member", "open service") in of(found, Verdict.FAILS)
 
 
-def test_who_decides_is_told(sample: SampleService) -> None:
+def test_findings_report_which_actions_the_operator_can_pass_alone(sample: SampleService) -> None:
     alone = {one.action for one in try_constitution(OURS, NEW, sample) if "if the operator proposes it" in one.why}
     assert alone == {
         "transition_node_to_trusted",
@@ -142,7 +142,7 @@ def test_an_action_that_would_fail(
     ],
     ids=["syntax", "export", "parameters", "endless"],
 )
-def test_one_that_no_service_could_use(
+def test_an_unusable_constitution_fails(
     sample: SampleService, monkeypatch: pytest.MonkeyPatch, source: str, wording
 ) -> None:
     monkeypatch.setattr("ccf_operator.cli.constitution.engine.SECONDS", 1)
@@ -151,20 +151,20 @@ def test_one_that_no_service_could_use(
     assert found.why.partition("SyntaxError")[0] == wording
 
 
-def test_names_that_only_ccfs_sample_for_operators_knows(sample: SampleService) -> None:
-    """CCF facts §6.5: operators may pass actions that do not exist, and none that does."""
+def test_obsolete_action_names_are_reported(sample: SampleService) -> None:
+    """CCF's sample lets operators pass only actions that do not exist (CCF facts §6.5)."""
     source = changed('  "transition_node_to_trusted",\n  "remove_node",\n', '  "trust_node",\n  "retire_node",\n')
     found = try_constitution(source, OLD, sample)
     assert of(found, Verdict.FAILS) == {("trust_node", "open service"), ("retire_node", "open service")}
 
 
-def test_votes_that_decide_nothing_may_be_meant_so(sample: SampleService) -> None:
+def test_a_proposal_that_stays_open_is_only_a_warning(sample: SampleService) -> None:
     found = try_constitution(changed('return "Accepted"', 'return "Open"'), OLD, sample)
     assert of(found, Verdict.FAILS) == set()
     assert ("remove_node", "open service") in of(found, Verdict.DOUBTFUL)
 
 
-def test_before_7_there_is_no_check_of_constitutions(sample: SampleService) -> None:
+def test_ccf_6_cannot_validate_constitutions(sample: SampleService) -> None:
     setting = "set_constitution(args) { ccf.gov.validateConstitution(args.constitution); }, set_member(args) {"
     source = changed("set_member(args) {", setting)
     assert of(try_constitution(source, CCFVersion(6, 0, 28), sample), Verdict.FAILS) == {
@@ -184,7 +184,7 @@ def check(*options: str) -> int:
     return run(["constitution", "check", *map(str, FILES), *options])
 
 
-def test_the_command_fails_if_an_action_would(kubectl: Stub, capsys: pytest.CaptureFixture[str], wording) -> None:
+def test_the_command_fails_if_an_action_fails(kubectl: Stub, capsys: pytest.CaptureFixture[str], wording) -> None:
     assert check("--ccf-version", "7.0.6") == Exit.DONE
     assert check() == Exit.USAGE
     said = capsys.readouterr()
@@ -195,11 +195,11 @@ def test_the_command_fails_if_an_action_would(kubectl: Stub, capsys: pytest.Capt
 
 
 @pytest.mark.parametrize("version", ["8.0.0", "5.0.0", "seven"])
-def test_a_version_that_nobody_knows_is_not_guessed_at(kubectl: Stub, version: str) -> None:
+def test_an_unsupported_version_is_refused(kubectl: Stub, version: str) -> None:
     assert check("--ccf-version", version) == Exit.USAGE
 
 
-def test_the_version_is_that_of_the_network(kubectl: Stub, capsys: pytest.CaptureFixture[str], wording) -> None:
+def test_the_version_comes_from_the_network(kubectl: Stub, capsys: pytest.CaptureFixture[str], wording) -> None:
     raw = phases.network_object(phases.running())
     kubectl.put("ccfnetworks", raw)
     assert check("--network", "bank") == Exit.NOT_NOW

@@ -24,7 +24,7 @@ def shown(file: Path) -> Iterator[str]:
 
 
 @pytest.mark.parametrize("file", ["README.md", *(str(page.relative_to(ROOT)) for page in PAGES)])
-def test_what_the_documentation_shows(file: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_documented_commands_parse(file: str, monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("CERT", "KEY", "ENC_KEY"):
         monkeypatch.setenv(f"CCF_MEMBER_{name}", "file.pem")
     for line in shown(ROOT / file):
@@ -38,7 +38,7 @@ def test_the_members_pages_show_commands() -> None:
 
 
 @pytest.mark.parametrize("name", WORLDS)
-def test_what_people_are_advised(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_suggested_commands_parse(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     for variable in ("CERT", "KEY", "ENC_KEY"):
         monkeypatch.setenv(f"CCF_MEMBER_{variable}", "file.pem")
     network = observe(WORLDS[name]()).network

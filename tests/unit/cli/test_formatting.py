@@ -26,13 +26,13 @@ def test_durations(seconds: float, text: str) -> None:
     assert span(timedelta(seconds=seconds)) == text
 
 
-def test_ages_are_whole() -> None:
+def test_ages_are_rounded_to_seconds() -> None:
     now = datetime(2026, 1, 1, tzinfo=UTC)
     assert since(now - timedelta(seconds=4.2), now) == "4s"
     assert since(None, now) == ""
 
 
-def test_fingerprints_are_whole_where_they_are_compared_and_short_elsewhere() -> None:
+def test_fingerprints_are_complete_for_comparison_and_short_elsewhere() -> None:
     digest = "0123456789abcdef" * 4
     assert grouped(digest).replace(" ", "").replace("\n", "") == digest
     assert max(map(len, grouped(digest).splitlines())) < 40

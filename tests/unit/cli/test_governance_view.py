@@ -8,7 +8,7 @@ from ccf_operator.cli.governance_view import count_active
 
 
 @pytest.mark.parametrize("threshold", [None, 1, 2])
-def test_how_many_members_and_shares(threshold: int | None, wording) -> None:
+def test_member_and_share_counts(threshold: int | None, wording) -> None:
     said = count_active(2, 3, threshold)
     assert sorted(int(word) for word in re.findall(r"\d+", said)) == sorted(filter(None, [2, 3, threshold]))
     assert said == wording

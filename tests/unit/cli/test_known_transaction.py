@@ -52,10 +52,10 @@ def checked(monkeypatch):
             *_, found = [one for one in at.checks if known in one.what]
             if found.finding is BAD:
                 with pytest.raises(Failure) as refused:
-                    at.insist()
+                    at.require_safe()
                 assert refused.value.code is Exit.UNSAFE
             else:
-                at.insist()
+                at.require_safe()
             return found
 
     return checked

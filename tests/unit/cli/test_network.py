@@ -24,8 +24,6 @@ def pod(role: Role, owner: str) -> dict[str, Any]:
         ({"metadata": {"name": "p", "uid": "u"}}, True),
     ],
 )
-def test_a_pod_is_strange_if_it_is_neither_a_node_nor_made_to_read_a_volume(
-    made: dict[str, Any], strange: bool
-) -> None:
+def test_a_pod_is_foreign_unless_it_is_a_node_or_a_volume_reader(made: dict[str, Any], strange: bool) -> None:
     network = from_objects({"metadata": {"name": "bank", "namespace": "default", "uid": "bank-uid"}}, [made])
     assert [one.name for one in network.foreign_pods] == (["p"] if strange else [])

@@ -28,13 +28,13 @@ def unsigned() -> UnsignedMessage:
 
 
 def signature(of: bytes, member: GeneratedMember = ALICE) -> bytes:
-    """DER, as an HSM or OpenSSL would make it."""
+    """Return a DER signature, as an HSM or OpenSSL creates it."""
     key = load_pem_private_key(member.key_pem.encode(), None)
     assert isinstance(key, ec.EllipticCurvePrivateKey)
     return key.sign(of, ec.ECDSA(hashes.SHA384()))
 
 
-def test_what_is_prepared_comes_back_and_only_its_owner_can_read_it(tmp_path: Path, wording) -> None:
+def test_a_prepared_message_round_trips_and_is_private(tmp_path: Path, wording) -> None:
     file = tmp_path / "vote"
     to_be_signed = unsigned().save(file)
     assert load(file) == unsigned()
@@ -44,7 +44,7 @@ def test_what_is_prepared_comes_back_and_only_its_owner_can_read_it(tmp_path: Pa
     assert str(refused.value).replace(str(tmp_path), "") == wording
 
 
-def test_a_signature_of_the_tbs_file_makes_the_very_message_that_the_key_would_have_made(tmp_path: Path) -> None:
+def test_external_and_local_signing_produce_the_same_message(tmp_path: Path) -> None:
     to_be_signed = unsigned().save(tmp_path / "vote").read_bytes()
     signed = Sign1Message.decode(load(tmp_path / "vote").sign(signature(to_be_signed)).body)
     direct = Sign1Message.decode(ALICE.sign(REQUEST).body)
@@ -53,7 +53,7 @@ def test_a_signature_of_the_tbs_file_makes_the_very_message_that_the_key_would_h
 
 
 @pytest.mark.parametrize("form", ["DER", "r and s", "base64", "base64url", "JSON value", "JSON signature", "folded"])
-def test_signatures_are_taken_as_signers_write_them(tmp_path: Path, form: str) -> None:
+def test_all_signature_encodings_are_accepted(tmp_path: Path, form: str) -> None:
     der = signature(unsigned().message.sig_structure)
     flat = cose.side_by_side(der, CERTIFICATE.key)
     urlsafe = base64.urlsafe_b64encode(flat).decode().rstrip("=")
@@ -80,7 +80,7 @@ def test_signatures_of_another_key_or_of_other_bytes_are_refused() -> None:
 
 
 @pytest.mark.parametrize("content", [b"", b"not base64!", b"{", b'{"other": 1}', b"\xff\x00"])
-def test_what_is_no_signature_is_refused(tmp_path: Path, content: bytes) -> None:
+def test_malformed_signatures_are_refused(tmp_path: Path, content: bytes) -> None:
     file = tmp_path / "signature"
     file.write_bytes(content)
     with pytest.raises(Failure):

@@ -20,7 +20,7 @@ def expected(recovered_from: str | None = None) -> Expected:
     return Expected(A, key_fingerprint(A), recovered_from)
 
 
-def test_the_opening_of_the_offered_service_is_all_right_and_of_another_a_fork(wording) -> None:
+def test_opening_another_service_is_a_fork(wording) -> None:
     assert opening_problem([gov_api.transition_service_to_open(A)], expected()) == ""
     for action in (gov_api.transition_service_to_open(B), {"name": "transition_service_to_open", "args": None}):
         problem = opening_problem([action], expected())
@@ -29,7 +29,7 @@ def test_the_opening_of_the_offered_service_is_all_right_and_of_another_a_fork(w
     assert opening_problem([gov_api.trigger_snapshot()], expected()) == ""
 
 
-def test_an_opening_after_a_recovery_must_name_the_service_it_goes_on_from(wording) -> None:
+def test_opening_a_recovered_service_must_name_the_previous_service(wording) -> None:
     after = expected(key_fingerprint(C))
     assert opening_problem([gov_api.transition_service_to_open(A, C)], after) == ""
     for action in (gov_api.transition_service_to_open(A, B), gov_api.transition_service_to_open(A)):
@@ -38,11 +38,11 @@ def test_an_opening_after_a_recovery_must_name_the_service_it_goes_on_from(wordi
         assert without_keys(problem) == wording
 
 
-def test_a_fork_is_found_behind_harmless_actions() -> None:
+def test_a_fork_is_detected_after_harmless_actions() -> None:
     assert opening_problem([gov_api.trigger_snapshot(), gov_api.transition_service_to_open(B)], expected())
 
 
-def test_a_node_that_is_not_the_operators_is_a_stranger(wording) -> None:
+def test_trusting_an_unknown_node_is_a_problem(wording) -> None:
     known, stranger = "a" * 64, "b" * 64
 
     def problem(*actions: Action) -> str:

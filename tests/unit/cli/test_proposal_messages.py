@@ -16,7 +16,13 @@ from ccf_operator.cli import proposal_messages
 from ccf_operator.cli.consortium import ConsortiumMember
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.formatting import shorten
-from ccf_operator.cli.governance_view import Ballots, Governance, members_section, proposal_section, written_section
+from ccf_operator.cli.governance_view import (
+    Ballots,
+    Governance,
+    governance_status_section,
+    members_section,
+    proposal_section,
+)
 from ccf_operator.cli.proposal_check import opening_problem
 from ccf_operator.cli.proposal_messages import Proposed
 from ccf_operator.cli.service import Check, Expected, ServiceFinding
@@ -42,7 +48,7 @@ PEOPLE = [
 
 
 def session(*checks: Check) -> Session:
-    """A session at which nothing is asked."""
+    """Return a session that cannot send requests."""
     expected = Expected(OURS, key_fingerprint(OURS), key_fingerprint(BEFORE))
     observed = observe(phases.awaiting_members())
     return Session(observed.network, expected, "bank-0", {}, checks, cast(GovernanceClient, None))
@@ -56,7 +62,7 @@ def code(failure: pytest.ExceptionInfo[Failure]) -> Exit:
     return failure.value.code
 
 
-def test_a_fork_is_neither_proposed_nor_voted_for_but_can_be_voted_against() -> None:
+def test_members_can_only_vote_against_a_fork() -> None:
     with pytest.raises(Failure) as refused:
         proposal_messages.propose_actions(session(), [gov_api.trigger_snapshot(), WRONG])
     assert code(refused) is Exit.UNSAFE
@@ -82,7 +88,7 @@ def test_a_fork_is_neither_proposed_nor_voted_for_but_can_be_voted_against() -> 
         (AttemptPhase.AWAITING_MEMBERS, Reason.TWO_SERVICES),
     ],
 )
-async def test_nobody_goes_on_with_a_service_that_the_operator_does_not_offer_now(
+async def test_members_cannot_accept_a_service_before_the_operator_requests_it(
     phase: AttemptPhase, reason: Reason | None, wording
 ) -> None:
     at = session()
@@ -91,14 +97,14 @@ async def test_nobody_goes_on_with_a_service_that_the_operator_does_not_offer_no
     signing: list[Callable[[], object]] = [
         lambda: proposal_messages.propose_actions(at, [RIGHT]),
         lambda: proposal_messages.vote(at, proposed(RIGHT), "b" * 64, messages.YES, "a vote for"),
-        lambda: proposal_messages.insist_on_the_same(at, [RIGHT]),
+        lambda: proposal_messages.recheck_actions(at, [RIGHT]),
     ]
     for sign in signing:
         with pytest.raises(Failure) as refused:
             sign()
         assert code(refused) is Exit.NOT_NOW
     with pytest.raises(Failure) as refused:
-        await proposal_messages.insist_on_waiting_for_shares(at)
+        await proposal_messages.check_shares_needed(at)
     assert code(refused) is Exit.NOT_NOW
     assert str(refused.value) == wording
     assert proposal_messages.vote(at, proposed(RIGHT), "b" * 64, messages.NO, "a vote against")
@@ -107,16 +113,16 @@ async def test_nobody_goes_on_with_a_service_that_the_operator_does_not_offer_no
 
 async def test_a_proposal_prepared_for_the_service_of_an_earlier_attempt_is_not_sent(wording) -> None:
     prepared = await proposal_messages.supported_actions(session(), messages.proposal([RIGHT], 7))
-    proposal_messages.insist_on_the_same(session(), prepared)
+    proposal_messages.recheck_actions(session(), prepared)
     later = replace(session(), expected=Expected(FORK, key_fingerprint(FORK), key_fingerprint(BEFORE)))
     with pytest.raises(Failure) as refused:
-        proposal_messages.insist_on_the_same(later, prepared)
+        proposal_messages.recheck_actions(later, prepared)
     assert code(refused) is Exit.UNSAFE
     assert re.sub("[0-9a-f]{8,}", "<key>", str(refused.value)) == wording
     assert not await proposal_messages.supported_actions(later, messages.ballot("b" * 64, "1234" * 16, messages.NO, 7))
 
 
-def test_a_stranger_is_not_let_in(wording) -> None:
+def test_an_unknown_node_is_not_trusted(wording) -> None:
     stranger = gov_api.transition_node_to_trusted("d" * 64, "230101000000Z")
     with pytest.raises(Failure) as refused:
         proposal_messages.propose_actions(session(), [stranger])
@@ -129,14 +135,14 @@ def test_a_stranger_is_not_let_in(wording) -> None:
     assert proposal_messages.vote(session(), proposed(stranger), "b" * 64, messages.NO, "a vote against")
 
 
-def test_nothing_is_signed_where_a_check_failed() -> None:
-    session(Check(ServiceFinding.GOOD, "fine"), Check(ServiceFinding.DOUBT, "beside")).insist()
+def test_a_failed_check_prevents_signing() -> None:
+    session(Check(ServiceFinding.GOOD, "fine"), Check(ServiceFinding.DOUBT, "beside")).require_safe()
     with pytest.raises(Failure, match="another key") as refused:
-        session(Check(ServiceFinding.GOOD, "fine"), Check(ServiceFinding.BAD, "another key")).insist()
+        session(Check(ServiceFinding.GOOD, "fine"), Check(ServiceFinding.BAD, "another key")).require_safe()
     assert code(refused) is Exit.UNSAFE
 
 
-def test_decided_proposals_take_no_votes_and_only_ones_own_are_withdrawn() -> None:
+def test_closed_proposals_refuse_votes_and_only_the_proposer_can_withdraw() -> None:
     with pytest.raises(Failure) as refused:
         proposal_messages.vote(session(), proposed(RIGHT, state="Accepted"), "b" * 64, messages.YES, "")
     assert code(refused) is Exit.NOT_NOW
@@ -147,7 +153,7 @@ def test_decided_proposals_take_no_votes_and_only_ones_own_are_withdrawn() -> No
     assert made.request.proposal_id == "1234" * 16
 
 
-def test_what_a_member_reads_before_signing_tells_one_proposal_from_what_it_would_do(wording) -> None:
+def test_the_signing_summary_lists_each_action(wording) -> None:
     actions = [gov_api.trigger_snapshot(), gov_api.remove_node("ab" * 32)]
     proposal = proposal_messages.propose_actions(session(), actions).lines
     _, second, _ = proposal
@@ -160,7 +166,7 @@ def test_what_a_member_reads_before_signing_tells_one_proposal_from_what_it_woul
     assert len(would) == len(actions)
 
 
-def test_what_follows_rests_on_the_answer() -> None:
+def test_the_follow_up_message_depends_on_the_response() -> None:
     reply = {"proposalId": "ab", "proposalState": "Open", "ballotCount": 0}
     ballot = follow_up(Then.VOTE_YES, "m" * 64, reply, 7)
     assert ballot is not None
@@ -174,14 +180,14 @@ def test_what_follows_rests_on_the_answer() -> None:
 
 
 @pytest.mark.parametrize(("state", "ballots"), [("Accepted", 2), ("Open", 1), ("Dropped", 3)])
-def test_what_became_of_a_ballot(state: str, ballots: int, wording) -> None:
+def test_the_result_of_a_ballot(state: str, ballots: int, wording) -> None:
     reply = {"proposalState": state, "ballotCount": ballots, "proposalId": "ab" * 32}
     told = outcome(messages.ballot("m" * 64, "ab" * 32, messages.YES, 7), reply)
     assert told == wording
     assert len(told) < 78, "a line of a terminal"
 
 
-def test_what_was_done_for_programs() -> None:
+def test_signing_results_as_json() -> None:
     done = SigningResult(messages.ballot("m" * 64, "ab", messages.YES, 7), Answer(200, {"ballotCount": 1}, "2.7"))
     assert document("bank", "m" * 64, [done]) == {
         "network": "bank",
@@ -198,7 +204,7 @@ def text(what: object) -> str:
     return "".join(f"{line.rstrip()}\n" for line in captured.get().splitlines())
 
 
-def test_who_has_acted_and_who_has_not(wording) -> None:
+def test_the_members_section_shows_votes_and_inactive_members(wording) -> None:
     ballots = Ballots(proposed(gov_api.remove_node("ab" * 32)), ("a" * 64,))
     shown = text(members_section(Governance(tuple(PEOPLE), 2, (ballots,))))
     assert [shown.count(name) for name in ("bob", "carol")] == [1, 1], "carol is not active, so no vote is awaited"
@@ -230,14 +236,14 @@ def test_shares_are_shown_as_reported(wording) -> None:
     assert [shown, none, unknown] == wording
 
 
-def test_where_no_node_is_asked_the_operators_word_is_shown(wording) -> None:
-    shown = text(written_section(WRITTEN))
+def test_offline_governance_comes_from_the_status(wording) -> None:
+    shown = text(governance_status_section(WRITTEN))
     for fact in ("carol", "abababab", "do it", "alice", "bob", "11"):
         assert fact in shown
     assert shown == wording
 
 
-def test_what_is_not_known_is_said_to_be_so() -> None:
+def test_a_governance_read_error_is_shown() -> None:
     assert "no node answered" in text(members_section(Governance(problem="no node answered")))
 
 
@@ -259,7 +265,7 @@ def session_with_joiner(**fields: Any) -> Session:
     return at
 
 
-def test_a_joiner_whose_target_answers_is_trusted() -> None:
+def test_a_joiner_with_a_responsive_target_is_trusted() -> None:
     at = session_with_joiner()
     assert proposal_messages.node_changes(at.network.status, PENDING, "260101000000Z") == [TRUST]
     assert proposal_messages.vote(at, proposed(TRUST), "b" * 64, messages.YES, "a vote for")
@@ -273,12 +279,12 @@ def test_a_joiner_whose_target_answers_is_trusted() -> None:
         pytest.param({"join_target": "silent"}, Exit.NOT_NOW, id="target silent"),
     ],
 )
-def test_no_joiner_is_trusted_that_would_not_hear_of_it(fields: dict[str, Any], exit_code: Exit, wording) -> None:
+def test_a_joiner_that_cannot_join_is_not_trusted(fields: dict[str, Any], exit_code: Exit, wording) -> None:
     at = session_with_joiner(**fields)
     signing: list[Callable[[], object]] = [
         lambda: proposal_messages.propose_actions(at, [TRUST]),
         lambda: proposal_messages.vote(at, proposed(TRUST), "b" * 64, messages.YES, "a vote for"),
-        lambda: proposal_messages.insist_on_the_same(at, [TRUST]),
+        lambda: proposal_messages.recheck_actions(at, [TRUST]),
     ]
     for sign in signing:
         with pytest.raises(Failure) as refused:

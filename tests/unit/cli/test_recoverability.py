@@ -9,7 +9,7 @@ ROLES = {"P": "Participant", "O": "Owner", "N": "NonParticipant", "p": "Particip
 
 
 def people(roles: str) -> list[ConsortiumMember]:
-    """Members by their roles; in lower case: who has not acknowledged the state."""
+    """Return one member for each role letter. Lower case means that the member has not acknowledged the state."""
     status = {True: "Active", False: "Accepted"}
     return [ConsortiumMember(f"{role}{n}", f"{n}", status[role.isupper()], ROLES[role]) for n, role in enumerate(roles)]
 
@@ -28,7 +28,9 @@ def people(roles: str) -> list[ConsortiumMember]:
         ("PP", None, "dim", []),
     ],
 )
-def test_who_could_recover_today(roles: str, threshold: int | None, style: str, needed: list[str], wording) -> None:
+def test_recoverability_by_roles_and_threshold(
+    roles: str, threshold: int | None, style: str, needed: list[str], wording
+) -> None:
     found = recoverability(people(roles), threshold)
     assert found.style == style
     assert all(name in found.words for name in needed)

@@ -11,7 +11,7 @@ from ccf_operator.cli import decisions
 from ccf_operator.cli.advice import NOBODY, advise
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.network import Network
-from ccf_operator.cli.recovery_plan import RecoveryPlan, plan, render, what_a_start_does
+from ccf_operator.cli.recovery_plan import RecoveryPlan, plan, render, render_start_effects
 from ccf_operator.cli.screen import screen
 from ccf_operator.cli.terminal import plain
 from ccf_operator.domain.decide import decide
@@ -32,11 +32,11 @@ def commands(made: RecoveryPlan) -> list[str]:
 
 
 @pytest.mark.parametrize("name", WORLDS)
-def test_there_is_a_plan_in_every_phase_and_it_fits(name: str) -> None:
+def test_every_phase_has_a_plan_that_fits_the_screen(name: str) -> None:
     assert max(map(len, rendered(observe(WORLDS[name]())).splitlines())) <= 80
 
 
-def test_where_approval_is_awaited_the_loss_is_shown_and_every_way_on() -> None:
+def test_a_plan_that_needs_approval_shows_the_loss_and_the_options() -> None:
     observed = observe(phases.awaiting_approval())
     attempt = observed.network.status.attempt
     assert attempt is not None
@@ -49,7 +49,7 @@ def test_where_approval_is_awaited_the_loss_is_shown_and_every_way_on() -> None:
     ]
 
 
-def test_in_mode_manual_nothing_is_missing_and_others_can_be_pinned() -> None:
+def test_manual_mode_reports_no_loss_and_offers_other_volumes() -> None:
     world = World(recovery={"mode": "Manual"}).running()
     world.kill(*world.living())
     world.settle()
@@ -58,7 +58,7 @@ def test_in_mode_manual_nothing_is_missing_and_others_can_be_pinned() -> None:
     assert sum("recovery pin bank bank-ledger" in command for command in commands(made)) == 2
 
 
-def test_nothing_is_said_to_be_there_before_all_candidates_have_a_result(wording) -> None:
+def test_no_loss_is_not_claimed_before_all_candidates_finish(wording) -> None:
     observed = observe(phases.recovering())
     attempt = observed.network.status.attempt
     assert attempt is not None
@@ -69,7 +69,7 @@ def test_nothing_is_said_to_be_there_before_all_candidates_have_a_result(wording
     assert complete == wording
 
 
-def test_a_candidate_that_awaits_its_comparison_is_not_shown_as_whole(wording) -> None:
+def test_a_candidate_that_awaits_comparison_is_not_shown_as_intact(wording) -> None:
     observed = observe(phases.recovering())
     attempt = observed.network.status.attempt
     assert attempt is not None
@@ -91,18 +91,18 @@ def rendered(observed: ObservedNetwork) -> str:
     return "".join(f"{line.rstrip()}\n" for line in captured.get().splitlines())
 
 
-def test_in_peace_there_is_nothing_to_do(wording) -> None:
+def test_no_options_are_offered_while_there_is_a_quorum(wording) -> None:
     for name in ("running", "degraded", "awaiting open"):
         made = plan(observe(WORLDS[name]()).network)
         assert made.choices == ()
         assert made.now == wording
 
 
-def test_silence_proves_nothing(wording) -> None:
+def test_the_operator_waits_while_quorum_loss_is_only_suspected(wording) -> None:
     assert plan(observe(phases.suspected()).network).now == wording
 
 
-def test_after_an_abort_one_can_resume_and_where_volumes_were_found_adopt_or_disown() -> None:
+def test_options_after_an_abort_and_for_orphaned_volumes() -> None:
     assert commands(plan(observe(phases.paused()).network)) == ["kubectl ccf recovery resume bank"]
     assert commands(plan(observe(phases.volumes_found()).network)) == [
         "kubectl ccf recovery adopt bank",
@@ -110,7 +110,7 @@ def test_after_an_abort_one_can_resume_and_where_volumes_were_found_adopt_or_dis
     ]
 
 
-def test_of_several_services_one_is_named() -> None:
+def test_each_of_several_services_has_its_own_adopt_command() -> None:
     network = observe(phases.volumes_found()).network
     assert network.status.orphaned_volumes is not None
     network.status.orphaned_volumes.to_choose_from = ["v-0", "v-1"]
@@ -121,7 +121,7 @@ def test_of_several_services_one_is_named() -> None:
     ]
 
 
-def test_while_volumes_are_read_one_is_told_to_wait(wording) -> None:
+def test_no_decision_is_possible_while_volumes_are_read(wording) -> None:
     world = phases.volumes_being_read()
     observed = observe(world)
     made = plan(observed.network)
@@ -131,13 +131,13 @@ def test_while_volumes_are_read_one_is_told_to_wait(wording) -> None:
         with pytest.raises(Failure) as raised:
             made_by(observed.network, None, None)
         assert raised.value.code is Exit.NOT_NOW
-        assert raised.value.do == wording
+        assert raised.value.fix == wording
     advice = advise(observed.network)
     assert (advice.who, advice.commands) == (NOBODY, ())
     assert advice.what == wording
 
 
-def test_a_recovery_that_was_started_can_be_called_off_until_nodes_are_ended() -> None:
+def test_a_started_recovery_can_be_cancelled_until_nodes_are_terminated() -> None:
     world = phases.ending()
     made = plan(observe(world).network)
     assert "drill of March" in made.why[0]
@@ -153,7 +153,7 @@ def test_a_recovery_that_was_started_can_be_called_off_until_nodes_are_ended() -
     assert raised.value.code is Exit.NOT_NOW
 
 
-def test_a_recovery_can_be_started_of_a_service_that_runs_hangs_or_is_lost_in_mode_disabled() -> None:
+def test_start_applies_to_running_hung_and_lost_services() -> None:
     disabled = World(recovery={"mode": "Disabled"}).running()
     disabled.kill(*disabled.living())
     disabled.settle()
@@ -162,7 +162,7 @@ def test_a_recovery_can_be_started_of_a_service_that_runs_hangs_or_is_lost_in_mo
     assert "kubectl ccf recovery start bank" in commands(plan(observe(phases.suspected()).network))
 
 
-def test_it_is_shown_whose_word_an_attempt_began_by() -> None:
+def test_the_screen_shows_the_decision_that_started_an_attempt() -> None:
     world = phases.ending()
     world.settle()
     observed = observe(world)
@@ -173,7 +173,7 @@ def test_it_is_shown_whose_word_an_attempt_began_by() -> None:
     assert "drill of March" in " ".join(captured.get().split())
 
 
-def test_where_two_services_have_come_up_both_ways_are_shown_and_can_be_decided() -> None:
+def test_two_running_services_offer_approve_and_abort() -> None:
     asked = decide(seen_both(both())).status
     network = Network("bank", "default", UID, {}, asked)
     made = plan(network)
@@ -190,38 +190,38 @@ def test_where_two_services_have_come_up_both_ways_are_shown_and_can_be_decided(
         assert [e.state.value for e in effects if isinstance(e, AnswerDecision)] == ["Applied"]
 
 
-def test_where_both_have_been_lost_since_the_same_ways_are_shown() -> None:
+def test_two_lost_services_offer_approve_and_abort() -> None:
     made = plan(Network("bank", "default", UID, {}, both_lost("2.9999").status))
     assert commands(made) == ["kubectl ccf recovery approve bank", "kubectl ccf recovery abort bank"]
     assert "2.9999" in made.possible_loss[0]
 
 
 @pytest.mark.parametrize("name", ["awaiting open", "recovering", "awaiting members", "ending"])
-def test_no_recovery_is_started_beside_another_nor_of_what_was_never_open(name: str) -> None:
+def test_start_is_refused_during_a_recovery_or_before_the_service_opens(name: str) -> None:
     with pytest.raises(Failure) as raised:
         decisions.start_decision(observe(WORLDS[name]()).network, None)
     assert raised.value.code is Exit.NOT_NOW
 
 
-def test_what_a_start_does_is_shown_and_fits() -> None:
+def test_the_effects_of_a_start_fit_the_screen() -> None:
     observed = observe(phases.running())
     out = plain(80)
     with out.capture() as captured:
-        out.print(what_a_start_does(observed.network))
+        out.print(render_start_effects(observed.network))
     shown = captured.get()
     assert all(name in shown for name in observed.network.pods)
     assert max(map(len, shown.splitlines())) <= 80
 
 
 def applied(world: World, decision: decisions.Decision) -> str:
-    """What the operator makes of a decision that is made as its manifest says."""
+    """Submit the decision's manifest to the operator, and return the resulting state."""
     spec = CCFRecoveryDecisionSpec.model_validate(decisions.manifest(observe(world).network, decision)["spec"])
     name = world.decide(spec.action, spec.token, volume=spec.volume, reason=spec.reason)
     world.settle()
     return world.answer(name)
 
 
-def test_the_operator_applies_what_is_decided() -> None:
+def test_the_operator_applies_each_decision() -> None:
     world = phases.awaiting_approval()
     assert applied(world, decisions.approve_decision(observe(world).network, "gone")) == "Applied"
     world = phases.recovering()
@@ -242,7 +242,7 @@ def refused(make: object, observed: ObservedNetwork, *arguments: object) -> Exit
     return failure.value.code
 
 
-def test_what_cannot_be_decided_now_says_so() -> None:
+def test_decisions_that_do_not_apply_are_refused() -> None:
     observed = observe(phases.running())
     assert refused(decisions.approve_decision, observed, None) is Exit.NOT_NOW
     assert refused(decisions.abort_decision, observed, None) is Exit.NOT_NOW
@@ -251,7 +251,7 @@ def test_what_cannot_be_decided_now_says_so() -> None:
     assert refused(decisions.volume_decision, observe(phases.recovering()), Action.PIN, "other", None) is Exit.NOT_FOUND
 
 
-def test_the_object_is_the_one_that_the_operator_tells_people_to_write() -> None:
+def test_the_manifest_matches_the_one_in_the_operator_instructions() -> None:
     world = phases.awaiting_approval()
     network = observe(world).network
     made = decisions.manifest(network, decisions.approve_decision(network, None))

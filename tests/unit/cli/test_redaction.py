@@ -4,7 +4,7 @@ from ccf_operator.cli.redaction import redact
 from members import generate_member
 
 
-def test_private_keys_and_tokens_go_and_everything_else_stays() -> None:
+def test_only_private_keys_and_tokens_are_removed() -> None:
     member = generate_member("alice")
     text = (
         f"{member.certificate_pem}{member.key_pem}{member.encryption_key_pem}\n"
@@ -15,6 +15,6 @@ def test_private_keys_and_tokens_go_and_everything_else_stays() -> None:
     clean = redact(text)
     assert member.certificate_pem in clean
     assert "committed 4.1207" in clean
-    beside_the_certificate = clean.replace(member.certificate_pem, "")  # whose letters are by chance
+    beside_the_certificate = clean.replace(member.certificate_pem, "")  # base64 can contain any of the strings
     for secret in ("PRIVATE KEY", "abcdefghijklmnop", "eyJ", "hunter22", "0123456789"):
         assert secret not in beside_the_certificate

@@ -29,19 +29,19 @@ def rollout(**fields: Any) -> RolloutStatus:
     return RolloutStatus(**{**known, **fields})
 
 
-def test_to_abort_names_what_was_before_and_nothing_else() -> None:
+def test_abort_restores_only_the_changed_fields() -> None:
     assert abort_patch(network(rollout())) == {"spec": {"image": "ccf:7", "rollout": {"paused": False}}}
     other = rollout(to=Revision(image="ccf:7", command=["/bin/other"]))
     assert abort_patch(network(other))["spec"]["command"] == ["/bin/ccf"]
 
 
 @pytest.mark.parametrize("found", [None, rollout(phase="Complete"), rollout(to=OLD)])
-def test_there_must_be_something_to_go_back_to(found: RolloutStatus | None) -> None:
+def test_abort_requires_a_previous_revision(found: RolloutStatus | None) -> None:
     with pytest.raises(Failure):
         abort_patch(network(found))
 
 
-def test_to_abort_twice_does_not_name_again_what_was_aborted(wording) -> None:
+def test_a_second_abort_does_not_undo_the_rollback(wording) -> None:
     back = rollout(previous=NEW, to=OLD, rollback=True, phase="StartingNode")
     with pytest.raises(Failure) as refused:
         abort_patch(network(back))
@@ -50,7 +50,7 @@ def test_to_abort_twice_does_not_name_again_what_was_aborted(wording) -> None:
     assert abort_patch(network(back))["spec"]["image"] == "ccf:8"
 
 
-def test_to_abort_names_the_storage_class_of_before_once(wording) -> None:
+def test_abort_restores_the_previous_storage_class_once(wording) -> None:
     moving = rollout(to=OLD, from_storage_class="old")
     assert abort_patch(network(moving, storage={"storageClassName": "typo"})) == {
         "spec": {"storage": {"storageClassName": "old"}, "rollout": {"paused": False}}
@@ -60,7 +60,7 @@ def test_to_abort_names_the_storage_class_of_before_once(wording) -> None:
     assert str(refused.value) == wording
 
 
-def test_there_is_no_way_back_to_an_older_major_version_once_the_newer_has_joined() -> None:
+def test_abort_is_refused_after_a_newer_major_version_has_joined() -> None:
     images = [ImageRecord(image="ccf:7", at=at(0), version="6.0.28"), ImageRecord(image="ccf:8", at=at(0))]
     observed = network(rollout())
     for newest, is_refused in (("6.0.28", False), ("7.0.22", True)):
@@ -71,11 +71,11 @@ def test_there_is_no_way_back_to_an_older_major_version_once_the_newer_has_joine
             abort_patch(known)
 
 
-def test_each_resumption_is_another() -> None:
+def test_each_resume_patch_is_different() -> None:
     assert resume_patch(at(1)) != resume_patch(at(2))
 
 
-def test_nodes_to_replace_are_added_and_those_that_are_gone_forgotten(wording) -> None:
+def test_replace_adds_the_node_and_drops_nodes_that_are_gone(wording) -> None:
     observed = network()
     first, second, *_ = [record.name for record in observed.status.nodes]
     before = replace(observed, spec={"rollout": {"replace": ["bank-gone", first]}})
@@ -85,7 +85,7 @@ def test_nodes_to_replace_are_added_and_those_that_are_gone_forgotten(wording) -
     assert str(refused.value) == wording
 
 
-def test_how_far_it_is_fits_on_a_few_lines(wording) -> None:
+def test_the_rollout_description(wording) -> None:
     lines = describe(rollout(message="they crash"))
     assert all(fact in " ".join(lines) for fact in ("Stopped", "1", "3", "ccf:7", "ccf:8", "they crash"))
     assert len(lines) == 3
@@ -93,11 +93,11 @@ def test_how_far_it_is_fits_on_a_few_lines(wording) -> None:
     assert len(describe(None)) == 1
 
 
-def test_the_machines_that_are_drained_are_named() -> None:
+def test_drained_kubernetes_nodes_are_listed() -> None:
     assert "m1, m2" in " ".join(describe(rollout(drained_machines=["m1", "m2"])))
 
 
-def test_to_abort_takes_back_all_that_nodes_are_replaced_for_and_leaves_the_rest() -> None:
+def test_abort_restores_only_settings_that_cause_a_rollout() -> None:
     before = spec(pods={"labels": {"team": "a"}})
     now = spec(nodes=5, workerThreads=64, pods={"labels": {"tier": "b"}, "hostSpread": "Preferred"})
     observed = network(rollout(to=OLD), **now.model_dump(mode="json", by_alias=True, exclude_defaults=True))

@@ -24,12 +24,13 @@ from unit.cli.screens import shown
 @pytest.mark.parametrize("name", WORLDS)
 def test_every_phase_fits_and_is_plain_text_outside_a_terminal(name: str, width: int) -> None:
     text = shown(observe(WORLDS[name]()), width)
-    assert max(cell_len(line) for line in text.splitlines() if "kubectl taint" not in line) <= width
+    prose = [line for line in text.splitlines() if not line.lstrip().startswith(("kubectl ", "echo "))]
+    assert max(map(cell_len, prose)) <= width
     assert "\x1b" not in text
 
 
 @pytest.mark.parametrize("name", WORLDS)
-def test_phase_reason_message_and_node_names_are_whole(name: str) -> None:
+def test_the_phase_and_object_names_are_not_truncated(name: str) -> None:
     observed = observe(WORLDS[name]())
     status = observed.network.status
     text = shown(observed)
@@ -47,7 +48,7 @@ def test_the_screen_of_each_phase(name: str, wording) -> None:
     assert shown(observe(WORLDS[name]()), 120) == wording
 
 
-def test_names_that_do_not_fit_lose_the_networks_name_alike() -> None:
+def test_long_names_are_shortened_consistently() -> None:
     observed = observe(phases.awaiting_members())
     long = "payments-settlement-production-eu-west-1"
     raw = observed.network.status.model_dump_json(by_alias=True)
@@ -63,7 +64,7 @@ def test_names_that_do_not_fit_lose_the_networks_name_alike() -> None:
     assert "…-0f1e2" not in wide
 
 
-def test_claims_that_nobody_uses_are_shown_with_the_command_that_removes_them(wording) -> None:
+def test_unused_pvcs_are_shown_with_a_delete_command(wording) -> None:
     observed = observe(phases.running())
     before = shown(observed, 160)
     observed.network.status.unused_claims = UnusedClaims(names=["v-j", "v-k"], command="kubectl delete pvc v-j v-k")
@@ -73,7 +74,7 @@ def test_claims_that_nobody_uses_are_shown_with_the_command_that_removes_them(wo
     assert added == wording
 
 
-def test_what_scrubbing_has_found_stands_beside_each_volume(wording) -> None:
+def test_scrub_results_are_shown_for_each_volume(wording) -> None:
     observed = observe(phases.degraded())
     one, other, *_ = observed.network.status.volumes
     known = {"at": observed.now, "generation": 0, "free_bytes": 60, "size_bytes": 80}
@@ -86,7 +87,7 @@ def test_what_scrubbing_has_found_stands_beside_each_volume(wording) -> None:
     assert text == wording
 
 
-def test_an_ended_node_is_shown_as_long_as_it_is_counted_on() -> None:
+def test_a_terminated_node_is_shown_while_it_is_in_the_configuration() -> None:
     assert "(137)" in shown(observe(phases.degraded()))
     assert "(137)" not in shown(observe(phases.awaiting_members()))
 
@@ -97,7 +98,7 @@ def test_steps_are_not_broken_apart() -> None:
     assert re.search(r"losers gone \+[\d.]+s", text)
 
 
-def test_on_call_is_given_the_word_to_say_of_each_silent_machine() -> None:
+def test_a_taint_command_is_shown_for_each_unreachable_kubernetes_node() -> None:
     observed = observe(phases.suspected())
     answering = {name for name, answers in observed.node_answers.items() if answers.reached}
     silent = [r.machine.name for r in observed.network.status.nodes if r.machine and r.name not in answering]
@@ -109,13 +110,13 @@ def test_on_call_is_given_the_word_to_say_of_each_silent_machine() -> None:
     assert text.count("kubectl taint") == 2
 
 
-def test_nobody_is_given_a_word_to_say_of_machines_that_are_ready_and_run_their_nodes(wording) -> None:
+def test_no_taint_command_is_shown_for_ready_kubernetes_nodes(wording) -> None:
     text = shown(observe(phases.not_answering()), 160)
     assert "kubectl taint" not in text
     assert text == wording
 
 
-def test_a_screen_that_is_too_low_says_that_there_is_more(wording) -> None:
+def test_a_short_screen_reports_hidden_lines(wording) -> None:
     observed = observe(phases.awaiting_members())
     whole = shown(observed).rstrip().splitlines()
     low = plain(80)
@@ -129,16 +130,41 @@ def test_a_screen_that_is_too_low_says_that_there_is_more(wording) -> None:
     assert lines[-1] == wording
 
 
-def test_volumes_that_were_found_are_told_of_once() -> None:
+@pytest.mark.parametrize("previous_release", [False, True])
+def test_orphaned_volumes_are_listed_once(previous_release: bool) -> None:
     observed = observe(phases.volumes_found())
     found = observed.network.status.orphaned_volumes
     assert found is not None
+    if previous_release:
+        listed = "; ".join(f"{volume.name}: {volume.shows}" for volume in found.volumes)
+        observed.network.status.message = f"volumes of an earlier network of this name exist. {listed}"
     text = shown(observed, 400)
     for volume in found.volumes:
         assert text.count(shorten(volume.shows)) == sum(other.shows == volume.shows for other in found.volumes)
 
 
-def test_what_an_attempt_waits_for_is_told_once_whatever_is_in_the_way() -> None:
+@pytest.mark.parametrize(
+    "template",
+    [
+        pytest.param("Run this:\n{0}\nOr run this:\n  {1}\nThen wait.", id="own lines"),
+        pytest.param("run this: {0} . or run this: {1}", id="previous release with periods"),
+        pytest.param("look first ({0}); or run this: {1}. Then wait", id="previous release with parentheses"),
+    ],
+)
+@pytest.mark.parametrize("field", ["next_step", "message"])
+def test_commands_in_the_status_are_never_wrapped_or_shortened(template: str, field: str) -> None:
+    commands = (
+        "kubectl -n default get endpointslices -l kubernetes.io/service-name=bank-nodes -o wide",
+        f"""echo '{{"id": "{"ab" * 32}", "why": "a; b. (c)"}}' | kubectl -n default create -f -""",
+    )
+    observed = observe(phases.running())
+    setattr(observed.network.status, field, template.format(*commands))
+    lines = [line.strip() for line in shown(observed, 60).splitlines()]
+    assert [line for line in lines if line in commands] == list(commands)
+    assert "or run this:" in map(str.lower, lines)
+
+
+def test_the_attempt_message_is_shown_once() -> None:
     observed = observe(phases.awaiting_approval())
     status = observed.network.status
     assert status.attempt is not None
@@ -151,7 +177,7 @@ def test_what_an_attempt_waits_for_is_told_once_whatever_is_in_the_way() -> None
     assert " ".join(shown(observed, 1000).split()).count(why) == 1
 
 
-def test_the_scenes_are_what_they_are_called() -> None:
+def test_each_world_is_in_its_expected_phase() -> None:
     found = {name: make().status.phase for name, make in WORLDS.items()}
     assert found == {
         "creating": Phase.CREATING,
@@ -170,16 +196,16 @@ def test_the_scenes_are_what_they_are_called() -> None:
     }
 
 
-def test_the_primary_commits_and_lags_are_the_nodes_own_words() -> None:
+def test_roles_commits_and_lag_come_from_the_nodes() -> None:
     observed = observe(phases.running())
     text = shown(observed)
-    assert text.count("primary") == 1
-    assert text.count("backup") == 2
+    assert text.count("  primary  ") == 1
+    assert text.count("  backup  ") == 2
     commit = next(iter(observed.node_answers.values())).commit
     assert text.count(f"{commit}  0") == 3
 
 
-def test_a_node_that_is_silent_is_said_to_be(wording) -> None:
+def test_unresponsive_nodes_are_marked(wording) -> None:
     observed = observe(phases.suspected())
     commit = next(str(answers.commit) for answers in observed.node_answers.values() if answers.reached)
     lines = shown(observed, 160).splitlines()
@@ -190,26 +216,26 @@ def test_a_node_that_is_silent_is_said_to_be(wording) -> None:
     assert rows == wording
 
 
-def test_without_asking_nodes_there_are_no_commits_but_all_that_the_operator_knows(wording) -> None:
+def test_the_offline_screen_has_no_node_commits(wording) -> None:
     observed = observe(phases.running())
     text = shown(ObservedNetwork(observed.network, {}, observed.now))
     assert str(next(iter(observed.node_answers.values())).commit) + "  0" not in text
     assert text == wording
 
 
-def test_members_are_told_the_command_with_the_flags_that_find_the_network() -> None:
+def test_member_commands_include_the_cluster_flags() -> None:
     text = shown(observe(phases.awaiting_members()), 160, "--namespace", "consortium")
     assert MEMBERS in text
     assert "kubectl ccf open bank --namespace consortium" in text
 
 
-def test_commands_are_whole_however_long_the_flags_are() -> None:
+def test_commands_with_long_flags_are_not_wrapped() -> None:
     flags = ("--namespace", "x" * 63, "--context", "y" * 40)
     lines = [line.strip() for line in shown(observe(phases.awaiting_members()), 80, *flags).splitlines()]
     assert f"kubectl ccf open bank {' '.join(flags)}" in lines
 
 
-def test_on_call_is_told_how_to_go_on_where_approval_is_awaited() -> None:
+def test_the_administrator_is_pointed_to_the_plan_when_approval_is_required() -> None:
     text = shown(observe(phases.awaiting_approval()))
     assert ON_CALL in text
     assert "kubectl ccf recovery plan bank" in text
@@ -227,19 +253,19 @@ def test_candidates_show_txids_and_the_winner() -> None:
     assert attempt.winner.public_key in shown(observed)
 
 
-def test_history_says_how_long_it_took_and_how_it_ended() -> None:
+def test_history_shows_the_result_and_duration() -> None:
     text = shown(observe(phases.recovered()))
     assert re.search(r"1\s+Succeeded\s+2\.\d+\s+\d+", text)
 
 
-def test_a_pod_that_nobody_of_ours_made_stands_out(wording) -> None:
+def test_a_foreign_pod_is_highlighted(wording) -> None:
     text = shown(observe(phases.running(), "bank-fork"))
     assert text.count("bank-fork") >= 2, "in the table, and with advice"
     assert text == wording
 
 
 @pytest.mark.parametrize("status", ["True", "False", "Unknown"])
-def test_how_the_operators_own_member_stands_is_shown_where_there_is_one(status: str, wording) -> None:
+def test_the_operator_member_condition_is_shown(status: str, wording) -> None:
     observed = observe(phases.running())
     before = shown(observed)
     said = Condition(

@@ -34,7 +34,7 @@ def doubts(found: list[Check]) -> list[str]:
     return [one.what for one in found if one.finding is ServiceFinding.DOUBT]
 
 
-def test_a_fresh_service_and_a_recovered_one_are_found_to_be_the_operators() -> None:
+def test_new_and_recovered_services_pass_the_checks() -> None:
     fresh = observe(phases.awaiting_open())
     assert bad(fresh, next(iter(fresh.node_answers))) == []
     recovered = observe(phases.awaiting_members())
@@ -42,7 +42,7 @@ def test_a_fresh_service_and_a_recovered_one_are_found_to_be_the_operators() -> 
         assert bad(recovered, node) == []
 
 
-def test_nothing_is_offered_before_a_winner_is_chosen_or_a_service_exists() -> None:
+def test_no_service_is_expected_before_it_exists_or_a_winner_is_selected() -> None:
     for world in (phases.recovering(), phases.awaiting_approval(), phases.creating()):
         with pytest.raises(Failure) as refused:
             expected_service(observe(world).network)
@@ -50,7 +50,7 @@ def test_nothing_is_offered_before_a_winner_is_chosen_or_a_service_exists() -> N
 
 
 def forged(observed: ObservedNetwork, **network: object) -> NodeAnswers:
-    """The winner's answers, changed in what they say of the service."""
+    """Return the winner's responses with modified service fields."""
     answers = observed.node_answers[winner_of(observed)]
     assert answers.network is not None
     return replace(answers, network=replace(answers.network, **network))  # type: ignore[arg-type]
@@ -67,14 +67,14 @@ def test_another_service_on_the_right_node_is_a_fork(wording) -> None:
 
 
 @pytest.mark.parametrize("changed", [{"recovery_count": 7}, {"create_tx_id": None}])
-def test_another_recovery_than_the_chosen_one_is_refused(changed: dict[str, object]) -> None:
+def test_a_different_recovery_is_refused(changed: dict[str, object]) -> None:
     observed = observe(phases.awaiting_members())
     node = winner_of(observed)
     assert len(bad(observed, node, **{node: forged(observed, **changed)})) == 1
 
 
 @pytest.mark.parametrize("key", [None, "e" * 64])
-def test_a_service_that_goes_on_from_another_one_is_refused(key: str | None, wording) -> None:
+def test_a_wrong_previous_service_is_refused(key: str | None, wording) -> None:
     observed = observe(phases.awaiting_members())
     node = winner_of(observed)
     answers = replace(observed.node_answers[node], previous_identity_key=key)
@@ -82,14 +82,14 @@ def test_a_service_that_goes_on_from_another_one_is_refused(key: str | None, wor
     assert found == wording
 
 
-def test_another_node_behind_the_winners_name_is_refused() -> None:
+def test_a_wrong_node_identity_is_refused() -> None:
     observed = observe(phases.awaiting_members())
     node = winner_of(observed)
     assert bad(observed, node, **{node: replace(observed.node_answers[node], node_id="d" * 64)})
     assert bad(observed, node, **{node: replace(observed.node_answers[node], impostor=True)})
 
 
-def test_a_node_that_says_nothing_of_its_service_is_refused() -> None:
+def test_a_node_that_does_not_report_its_service_is_refused() -> None:
     observed = observe(phases.awaiting_members())
     node = winner_of(observed)
     assert bad(observed, node, **{node: replace(observed.node_answers[node], network=None, nodes=())})
@@ -108,7 +108,7 @@ def test_unknown_nodes_in_the_offered_service_are_refused() -> None:
     assert "cccccccc" in found
 
 
-def test_a_pod_that_nobody_of_ours_made_is_refused_and_doubted_when_it_stands_beside(wording) -> None:
+def test_a_foreign_pod_is_refused_as_a_target_and_reported_otherwise(wording) -> None:
     observed = observe(phases.awaiting_members(), "bank-fork")
     node = winner_of(observed)
     fork = replace(forged(observed, service_key="f" * 64), node_id="b" * 64)
@@ -125,7 +125,7 @@ def test_a_pod_that_nobody_of_ours_made_is_refused_and_doubted_when_it_stands_be
     assert not [one for one in beside if one.finding is ServiceFinding.BAD]
 
 
-def test_members_are_not_asked_while_losers_may_run(wording) -> None:
+def test_signing_is_refused_while_other_candidates_may_run(wording) -> None:
     observed = observe(phases.awaiting_members())
     assert observed.network.status.attempt is not None
     observed.network.status.attempt.timeline.losers_gone_at = None
@@ -133,7 +133,7 @@ def test_members_are_not_asked_while_losers_may_run(wording) -> None:
     assert found == wording
 
 
-def test_a_node_whose_key_the_operator_does_not_know_yet_is_not_believed(wording) -> None:
+def test_a_node_with_an_unrecorded_key_is_refused(wording) -> None:
     observed = observe(phases.awaiting_members())
     node = winner_of(observed)
     record = observed.network.status.node(node)
@@ -144,7 +144,7 @@ def test_a_node_whose_key_the_operator_does_not_know_yet_is_not_believed(wording
     assert found == wording
 
 
-def test_a_pod_put_in_the_place_of_the_operators_is_refused(wording) -> None:
+def test_a_replaced_pod_is_refused(wording) -> None:
     observed = observe(phases.awaiting_members())
     node = winner_of(observed)
     pods = {**observed.network.pods, node: replace(observed.network.pods[node], uid="another")}
@@ -154,7 +154,7 @@ def test_a_pod_put_in_the_place_of_the_operators_is_refused(wording) -> None:
 
 
 @pytest.mark.parametrize("lie", ["9.99999", "2.1", "nonsense"])
-def test_a_status_that_claims_another_txid_than_its_service_was_made_of_is_refused(lie: str, wording) -> None:
+def test_an_inconsistent_winner_txid_is_refused(lie: str, wording) -> None:
     observed = observe(phases.awaiting_members())
     attempt = observed.network.status.attempt
     assert attempt is not None
@@ -164,8 +164,8 @@ def test_a_status_that_claims_another_txid_than_its_service_was_made_of_is_refus
     assert found == wording
 
 
-def test_a_status_that_names_a_fork_as_the_winner_is_unmasked_by_what_the_member_knows(wording) -> None:
-    """Whoever can write the status can offer a ledger of another service; not one of the member's own."""
+def test_the_known_service_certificate_detects_a_forged_winner(wording) -> None:
+    """Anyone who can write the status can name another service. The member's own certificate reveals this."""
     observed = observe(phases.awaiting_members())
     node, mine, others = winner_of(observed), generate_operator_member("mine"), generate_operator_member("others")
     key = key_fingerprint(mine.certificate_pem)
@@ -183,7 +183,7 @@ def test_a_status_that_names_a_fork_as_the_winner_is_unmasked_by_what_the_member
     assert re.sub("[0-9a-f]{8,}", "<key>", found) == wording
 
 
-def test_members_are_shown_what_a_person_has_approved_to_be_missing(wording) -> None:
+def test_members_see_the_approved_data_loss(wording) -> None:
     world = phases.awaiting_approval()
     assert world.status.attempt is not None
     loss = world.status.attempt.possible_loss

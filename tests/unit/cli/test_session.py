@@ -24,9 +24,7 @@ SERVICE = generate_operator_member("service").certificate_pem
         (403, "AuthorizationFailed", Exit.REFUSED),
     ],
 )
-async def test_a_message_that_may_have_been_carried_out_was_not_refused(
-    status: int, code: str, exit_code: Exit, wording
-) -> None:
+async def test_a_timeout_is_not_reported_as_a_refusal(status: int, code: str, exit_code: Exit, wording) -> None:
     answer = httpx.Response(status, json={"error": {"code": code, "message": "no response was received"}})
     client = GovernanceClient("node:8080", SERVICE, transport=httpx.MockTransport(lambda _: answer))
     expected = Expected(SERVICE, key_fingerprint(SERVICE))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from ccf_operator.api.attempt_status import CandidateStage
-from ccf_operator.cli.attempt_view import how_far
+from ccf_operator.cli.attempt_view import describe_progress
 from ccf_operator.cli.commands.status import Observation, document
 from unit.cli import phases
 from unit.cli.screens import shown
@@ -19,4 +19,4 @@ def test_a_waiting_joiner_is_pending():
 
 def test_a_replay_shows_its_seqno_or_else_its_duration(wording):
     candidates = [candidate("a", stage=CandidateStage.READING, started_at=at(0), progress=seqno) for seqno in (17, 0)]
-    assert [how_far(one, at(720)) for one in candidates] == wording
+    assert [describe_progress(one, at(720)) for one in candidates] == wording

@@ -16,11 +16,11 @@ from ccf_operator.cli import recovery_plan
 from ccf_operator.cli.commands.status import Observation, document
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.network import Network, from_objects
-from ccf_operator.cli.proposal_check import insist_on_able_joiners
+from ccf_operator.cli.proposal_check import require_viable_joiners
 from ccf_operator.cli.proposal_messages import node_changes
 from ccf_operator.cli.rollout import abort_patch, describe
 from ccf_operator.cli.screen import screen
-from ccf_operator.cli.service import insist_on_asked
+from ccf_operator.cli.service import require_members_requested
 from ccf_operator.cli.terminal import plain
 from ccf_operator.cli.tolerant_reading import read_spec, read_status
 from ccf_operator.domain.spec_digests import revision_settings
@@ -87,16 +87,16 @@ def test_a_malformed_status_is_refused_by_the_name_of_its_field() -> None:
 def test_members_do_not_accept_a_service_in_an_unknown_step(wording) -> None:
     asked = phases.network_object(phases.awaiting_members())["status"]
     new_reason = with_value(asked, ("attempt", "reason"), NEW)
-    insist_on_asked(network_with(new_reason))
+    require_members_requested(network_with(new_reason))
     for status in (
         with_value(asked, ("attempt", "phase"), NEW),
         with_value(new_reason, ("requiredAction", "kind"), NEW),
         with_value(new_reason, ("requiredAction",), None),
     ):
         with pytest.raises(Failure) as refused:
-            insist_on_asked(network_with(status))
+            require_members_requested(network_with(status))
         assert refused.value.code is Exit.NOT_NOW
-    assert (refused.value.why, refused.value.do) == wording
+    assert (refused.value.why, refused.value.fix) == wording
 
 
 @pytest.mark.parametrize("path", [("quorum", "evidence", 0, "state"), ("nodes", 0, "stop"), ("nodes", 1, "stop")])
@@ -111,7 +111,7 @@ def test_members_do_not_trust_a_joiner_on_an_unknown_state(path) -> None:
 
     assert node_changes(network.status, {joiner: "Pending"}, since) == []
     with pytest.raises(Failure):
-        insist_on_able_joiners(network, trust)
+        require_viable_joiners(network, trust)
 
 
 def test_abort_ignores_unknown_fields_of_the_spec_but_does_not_restore_half_of_the_settings(wording) -> None:

@@ -74,7 +74,7 @@ def refusal(read, *files):
         read(*files)
     assert refused.value.code is Exit.USAGE
     assert str(files[0]) in refused.value.why
-    return f"{refused.value.why}\n{refused.value.do}".replace(f"{files[0].parent}/", "")
+    return f"{refused.value.why}\n{refused.value.fix}".replace(f"{files[0].parent}/", "")
 
 
 @seeded
@@ -206,7 +206,7 @@ def test_documents_are_exact_and_harmless_in_any_locale(monkeypatch, form, encod
     monkeypatch.setattr(sys, "stdout", io.TextIOWrapper(written, encoding, errors="replace"))
     write({"value": value}, form)
     text = written.getvalue().decode()
-    assert terminal.harmless(text) == text
+    assert terminal.escape_controls(text) == text
     assert yaml.safe_load(text) == {"value": value}
 
 

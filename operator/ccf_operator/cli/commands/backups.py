@@ -1,4 +1,4 @@
-"""kubectl ccf backup, backups, verify-backup, restore: copies of a ledger that outlive the cluster."""
+"""Implements the `backup`, `backups`, `verify-backup` and `restore` commands."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from ccf_operator.cli.kubectl import Kubectl, KubectlFailed, cluster_failure
 from ccf_operator.cli.manifest_file import read_objects
 from ccf_operator.cli.network import load
 from ccf_operator.cli.options import DryRun, Format, NetworkName, Output, on_cluster
-from ccf_operator.cli.output import for_people, write
+from ccf_operator.cli.output import message_console, write
 from ccf_operator.cli.tolerant_reading import read_spec, read_status
 from ccf_operator.domain.backups.conditions import is_finished
 from ccf_operator.domain.backups.verification import is_verification_pending
@@ -28,32 +28,47 @@ from ccf_operator.model.command_lines import kubectl_command, plugin_command
 _RESOURCE = f"{labels.BACKUP_PLURAL}.{labels.GROUP}"
 _POLL_SECONDS = 1.0
 
-_ADDRESS = "s3://BUCKET[/PREFIX], pvc://CLAIM[/PREFIX]"
+_ADDRESS = "s3://BUCKET[/PREFIX], pvc://PVC[/PREFIX]"
 _SNAPSHOT = "volumesnapshot://"
 To = Annotated[
-    str, typer.Option("--to", metavar="ADDRESS", help=f"Where the copy goes: {_ADDRESS}, or {_SNAPSHOT}[CLASS].")
+    str, typer.Option("--to", metavar="ADDRESS", help=f"Destination of the backup: {_ADDRESS}, or {_SNAPSHOT}[CLASS].")
 ]
 From = Annotated[
-    str, typer.Option("--from", metavar="ADDRESS", help=f"Where the backup is: {_ADDRESS}, or {_SNAPSHOT}NAME.")
+    str, typer.Option("--from", metavar="ADDRESS", help=f"Location of the backup: {_ADDRESS}, or {_SNAPSHOT}NAME.")
 ]
-Endpoint = Annotated[str | None, typer.Option("--endpoint", metavar="URL", help="Of the object store, if not AWS.")]
-Region = Annotated[str | None, typer.Option("--region", metavar="NAME", help="Of the bucket, if not us-east-1.")]
+Endpoint = Annotated[
+    str | None,
+    typer.Option("--endpoint", metavar="URL", help="URL of the S3-compatible object storage. The default is AWS."),
+]
+Region = Annotated[
+    str | None, typer.Option("--region", metavar="NAME", help="Region of the bucket. The default is us-east-1.")
+]
 Secret = Annotated[
-    str | None, typer.Option("--secret", metavar="NAME", help="The Secret with the credentials of the bucket.")
+    str | None, typer.Option("--secret", metavar="NAME", help="Secret that contains the bucket credentials.")
 ]
 ServiceAccount = Annotated[
     str | None,
-    typer.Option("--service-account", metavar="NAME", help="Instead: the ServiceAccount that the cloud gives them to."),
+    typer.Option(
+        "--service-account",
+        metavar="NAME",
+        help="ServiceAccount that receives bucket credentials through workload identity. Use it instead of --secret.",
+    ),
 ]
-NewName = Annotated[str, typer.Argument(metavar="NAME", help="Name of the CCFNetwork that is created.")]
+NewName = Annotated[str, typer.Argument(metavar="NAME", help="Name of the CCFNetwork to create.")]
 Manifest = Annotated[
     Path,
     typer.Option(
-        "--filename", "-f", metavar="FILE", help="Manifest of a CCFNetwork, YAML or JSON: its image, nodes, storage."
+        "--filename",
+        "-f",
+        metavar="FILE",
+        help="CCFNetwork manifest in YAML or JSON. The new network uses its spec and labels.",
     ),
 ]
 BackupName = Annotated[str, typer.Argument(metavar="BACKUP", help="Name of the CCFBackup.")]
-Which = Annotated[str | None, typer.Option("--backup", metavar="NAME", help="One that is not the newest.")]
+Which = Annotated[
+    str | None,
+    typer.Option("--backup", metavar="NAME", help="Name of the backup to restore. The default is the newest."),
+]
 
 
 @on_cluster
@@ -68,9 +83,11 @@ async def backup(
     dry_run: DryRun = False,
     output: Output = Format.TEXT,
 ) -> None:
-    """Copy the network's ledger to where it outlives the cluster.
+    """Back up the ledger of a network.
 
-    Waits until the copy was read back, and is whole."""
+    The command creates a CCFBackup and waits until the copy is complete and verified. To survive the loss of the
+    cluster, the destination must be outside of it.
+    """
     network = await load(kubectl, name)
     if to.startswith(_SNAPSHOT):
         class_name = to.removeprefix(_SNAPSHOT)
@@ -86,20 +103,23 @@ async def backup(
     if dry_run:
         write(manifest, Format.YAML if output is Format.TEXT else output)
         return
-    out = for_people(output)
+    out = message_console(output)
     try:
-        said = await kubectl.run("create", "--filename", "-", "--output", "json", stdin=json.dumps(manifest))
-        made = json.loads(said)["metadata"]["name"]
-        out.print(f"written: {labels.BACKUP_KIND} {made}")
-        status = await _follow(kubectl.within(network.namespace), made, output)
+        created = await kubectl.run("create", "--filename", "-", "--output", "json", stdin=json.dumps(manifest))
+        backup_name = json.loads(created)["metadata"]["name"]
+        out.print(f"Created {labels.BACKUP_KIND} {backup_name}.")
+        status = await _follow(kubectl.within(network.namespace), backup_name, output)
     except KubectlFailed as error:
         raise cluster_failure(error) from error
-    _show_result(made, status, output)
+    _show_result(backup_name, status, output)
 
 
 @on_cluster
 async def verify_backup(kubectl: Kubectl, name: BackupName, output: Output = Format.TEXT) -> None:
-    """Read a backup back, and say whether it is still whole."""
+    """Verify that a backup is still intact.
+
+    The operator reads the stored backup again. The command waits for the result.
+    """
     try:
         if await kubectl.get(_RESOURCE, name) is None:
             raise _no_backup(name)
@@ -113,7 +133,7 @@ async def verify_backup(kubectl: Kubectl, name: BackupName, output: Output = For
 
 @on_cluster
 async def backups(kubectl: Kubectl, output: Output = Format.TEXT) -> None:
-    """List the backups that were made from this namespace."""
+    """List the backups in the namespace."""
     try:
         items = json.loads(await kubectl.run("get", _RESOURCE, "--output", "json"))["items"]
     except KubectlFailed as error:
@@ -124,10 +144,12 @@ async def backups(kubectl: Kubectl, output: Output = Format.TEXT) -> None:
     table = Table("Backup", "Network", "Complete", "Verified", "TxID", "Bytes", box=None)
     for one in items:
         status = read_status(CCFBackupStatus, one.get("status") or {}, one["metadata"]["name"])
-        said = [found.status if (found := status.condition(kind)) is not None else "-" for kind in BackupCondition]
+        conditions = [
+            found.status if (found := status.condition(kind)) is not None else "-" for kind in BackupCondition
+        ]
         reached = [str(value) if value is not None else "-" for value in (status.tx_id, status.bytes)]
-        table.add_row(one["metadata"]["name"], one["spec"]["network"], *said, *reached)
-    for_people(output).print(table if items else "there are no backups")
+        table.add_row(one["metadata"]["name"], one["spec"]["network"], *conditions, *reached)
+    message_console(output).print(table if items else "No backups found.")
 
 
 @on_cluster
@@ -143,9 +165,11 @@ async def restore(
     which: Which = None,
     dry_run: DryRun = False,
 ) -> None:
-    """Create a network that goes on from a backup.
+    """Create a network from a backup.
 
-    What was committed after the backup is lost: a person approves that before the service is recovered."""
+    Transactions that were committed after the backup are lost. You must approve this loss before the operator recovers
+    the service.
+    """
     network = _new_network(name, manifest)
     if source.startswith(_SNAPSHOT):
         place = {"volumeSnapshot": {"name": source.removeprefix(_SNAPSHOT)}}
@@ -155,19 +179,25 @@ async def restore(
     if dry_run:
         write(network, Format.YAML)
         return
-    out = for_people(Format.TEXT)
+    out = message_console(Format.TEXT)
     try:
         if await kubectl.get(f"{labels.PLURAL}.{labels.GROUP}", name) is not None:
-            why = f"there is a CCFNetwork {name}: a backup is restored as a new one"
-            raise Failure(Exit.REFUSED, why, "choose another name, or delete that network if it is lost")
+            why = f"CCFNetwork {name} already exists. A backup can only be restored as a new network."
+            raise Failure(
+                Exit.REFUSED, why, "Choose another name. If the existing network is permanently lost, delete it first."
+            )
         out.print((await kubectl.create(network)).strip())
     except KubectlFailed as error:
         raise cluster_failure(error) from error
-    out.print(f"once the backup is on a volume: {plugin_command('recovery', 'adopt', name)}")
+    adopt = plugin_command("recovery", "adopt", name)
+    out.print(f"After the operator has copied the backup to a volume, run:\n  {adopt}", soft_wrap=True)
 
 
 def _new_network(name: str, manifest: Path) -> dict[str, Any]:
-    """Spec and labels of a file's one CCFNetwork, under this name and in no namespace. Raises Failure."""
+    """Return a manifest with this name, no namespace, and the spec and labels of the CCFNetwork in a file.
+
+    Raises Failure unless the file contains exactly one CCFNetwork.
+    """
     found = [one for one in read_objects(manifest) if one.get("kind") == labels.KIND]
     match found:
         case [{"metadata": dict(metadata), "spec": dict(spec)}]:
@@ -178,29 +208,40 @@ def _new_network(name: str, manifest: Path) -> dict[str, Any]:
                 "metadata": {"name": name, **kept},
                 "spec": spec,
             }
-    raise Failure(Exit.USAGE, f"{manifest} does not hold exactly one CCFNetwork", "name the manifest of the network")
+    raise Failure(
+        Exit.USAGE,
+        f"File {manifest} does not contain exactly one CCFNetwork.",
+        "Provide the manifest of a single network.",
+    )
 
 
 def location(
     address: str, endpoint: str | None, secret: str | None, service_account: str | None, region: str | None = None
 ) -> dict[str, Any]:
-    """A place for backups, as manifests name it. Raises Failure."""
+    """Convert a backup address into its form in a manifest. Raises Failure if it or the credentials are invalid."""
     parts = urlsplit(address)
     prefix = {"prefix": parts.path.strip("/")} if parts.path.strip("/") else {}
     if parts.scheme == "pvc" and parts.netloc:
         return {"persistentVolumeClaim": {"claimName": parts.netloc}, **prefix}
     if parts.scheme != "s3" or not parts.netloc:
-        raise Failure(Exit.USAGE, f"{address!r} is no place for backups", f"write {_ADDRESS}, or {_SNAPSHOT}NAME")
+        raise Failure(
+            Exit.USAGE,
+            f"{address!r} is not a valid backup address.",
+            f"Use one of these forms: {_ADDRESS}, or {_SNAPSHOT}NAME",
+        )
     if (secret is None) == (service_account is None):
-        do = "name the Secret that has them, --secret NAME, or whom the cloud knows, --service-account NAME"
-        raise Failure(Exit.USAGE, "a bucket takes credentials of one kind", do)
+        fix = "Use --secret NAME for a Secret with the credentials, or --service-account NAME for workload identity."
+        raise Failure(Exit.USAGE, "A bucket requires exactly one of --secret and --service-account.", fix)
     who = {"credentialsSecretRef": {"name": secret}} if secret else {"serviceAccountName": service_account}
     where = {name: value for name, value in (("endpoint", endpoint), ("region", region)) if value}
     return {"s3": {"bucket": parts.netloc, **who, **where}, **prefix}
 
 
 async def _follow(kubectl: Kubectl, name: str, output: Format) -> CCFBackupStatus:
-    """Say how far a backup is until nothing more is due for it; its status then. Raises Failure if it is deleted."""
+    """Print a backup's progress until it is finished and verified, and return its final status.
+
+    Raises Failure if the CCFBackup is deleted.
+    """
     printed = ""
     while (found := await kubectl.get(_RESOURCE, name)) is not None:
         status = read_status(CCFBackupStatus, found.get("status") or {}, name)
@@ -210,37 +251,39 @@ async def _follow(kubectl: Kubectl, name: str, output: Format) -> CCFBackupStatu
         ):
             return status
         if (progress := _describe_progress(status)) != printed:
-            for_people(output).print(printed := progress)
+            message_console(output).print(printed := progress)
         await asyncio.sleep(_POLL_SECONDS)
     raise _no_backup(name)
 
 
 def _no_backup(name: str) -> Failure:
     return Failure(
-        Exit.REFUSED, f"there is no {labels.BACKUP_KIND} {name}", "kubectl ccf backups lists those there are"
+        Exit.REFUSED, f"{labels.BACKUP_KIND} {name} does not exist.", "To list the backups, run: kubectl ccf backups"
     )
 
 
 def _describe_progress(status: CCFBackupStatus) -> str:
     complete = status.condition(BackupCondition.COMPLETE)
     if status.verification.pod is not None:
-        return f"pod {status.verification.pod} reads it back"
+        return f"Pod {status.verification.pod} is verifying the backup."
     if complete is None or is_finished(status):
-        return "waiting for the operator"
+        return "Waiting for the operator."
     return f"{complete.reason}: {complete.message}"
 
 
 def _show_result(name: str, status: CCFBackupStatus, output: Format) -> None:
-    """Raises Failure unless the backup was just found whole."""
+    """Print the result. Raises Failure if the backup or its verification failed."""
     if output is not Format.TEXT:
         write({"backup": name, **status.model_dump(mode="json", by_alias=True, exclude_none=True)}, output)
-    do = f"correct what it names; {kubectl_command('describe', 'ccfb', name)} says all"
+    fix = f"Fix the reported problem. For details, run: {kubectl_command('describe', 'ccfb', name)}"
     if status.verification.problem is not None:
-        raise Failure(Exit.REFUSED, f"it could not be read: {status.verification.problem}", do)
+        raise Failure(Exit.REFUSED, f"The backup could not be read: {status.verification.problem}", fix)
     for condition in status.conditions:
         if condition.status == "False":
             damaged = condition.reason == BackupReason.DAMAGED
             why = f"{condition.reason}: {condition.message}"
-            raise Failure(Exit.REFUSED, why, "do not count on it, and make a new backup" if damaged else do)
-    sent = f", of which {status.sent_bytes} were sent" if status.sent_bytes is not None else ""
-    for_people(output).print(f"{name}: whole up to {status.tx_id}, {status.bytes} bytes{sent}")
+            raise Failure(Exit.REFUSED, why, "Do not rely on this backup. Create a new one." if damaged else fix)
+    sent = f", of which {status.sent_bytes} were transferred" if status.sent_bytes is not None else ""
+    message_console(output).print(
+        f"Backup {name} is intact up to TxID {status.tx_id}. It has {status.bytes} bytes{sent}."
+    )

@@ -1,4 +1,4 @@
-"""kubectl ccf certificates: which certificates run out when, and who renews them."""
+"""Implements the `certificates` command, which shows when certificates expire and who renews them."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.kubectl import Kubectl
 from ccf_operator.cli.network import load
 from ccf_operator.cli.options import Format, NetworkName, Output, on_cluster
-from ccf_operator.cli.output import Rows, say, titled, write
+from ccf_operator.cli.output import Commands, Rows, print_sections, titled, write
 from ccf_operator.cli.terminal import console
 from ccf_operator.domain.governance.certificates import operator_renews, renewal_provisos
 from ccf_operator.domain.presentation.conditions import ConditionType
@@ -24,37 +24,37 @@ from ccf_operator.model.identity import BadCertificate, expires_at
 
 @dataclass(frozen=True)
 class CertificateEnd:
-    """When the certificate of the service or of a node runs out."""
+    """Holds the expiry time of the service certificate or of a node certificate."""
 
     of: str
     at: datetime
 
     def document(self) -> dict[str, str]:
-        """The same for programs."""
+        """Return the expiry time for JSON or YAML output."""
         return {"of": self.of, "expiresAt": f"{self.at:%Y-%m-%dT%H:%M:%SZ}"}
 
 
 @on_cluster
 async def certificates(kubectl: Kubectl, name: NetworkName, output: Output = Format.TEXT) -> None:
-    """Show when certificates run out, and who renews them."""
+    """Show when certificates expire and who renews them."""
     status = (await load(kubectl, name)).status
     found = list(certificate_ends(status))
     if not found:
-        why = "no certificate of the network is known yet"
-        raise Failure(Exit.NOT_NOW, why, f"{plugin_command('status', name)} says where the network is")
+        why = "The operator has not recorded any certificates for this network yet."
+        raise Failure(Exit.NOT_NOW, why, f"To see the state of the network, run: {plugin_command('status', name)}")
     if output is not Format.TEXT:
         write([one.document() for one in found], output)
         return
     now = datetime.now(UTC)
-    rows = Rows("certificate", "runs out", "days left", network=name)
+    rows = Rows("certificate", "expires", "days left", network=name)
     for one in found:
         days = (one.at - now).days
         rows.add(one.of, f"{one.at:%Y-%m-%d %H:%M} UTC", Text(str(days), style="bad" if one.at <= now else ""))
-    say(console(), titled("Certificates", rows, _who_renews(status, name)))
+    print_sections(console(), titled("Certificates", rows, *_describe_renewal(status, name)))
 
 
 def certificate_ends(status: NetworkStatus) -> Iterator[CertificateEnd]:
-    """That of the service first, then those of the nodes that have not ended."""
+    """Yield the expiry time of the service certificate, and then of each node that has not terminated."""
     with suppress(BadCertificate):
         yield CertificateEnd("service", expires_at(status.service.certificate or ""))
     for record in status.nodes:
@@ -62,11 +62,12 @@ def certificate_ends(status: NetworkStatus) -> Iterator[CertificateEnd]:
             yield CertificateEnd(record.name, record.certificate_expires_at)
 
 
-def _who_renews(status: NetworkStatus, name: str) -> Text:
+def _describe_renewal(status: NetworkStatus, name: str) -> list[Text | Commands]:
     if operator_renews(status):
-        words = "the operator proposes to renew them after two thirds of their life"
-        return Text(words + renewal_provisos(status), style="dim")
+        words = "The operator proposes a renewal after two thirds of a certificate's lifetime."
+        return [Text(f"{words} {renewal_provisos(status)}".rstrip(), style="dim")]
     expiring = next((one for one in status.conditions if one.type == ConditionType.CERTIFICATES_EXPIRING), None)
     due = expiring is not None and expiring.status == "True"
-    words = f"members renew them, each with: {plugin_command('renew', name)}"
-    return Text(f"now {words}" if due else words, style="ask" if due else "dim")
+    words = "The members must renew the certificates now." if due else "The members renew the certificates."
+    command = plugin_command("renew", name)
+    return [Text(f"{words} Each member runs:", style="ask" if due else "dim"), Commands(((command, ""),))]

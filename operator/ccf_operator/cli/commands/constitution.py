@@ -1,4 +1,4 @@
-"""kubectl ccf constitution: whether the operator and the members can do their part with it."""
+"""Implements `constitution check`, which tests that a constitution supports what the operator and members need."""
 
 from __future__ import annotations
 
@@ -18,26 +18,24 @@ from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.kubectl import Kubectl
 from ccf_operator.cli.network import load
 from ccf_operator.cli.options import Format, Output, on_cluster
-from ccf_operator.cli.output import Rows, marked, say, titled, write
+from ccf_operator.cli.output import Rows, marked, print_sections, titled, write
 from ccf_operator.cli.terminal import console
 from ccf_operator.cli.user_files import read_text
 from ccf_operator.model import limits
 from ccf_operator.model.plurals import counted
 
-constitution = typer.Typer(no_args_is_help=True, help="Try a constitution before it is used.")
+constitution = typer.Typer(no_args_is_help=True, help="Test a constitution before you use it.")
 
 Files = Annotated[
-    list[Path], typer.Argument(metavar="FILE", help="Its files, in the order in which the service gets them.")
+    list[Path], typer.Argument(metavar="FILE", help="Constitution files, in the order in which the service loads them.")
 ]
-Wanted = Annotated[
-    str | None, typer.Option("--ccf-version", metavar="VERSION", help="The version of CCF that is to run it.")
-]
+Wanted = Annotated[str | None, typer.Option("--ccf-version", metavar="VERSION", help="CCF version to test against.")]
 Running = Annotated[
     str | None,
     typer.Option(
         "--network",
         metavar="NETWORK",
-        help="The CCFNetwork whose version of CCF is meant, where --ccf-version does not say.",
+        help="Test against the CCF version of this network. --ccf-version takes precedence.",
         autocompletion=completion_words.networks,
     ),
 ]
@@ -50,47 +48,62 @@ _MARKS = {Verdict.WORKS: Text("✓", "good"), Verdict.DOUBTFUL: Text("!", "warn"
 async def check(
     kubectl: Kubectl, files: Files, ccf_version: Wanted = None, network: Running = None, output: Output = Format.TEXT
 ) -> None:
-    """Say what would fail with a constitution.
+    """Report the actions that would fail with a constitution.
 
-    Runs it here, on a sample service, with each action that the operator and the members' commands propose, and with
-    those that it must refuse while a service is being recovered. What may be meant so, or cannot be tried, is marked
-    with '!' and is no failure. Without --ccf-version and --network it is tried for the newest version that is known."""
+    The command runs the constitution locally against a sample service. It tests each action that the operator and the
+    member commands propose, and the actions that must be refused during a recovery.
+
+    A '!' marks a result that may be intentional or an action that cannot be tested. It does not count as a failure.
+    Without --ccf-version or --network, the command uses the newest CCF version that the plugin knows.
+    """
     source = "\n".join(read_text(file, "the constitution", limits.PROPOSAL) for file in files)
     version = await _version(kubectl, ccf_version, network)
     findings = try_constitution(source, version, make_sample())
     failing = sum(one.verdict is Verdict.FAILS for one in findings)
     if output is Format.TEXT:
-        say(console(), titled(f"With CCF {version}", *_sections(findings)))
+        print_sections(console(), titled(f"Results for CCF {version}", *_sections(findings)))
     else:
         write({"ccfVersion": str(version), "fails": failing, "findings": [_document(one) for one in findings]}, output)
     if failing:
         raise Failure(
             Exit.USAGE,
-            f"the constitution has {counted(failing, 'fault')}",
-            "mend it, and check it again before it is proposed or a service starts with it",
+            f"The constitution failed {counted(failing, 'check')}.",
+            "Fix the constitution and check it again before you propose it or start a service with it.",
         )
 
 
 async def _version(kubectl: Kubectl, wanted: str | None, network: str | None) -> CCFVersion:
-    """The version that is meant; of a network whose nodes have several, the newest."""
+    """Return the CCF version to test against. If a network runs several versions, return the newest."""
     if wanted is not None:
         try:
             version = CCFVersion.parse(wanted)
         except ValueError as error:
-            raise Failure(Exit.USAGE, str(error), f"give it with three numbers: --ccf-version {NEWEST}") from error
+            raise Failure(
+                Exit.USAGE, str(error), f"Specify a version with three numbers, for example: --ccf-version {NEWEST}"
+            ) from error
         if not support(version).runs:
-            raise Failure(Exit.USAGE, f"CCF {version} is not known", f"the newest that is known: {NEWEST}")
+            raise Failure(
+                Exit.USAGE,
+                f"The plugin does not support CCF {version}.",
+                f"Specify a supported version. The newest is {NEWEST}.",
+            )
         return version
     if network is None:
         return NEWEST
-    said = [node.ccf_version for node in (await load(kubectl, network)).status.nodes if node.ccf_version is not None]
-    if not said:
-        raise Failure(Exit.NOT_NOW, f"no node of {network} has told its version yet", "give it with --ccf-version")
-    return max(map(CCFVersion.parse, said))
+    reported = [
+        node.ccf_version for node in (await load(kubectl, network)).status.nodes if node.ccf_version is not None
+    ]
+    if not reported:
+        raise Failure(
+            Exit.NOT_NOW,
+            f"No node of network {network} has reported its CCF version yet.",
+            "Specify the version with --ccf-version.",
+        )
+    return max(map(CCFVersion.parse, reported))
 
 
 def _sections(findings: list[Finding]) -> list[RenderableType]:
-    """What is wrong with all of it, and a table for each situation of the service."""
+    """Render the findings about the entire constitution, followed by a table for each service state."""
     tables: dict[str, Rows] = {}
     for one in findings:
         if one.action is not None and one.situation is not None:

@@ -1,4 +1,4 @@
-"""kubectl ccf cert: what clients trust."""
+"""Implements the `cert` command, which prints the service certificate."""
 
 from __future__ import annotations
 
@@ -15,17 +15,21 @@ from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.identity import BadCertificate, key_fingerprint, load_certificate
 from ccf_operator.model.user_keys import certificate_pem
 
-Previous = Annotated[bool, typer.Option("--previous", help="Of the service before the last recovery.")]
+Previous = Annotated[bool, typer.Option("--previous", help="Print the certificate from before the last recovery.")]
 
 
 @on_cluster
 async def cert(kubectl: Kubectl, name: NetworkName, previous: Previous = False, output: Output = Format.TEXT) -> None:
-    """Print the service's certificate (PEM), which clients trust."""
+    """Print the service certificate (PEM) that clients trust."""
     service = (await load(kubectl, name)).status.service
     found = service.previous_certificate if previous else service.certificate
     if found is None:
-        why = "the service has not been recovered yet" if previous else "the service has not been created yet"
-        raise Failure(Exit.NOT_NOW, why, f"{plugin_command('status', name)} says where the network is")
+        why = (
+            "The service has never been recovered, so it has no previous certificate."
+            if previous
+            else "The service has not been created yet."
+        )
+        raise Failure(Exit.NOT_NOW, why, f"To see the state of the network, run: {plugin_command('status', name)}")
     try:
         pem, key = certificate_pem(load_certificate(found)), key_fingerprint(found)
     except BadCertificate as error:

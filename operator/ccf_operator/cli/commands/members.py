@@ -1,4 +1,7 @@
-"""The members' commands: each shows what it would sign, asks, signs with a key file, and sends."""
+"""Implements the member commands.
+
+Each signing command describes the message, prompts for confirmation, signs with a key file and sends the message.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +36,7 @@ from ccf_operator.cli.options import (
     SigningOptions,
     on_cluster,
 )
-from ccf_operator.cli.output import Rows, for_people, say, titled, write
+from ccf_operator.cli.output import Rows, message_console, print_sections, titled, write
 from ccf_operator.cli.recoverability import recoverability
 from ccf_operator.cli.service import KnownService, expected_service
 from ccf_operator.cli.session import Session, open_session
@@ -45,53 +48,61 @@ from ccf_operator.model.txid import TxID
 
 Show = Callable[[Console, Session], None]
 
-ProposalId = Annotated[str, typer.Argument(metavar="PROPOSAL", help="Its id, or the beginning of it.")]
+ProposalId = Annotated[str, typer.Argument(metavar="PROPOSAL", help="Proposal ID, or a unique prefix of it.")]
 Choice = Annotated[
     str, typer.Argument(metavar="yes|no|FILE", help="Your vote, or a JavaScript file that exports vote().")
 ]
 ProposalFile = Annotated[
-    Path, typer.Argument(metavar="FILE", help='JSON: {"actions": [{"name": ..., "args": {...}}]}.')
+    Path, typer.Argument(metavar="FILE", help='JSON file in the form {"actions": [{"name": ..., "args": {...}}]}.')
 ]
-Days = Annotated[int | None, typer.Option("--days", min=1, help="How long (default: as long as the service allows).")]
-All = Annotated[bool, typer.Option("--all", "-a", help="Also those that are decided.")]
+Days = Annotated[
+    int | None,
+    typer.Option("--days", min=1, help="Validity period in days. The default is the maximum that the service allows."),
+]
+All = Annotated[bool, typer.Option("--all", "-a", help="Include proposals that are no longer open.")]
 
 
 @on_cluster
 async def members(kubectl: Kubectl, name: NetworkName, service: ServiceOptions, output: Output = Format.TEXT) -> None:
-    """List the members, and who could recover the service.
+    """List the members and check that they can recover.
 
-    Warns where one absence would make a recovery impossible."""
-    async with session_of(kubectl, name, service) as at:
-        at.insist()
-        listed = await consortium.members(kubectl, at)
-        threshold = (await at.get("/gov/service/info")).get("configuration", {}).get("recoveryThreshold")
-    said = recoverability(listed, threshold)
+    The command warns you if the active members hold too few recovery shares, or if the absence of one member would make
+    a recovery impossible.
+    """
+    async with session_of(kubectl, name, service) as session:
+        session.require_safe()
+        listed = await consortium.members(kubectl, session)
+        threshold = (await session.get("/gov/service/info")).get("configuration", {}).get("recoveryThreshold")
+    assessment = recoverability(listed, threshold)
     if output is not Format.TEXT:
         write([{**one.document(), "recoveryThreshold": threshold} for one in listed], output)
-        if said.is_warning:
-            for_people(output).print(Text(said.words, style=said.style))
+        if assessment.is_warning:
+            message_console(output).print(Text(assessment.words, style=assessment.style))
         return
     rows = Rows("member", "id", "status", "recovery", "since")
     for one in listed:
         rows.add(one.name, f"{one.member_id[:8]}…", one.status, one.recovery, str(one.since or "–"))
     active = sum(one.status == MemberStatus.ACTIVE for one in listed)
     note = governance_view.count_active(active, len(listed), threshold)
-    say(console(), titled("Members", rows, Text(note, style="dim"), Text(said.words, style=said.style)))
+    print_sections(
+        console(), titled("Members", rows, Text(note, style="dim"), Text(assessment.words, style=assessment.style))
+    )
 
 
 @on_cluster
 async def ack(kubectl: Kubectl, name: NetworkName, signing: SigningOptions, service: ServiceOptions) -> None:
-    """Acknowledge the service's state: it makes a member active."""
+    """Acknowledge the service state to become an active member."""
     await _sign(kubectl, name, member_actions.build_ack, confirmation.show_service, signing, service)
 
 
 @on_cluster
 async def open_(kubectl: Kubectl, name: NetworkName, signing: SigningOptions, service: ServiceOptions) -> None:
-    """Accept the service that is offered, new or recovered.
+    """Vote to open a new or recovered service.
 
-    Shows what is offered and checks it: the node's key, the service's key, the service it goes on from, its TxID and
-    its nodes. Proposes the opening, or votes for it where another member has proposed the same; members give the
-    command one after the other until it is open."""
+    The command shows the service and checks the node's key, the service key, the previous service, the recovered TxID
+    and the trusted nodes. It then proposes to open the service, or votes for the same proposal from another member.
+    Members run the command one at a time until the proposal is accepted.
+    """
     await _sign(kubectl, name, proposal_messages.open_service, confirmation.show_service, signing, service)
 
 
@@ -99,27 +110,32 @@ async def open_(kubectl: Kubectl, name: NetworkName, signing: SigningOptions, se
 async def proposals(
     kubectl: Kubectl, name: NetworkName, service: ServiceOptions, every: All = False, output: Output = Format.TEXT
 ) -> None:
-    """List open proposals: what each would do, and who voted."""
-    async with session_of(kubectl, name, service) as at:
-        at.insist()
-        governance = await governance_view.read_governance(kubectl, at, *([] if every else [VotingState.OPEN]))
+    """List open proposals with their actions and votes."""
+    async with session_of(kubectl, name, service) as session:
+        session.require_safe()
+        governance = await governance_view.read_governance(kubectl, session, *([] if every else [VotingState.OPEN]))
     if output is not Format.TEXT:
         write([one.document(governance.people) for one in governance.ballots], output)
         return
     out = console()
     if not governance.ballots:
-        out.print("no proposal is open" if not every else "no proposals")
+        out.print("No open proposals found." if not every else "No proposals found.")
     for one in governance.ballots:
-        say(out, governance_view.proposal_section(one, governance.people, proposal_messages.names(at), at.expected))
+        print_sections(
+            out,
+            governance_view.proposal_section(
+                one, governance.people, proposal_messages.names(session), session.expected
+            ),
+        )
 
 
 @on_cluster
 async def propose(
     kubectl: Kubectl, name: NetworkName, file: ProposalFile, signing: SigningOptions, service: ServiceOptions
 ) -> None:
-    """Propose what a file says, and vote for it."""
+    """Submit a proposal from a file and vote for it."""
     build = member_actions.build_proposal(file)
-    await _sign(kubectl, name, build, confirmation.show_in_short, signing, service)
+    await _sign(kubectl, name, build, confirmation.show_service_summary, signing, service)
 
 
 @on_cluster
@@ -131,9 +147,12 @@ async def vote(
     signing: SigningOptions,
     service: ServiceOptions,
 ) -> None:
-    """Vote on a proposal. A ballot cannot be changed."""
+    """Vote on a proposal.
+
+    You cannot change your vote afterwards.
+    """
     build = member_actions.build_vote(proposal_id, choice)
-    await _sign(kubectl, name, build, confirmation.show_in_short, signing, service)
+    await _sign(kubectl, name, build, confirmation.show_service_summary, signing, service)
 
 
 @on_cluster
@@ -142,27 +161,29 @@ async def withdraw(
 ) -> None:
     """Withdraw your own open proposal."""
     build = member_actions.build_withdrawal(proposal_id)
-    await _sign(kubectl, name, build, confirmation.show_in_short, signing, service)
+    await _sign(kubectl, name, build, confirmation.show_service_summary, signing, service)
 
 
 @on_cluster
 async def trust(kubectl: Kubectl, name: NetworkName, signing: SigningOptions, service: ServiceOptions) -> None:
-    """Let new nodes in and dead ones out, in one proposal.
+    """Vote to trust new nodes and remove terminated nodes.
 
-    Those of the operator that wait to be trusted, and those that have provably ended or that a rollout replaces now;
-    with your vote for it."""
-    await _sign(kubectl, name, member_actions.build_trust, confirmation.show_in_short, signing, service)
+    One proposal trusts the operator's pending nodes. It also removes the nodes whose termination is proven and the
+    nodes that a rollout is replacing now. The command submits that proposal if necessary and votes for it.
+    """
+    await _sign(kubectl, name, member_actions.build_trust, confirmation.show_service_summary, signing, service)
 
 
 @on_cluster
 async def renew(
     kubectl: Kubectl, name: NetworkName, signing: SigningOptions, service: ServiceOptions, days: Days = None
 ) -> None:
-    """Renew the certificates of the service and its nodes.
+    """Vote to renew the service and node certificates.
 
-    A proposal, with your vote for it; keys stay as they are."""
+    The command submits the proposal if necessary and votes for it. The keys do not change.
+    """
     build = member_actions.build_renewal(days)
-    await _sign(kubectl, name, build, confirmation.show_in_short, signing, service)
+    await _sign(kubectl, name, build, confirmation.show_service_summary, signing, service)
 
 
 @on_cluster
@@ -174,10 +195,11 @@ async def submit_share(
     enc_key: EncryptionKey = None,
     share: DecryptedShare = None,
 ) -> None:
-    """Hand in your recovery share.
+    """Submit your recovery share.
 
-    With enough of them the recovered service can decrypt its ledger. It goes to the service that the members have
-    accepted, after the same checks as for 'open'."""
+    The recovered service needs enough shares to decrypt its ledger. The command runs the same checks as 'open', and
+    sends your share to the service that the members accepted.
+    """
     build = member_actions.build_share(enc_key, share)
     await _sign(kubectl, name, build, confirmation.show_service, signing, service)
 
@@ -186,16 +208,20 @@ async def submit_share(
 async def fetch_share(
     kubectl: Kubectl, name: NetworkName, cert: Certificate, out: Out, service: ServiceOptions
 ) -> None:
-    """Fetch your encrypted recovery share into a file.
+    """Download your encrypted recovery share to a file.
 
-    To decrypt it where your encryption key is, in an HSM, say."""
-    async with session_of(kubectl, name, service) as at:
-        at.insist()
+    Use this command if your encryption key is in an HSM or a key vault, and decrypt the share there.
+    """
+    async with session_of(kubectl, name, service) as session:
+        session.require_safe()
         member = load_certificate(cert).member_id
-        encrypted = await proposal_messages.encrypted_share(at, member)
+        encrypted = await proposal_messages.encrypted_share(session, member)
     write_new(out, base64.b64decode(encrypted))
     shown = console()
-    shown.print(f"{out} is encrypted with your RSA key (OAEP, SHA-256, also for MGF1). Decrypt it, for instance:")
+    shown.print(
+        f"File {out} is encrypted with your RSA key (OAEP with SHA-256, also for MGF1). Decrypt it and prepare the "
+        "submission. For example, with a key file:"
+    )
     shown.print(
         f"  openssl pkeyutl -decrypt -inkey KEY -in {shlex.quote(str(out))} "
         "-pkeyopt rsa_padding_mode:oaep -pkeyopt rsa_oaep_md:sha256 | "
@@ -213,37 +239,39 @@ async def _sign(
     service: ServiceOptions,
 ) -> None:
     member = load_member(signing.cert, signing.key)
-    out = for_people(signing.output)
-    async with session_of(kubectl, name, service) as at:
-        show(out, at)
-        made = await build(at, member.member_id)
-        if isinstance(made, str):
-            nothing, done = made, []
-            out.print(made)
+    out = message_console(signing.output)
+    async with session_of(kubectl, name, service) as session:
+        show(out, session)
+        request = await build(session, member.member_id)
+        if isinstance(request, str):
+            nothing, done = request, []
+            out.print(request)
         else:
-            confirmation.show_request(out, made, member.member_id)
-            confirmation.confirm("Sign and send this?", "nothing was signed", assured=signing.yes)
-            # A person may have taken any time to answer.
-            if not signing.yes and (actions := await proposal_messages.supported_actions(at, made.request)):
+            confirmation.show_request(out, request, member.member_id)
+            confirmation.confirm("Sign and send this?", "You declined, so nothing was signed.", skip_prompt=signing.yes)
+            # The network may have changed while the prompt was open.
+            if not signing.yes and (actions := await proposal_messages.supported_actions(session, request.request)):
                 network = await load(kubectl, name)
-                now = replace(at, network=network, expected=expected_service(network))
-                proposal_messages.insist_on_the_same(now, actions)
-            nothing, done = "", await confirmation.sign_and_send(out, at, member, made)
-            await report_share(out, kubectl, at, made.request, done[-1].answer.body, member.member_id)
+                now = replace(session, network=network, expected=expected_service(network))
+                proposal_messages.recheck_actions(now, actions)
+            nothing, done = "", await confirmation.sign_and_send(out, session, member, request)
+            await report_share(out, kubectl, session, request.request, done[-1].answer.body, member.member_id)
     if signing.output is not Format.TEXT:
         write(document(name, member.member_id, done, nothing), signing.output)
 
 
 def session_of(kubectl: Kubectl, name: str, service: ServiceOptions) -> AbstractAsyncContextManager[Session]:
-    """A session at the node that the options mean."""
+    """Open a session with the node that the options select."""
     file, tx_id = service.known_service, service.known_txid
     pem = load_service_certificate(file) if file is not None else None
     known = KnownService(pem, _tx_id(tx_id) if tx_id is not None else None)
-    return open_session(kubectl, name, node=service.node, way=service.connectivity, known=known)
+    return open_session(kubectl, name, node=service.node, connectivity=service.connectivity, known=known)
 
 
 def _tx_id(text: str) -> TxID:
     try:
         return TxID.parse(text)
     except ValueError as error:
-        raise Failure(Exit.USAGE, str(error), "give it as CCF writes it: --known-txid 2.1204") from error
+        raise Failure(
+            Exit.USAGE, str(error), "Specify the TxID as VIEW.SEQNO, for example: --known-txid 2.1204"
+        ) from error

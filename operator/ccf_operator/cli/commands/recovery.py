@@ -1,4 +1,4 @@
-"""kubectl ccf recovery: what the operator does about a loss, and what a person decides about it."""
+"""Implements the `recovery` commands, which show the operator's plan and submit recovery decisions."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from rich.text import Text
 from ccf_operator.api.attempt_status import AttemptSummary
 from ccf_operator.api.decision import Action, DecisionState
 from ccf_operator.cli import completion_words, decisions, recovery_plan
-from ccf_operator.cli.attempt_view import by_whom, history_section, timeline_line
+from ccf_operator.cli.attempt_view import describe_decision, history_section, timeline_line
 from ccf_operator.cli.confirmation import confirm
 from ccf_operator.cli.decisions import Decision
 from ccf_operator.cli.errors import Exit, Failure
@@ -25,19 +25,18 @@ from ccf_operator.cli.formatting import shorten
 from ccf_operator.cli.kubectl import Kubectl, KubectlFailed, cluster_failure
 from ccf_operator.cli.network import Network, load
 from ccf_operator.cli.options import DecidingOptions, Format, NetworkName, Output, on_cluster
-from ccf_operator.cli.output import for_people, marked, say, titled, write
+from ccf_operator.cli.output import marked, message_console, print_sections, titled, write
 from ccf_operator.cli.terminal import console
 from ccf_operator.model import labels
-from ccf_operator.model.command_lines import kubectl_command
+from ccf_operator.model.command_lines import kubectl_command, plugin_command
 
 ANSWER_TIMEOUT = 30.0
 UNANSWERED = "Unanswered"
 
 recovery = typer.Typer(
     no_args_is_help=True,
-    help="See what the operator does about a loss, and decide.\n\n"
-    "Every decision is a CCFRecoveryDecision, which stays as a record; --dry-run prints it, to be applied in another "
-    "way.",
+    help="Inspect and control disaster recovery.\n\nEach decision creates a CCFRecoveryDecision, which remains as a "
+    "record. Use --dry-run to print the object if you want to apply it with another tool.",
 )
 
 Volume = Annotated[
@@ -48,46 +47,53 @@ Volume = Annotated[
 ]
 OneVolume = Annotated[
     str | None,
-    typer.Option("--volume", metavar="NAME", help="One that shows which service is meant, where there are several."),
+    typer.Option(
+        "--volume",
+        metavar="NAME",
+        help="Volume that holds the service to recover. Required if the volumes hold several services.",
+    ),
 ]
-Number = Annotated[int | None, typer.Argument(metavar="[ATTEMPT]", help="Number of one attempt, to see more of it.")]
+Number = Annotated[int | None, typer.Argument(metavar="[ATTEMPT]", help="Number of an attempt to show in detail.")]
 
 
 @recovery.command("plan")
 @on_cluster
 async def plan(kubectl: Kubectl, name: NetworkName, output: Output = Format.TEXT) -> None:
-    """Show what the operator does now, and what you can decide.
+    """Show what the operator is doing and what you can decide.
 
-    And why, and what may be missing. Does nothing."""
+    The output includes the operator's reasons and any possible data loss. The command changes nothing.
+    """
     network = await load(kubectl, name)
-    made = recovery_plan.plan(network, kubectl.flags)
+    result = recovery_plan.plan(network, kubectl.flags)
     if output is Format.TEXT:
-        console().print(recovery_plan.render(network, made, datetime.now(UTC)), crop=False)
+        console().print(recovery_plan.render(network, result, datetime.now(UTC)), crop=False)
         return
-    choices = [{"command": command, "effect": effect} for command, effect in made.choices]
-    write({**asdict(made), "choices": choices} | {"possibleLoss": list(made.possible_loss)}, output)
+    choices = [{"command": command, "effect": effect} for command, effect in result.choices]
+    write({**asdict(result), "choices": choices} | {"possibleLoss": list(result.possible_loss)}, output)
 
 
 @recovery.command("approve")
 @on_cluster
 async def approve(kubectl: Kubectl, name: NetworkName, deciding: DecidingOptions) -> None:
-    """Recover in spite of what may be missing.
+    """Approve a recovery and accept any possible data loss.
 
-    The best ledger there is. In mode Manual, also where nothing is missing."""
+    The operator recovers the best available ledger. In Manual mode, a recovery needs approval even if no data is
+    missing.
+    """
     await _decide(kubectl, name, lambda network: decisions.approve_decision(network, deciding.reason), deciding)
 
 
 @recovery.command("pin")
 @on_cluster
 async def pin(kubectl: Kubectl, name: NetworkName, volume: Volume, deciding: DecidingOptions) -> None:
-    """Have this volume's ledger chosen, if it recovers."""
+    """Select a volume's ledger, if it can be recovered."""
     await _decide(kubectl, name, lambda n: decisions.volume_decision(n, Action.PIN, volume, deciding.reason), deciding)
 
 
 @recovery.command("exclude")
 @on_cluster
 async def exclude(kubectl: Kubectl, name: NetworkName, volume: Volume, deciding: DecidingOptions) -> None:
-    """Leave a volume out of this attempt."""
+    """Exclude a volume from the current attempt."""
     await _decide(
         kubectl, name, lambda n: decisions.volume_decision(n, Action.EXCLUDE, volume, deciding.reason), deciding
     )
@@ -96,33 +102,37 @@ async def exclude(kubectl: Kubectl, name: NetworkName, volume: Volume, deciding:
 @recovery.command("start")
 @on_cluster
 async def start(kubectl: Kubectl, name: NetworkName, deciding: DecidingOptions) -> None:
-    """Recover the service now, once, in any mode.
+    """Start one recovery now, in any recovery mode.
 
-    As a drill, or where no recovery begins by itself. Where the quorum is not lost for good, all nodes are ended
-    first, and the recovery begins once that is proven."""
+    Use this command for a drill, or when no recovery starts automatically. Unless the quorum is already permanently
+    lost, the operator first terminates all nodes, which stops the service. The recovery starts when their termination
+    is proven.
+    """
     await _decide(kubectl, name, lambda network: decisions.start_decision(network, deciding.reason), deciding)
 
 
 @recovery.command("abort")
 @on_cluster
 async def abort(kubectl: Kubectl, name: NetworkName, deciding: DecidingOptions) -> None:
-    """End the attempt; no other begins before 'resume'. Survivors' ledgers stay as they are.
+    """Abort the current attempt and pause recovery.
 
-    A recovery that was started, and whose nodes are not being ended yet, is called off."""
+    No new attempt starts until you run 'resume'. The surviving ledgers are not changed. The command also cancels a
+    recovery that you started, if the operator has not begun to terminate the nodes.
+    """
     await _decide(kubectl, name, lambda network: decisions.abort_decision(network, deciding.reason), deciding)
 
 
 @recovery.command("resume")
 @on_cluster
 async def resume(kubectl: Kubectl, name: NetworkName, deciding: DecidingOptions) -> None:
-    """Let recovery go on after an attempt was ended."""
+    """Resume recovery after an aborted attempt."""
     await _decide(kubectl, name, lambda network: decisions.resume_decision(network, deciding.reason), deciding)
 
 
 @recovery.command("adopt")
 @on_cluster
 async def adopt(kubectl: Kubectl, name: NetworkName, deciding: DecidingOptions, volume: OneVolume = None) -> None:
-    """Recover an earlier network of this name from its volumes."""
+    """Recover a previous network with this name from its volumes."""
     await _decide(kubectl, name, lambda network: decisions.adopt_decision(network, volume, deciding.reason), deciding)
 
 
@@ -130,41 +140,44 @@ async def adopt(kubectl: Kubectl, name: NetworkName, deciding: DecidingOptions, 
 @recovery.command("ignore")
 @on_cluster
 async def ignore(kubectl: Kubectl, name: NetworkName, deciding: DecidingOptions) -> None:
-    """Leave the volumes of an earlier network alone.
+    """Ignore the volumes of a previous network with this name.
 
-    For ever; a new service is started beside them."""
+    This decision is permanent. The operator keeps the volumes and starts a new service on new volumes.
+    """
     await _decide(kubectl, name, lambda network: decisions.ignore_decision(network, deciding.reason), deciding)
 
 
 @recovery.command("history")
 @on_cluster
 async def history(kubectl: Kubectl, name: NetworkName, number: Number = None, output: Output = Format.TEXT) -> None:
-    """List past attempts, or tell all that is kept of one."""
+    """List past attempts, or show the details of one."""
     network = await load(kubectl, name)
     past = [one for one in network.status.history if number in (None, one.number)]
     if number is not None and not past:
         known = ", ".join(str(one.number) for one in network.status.history) or "none"
         raise Failure(
-            Exit.NOT_FOUND, f"attempt {number} is not in the history (there: {known})", "name one that is there"
+            Exit.NOT_FOUND,
+            f"Attempt {number} is not in the recovery history.",
+            f"Specify a recorded attempt. Recorded attempts: {known}",
         )
     if output is not Format.TEXT:
         write([json.loads(one.model_dump_json(by_alias=True, exclude_none=True)) for one in past], output)
     elif not past:
-        console().print("no attempt has ended yet")
+        console().print("No recovery attempt has finished yet.")
     elif number is None:
         console().print(history_section(name, past))
     else:
-        say(console(), _describe_attempt(past[0]))
+        print_sections(console(), _describe_attempt(past[0]))
 
 
 def _describe_attempt(past: AttemptSummary) -> Any:
     lines: list[Any] = [Text(f"{past.result.value}: {shorten(past.message)}"), timeline_line(past.timeline)]
     lines += [marked("-", f"{volume}: {result}") for volume, result in sorted(past.candidates.items())]
     if past.start is not None:
-        lines.append(Text(f"started by {by_whom(past.start)}"))
+        lines.append(Text(f"Started by {describe_decision(past.start)}"))
     if past.approval is not None:
-        lines.append(Text.assemble(("approved by ", "warn"), by_whom(past.approval)))
-        lines += [marked("may be missing:", shorten(line), "bad") for line in past.approval.possible_loss]
+        lines.append(Text.assemble(("Approved by ", "warn"), describe_decision(past.approval)))
+        lines += [marked("Possible data loss:", shorten(line), "bad") for line in past.approval.possible_loss]
     return titled(f"Attempt {past.number}", *lines)
 
 
@@ -175,31 +188,31 @@ async def _decide(kubectl: Kubectl, name: str, make: Callable[[Network], Decisio
     if deciding.dry_run:
         write(manifest, Format.YAML if deciding.output is Format.TEXT else deciding.output)
         return
-    out = for_people(deciding.output)
+    out = message_console(deciding.output)
     _show(out, network, decision, manifest, kubectl.flags)
-    confirm("Decide this?", "nothing was decided", assured=deciding.yes)
-    await _carry_out(out, kubectl.within(network.namespace), manifest, deciding.output)
+    confirm("Submit this decision?", "You declined, so no decision was submitted.", skip_prompt=deciding.yes)
+    await _submit(out, kubectl.within(network.namespace), manifest, deciding.output)
 
 
 def _show(out: Console, network: Network, decision: Decision, manifest: dict[str, Any], flags: Sequence[str]) -> None:
     out.print(recovery_plan.render(network, recovery_plan.plan(network, flags), datetime.now(UTC)), crop=False)
     if decision.action is Action.START:
-        say(out, recovery_plan.what_a_start_does(network))
+        print_sections(out, recovery_plan.render_start_effects(network))
     text = yaml.safe_dump(manifest, sort_keys=False)
-    say(out, titled(f"You would decide: {decision.action.value}", Text(text.rstrip())))
+    print_sections(out, titled(f"Decision to submit: {decision.action.value}", Text(text.rstrip())))
 
 
-async def _carry_out(out: Console, kubectl: Kubectl, manifest: dict[str, Any], output: Format) -> None:
-    """Write the decision, and say what the operator makes of it."""
+async def _submit(out: Console, kubectl: Kubectl, manifest: dict[str, Any], output: Format) -> None:
+    """Create the decision and print the operator's response. Raises Failure unless the operator applies it."""
     try:
-        made = json.loads(
+        result = json.loads(
             await kubectl.run(
                 *("create", "--filename", "-", "--output", "json", "--field-manager", "kubectl-ccf"),
                 stdin=json.dumps(manifest),
             )
         )
-        name = made["metadata"]["name"]
-        out.print(f"written: {labels.DECISION_KIND} {name}")
+        name = result["metadata"]["name"]
+        out.print(f"Created {labels.DECISION_KIND} {name}.")
         state, message = await _answer(kubectl, name)
     except KubectlFailed as error:
         raise cluster_failure(error) from error
@@ -208,19 +221,22 @@ async def _carry_out(out: Console, kubectl: Kubectl, manifest: dict[str, Any], o
     if state == UNANSWERED:
         raise Failure(
             Exit.REFUSED,
-            f"{name} has not been answered: {message}",
-            f"do not decide again: it holds as soon as the operator runs; "
-            f"{kubectl_command('get', 'ccfrd', name)} shows its state",
+            f"Decision {name} is still pending. {message}",
+            "Do not submit the decision again. The operator processes it as soon as it is running. To check its "
+            f"state, run: {kubectl_command('get', 'ccfrd', name)}",
         )
     if state != DecisionState.APPLIED:
         raise Failure(
-            Exit.REFUSED, f"{state}: {message}", "check again with kubectl ccf recovery plan, and decide anew"
+            Exit.REFUSED,
+            f"The operator did not apply the decision ({state}): {message}",
+            "Review the current plan before you decide again: "
+            f"{plugin_command('recovery', 'plan', manifest['spec']['network'])}",
         )
-    out.print(Text.assemble(("✓ ", "good"), f"applied: {message}"))
+    out.print(Text.assemble(("✓ ", "good"), f"Applied: {message}"))
 
 
 async def _answer(kubectl: Kubectl, name: str) -> tuple[str, str]:
-    """What the operator made of a decision."""
+    """Wait for the operator to process a decision, and return its state and message."""
     deadline = asyncio.get_running_loop().time() + ANSWER_TIMEOUT
     while asyncio.get_running_loop().time() < deadline:
         found = await kubectl.get(f"{labels.DECISION_PLURAL}.{labels.GROUP}", name)
@@ -228,4 +244,4 @@ async def _answer(kubectl: Kubectl, name: str) -> tuple[str, str]:
         if status.get("state"):
             return str(status["state"]), str(status.get("message", ""))
         await asyncio.sleep(0.3)
-    return UNANSWERED, f"the operator has not looked at it within {ANSWER_TIMEOUT:g} s"
+    return UNANSWERED, f"The operator did not process the decision within {ANSWER_TIMEOUT:g} seconds."

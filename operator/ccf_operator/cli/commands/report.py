@@ -1,4 +1,4 @@
-"""kubectl ccf logs and report: what a person, or whoever helps them, reads after something went wrong."""
+"""Implements the `logs` and `report` commands, which collect information for troubleshooting."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ from ccf_operator.cli.connectivity import Route, routes
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.kubectl import Kubectl, KubectlFailed, cluster_failure
 from ccf_operator.cli.network import Network, load
-from ccf_operator.cli.node_queries import ask_nodes
+from ccf_operator.cli.node_queries import query_nodes
 from ccf_operator.cli.options import Connectivity, Format, NetworkName, Output, on_cluster
 from ccf_operator.cli.output import write
 from ccf_operator.cli.redaction import redact
 from ccf_operator.cli.screen import screen
-from ccf_operator.cli.terminal import complaints, harmless, plain
+from ccf_operator.cli.terminal import error_console, escape_controls, plain
 from ccf_operator.model import labels
 from ccf_operator.model.command_lines import plugin_command
 
@@ -40,34 +40,46 @@ KINDS = (
     "networkpolicies",
     "configmaps",
 )
-"""What bears the network's label. Secrets are never asked for."""
+"""A report includes the objects of these kinds that have the network's label. It never reads Secrets."""
 
 _SUBJECT = re.compile(r"\b(namespace|network)=(\S+)")
 
-Out = Annotated[Path | None, typer.Option("--out", metavar="FILE", help="The archive (default: by network and time).")]
+Out = Annotated[
+    Path | None,
+    typer.Option(
+        "--out", metavar="FILE", help="Archive to write. The default name contains the network name and the time."
+    ),
+]
 NodeName = Annotated[
     str | None,
-    typer.Option("--node", metavar="POD", help="Of this node alone.", autocompletion=completion_words.nodes),
+    typer.Option(
+        "--node", metavar="POD", help="Print the logs of this node only.", autocompletion=completion_words.nodes
+    ),
 ]
-Tail = Annotated[int, typer.Option("--tail", help="The last lines of each node; -1: all.")]
-Follow = Annotated[bool, typer.Option("--follow", "-f", help="Go on with what is logged from now on.")]
+Tail = Annotated[
+    int, typer.Option("--tail", help="Number of recent lines to print for each node. Use -1 for all lines.")
+]
+Follow = Annotated[bool, typer.Option("--follow", "-f", help="Stream new log lines.")]
 
 
 @on_cluster
 async def logs(
     kubectl: Kubectl, name: NetworkName, node: NodeName = None, tail: Tail = 50, follow: Follow = False
 ) -> None:
-    """Print what the nodes log, each line with its node's name."""
+    """Print the logs of a network's nodes.
+
+    Each line starts with the name of its node.
+    """
     network = await load(kubectl, name)
     within = kubectl.within(network.namespace)
     chosen = [node] if node is not None else sorted(network.pods)
     if node is not None and node not in network.pods:
         raise Failure(
             Exit.NOT_FOUND,
-            f"there is no pod {node} of network {name}",
-            f"name one of {', '.join(sorted(network.pods))}"
+            f"Network {name} has no pod named {node}.",
+            f"Specify one of these pods: {', '.join(sorted(network.pods))}"
             if network.pods
-            else f"wait for one: it has none; {plugin_command('status', name)} says where the network is",
+            else f"The network has no pods. To see its state, run: {plugin_command('status', name)}",
         )
     await asyncio.gather(*(_print_logs(within, pod, tail, follow) for pod in chosen))
 
@@ -76,9 +88,9 @@ async def _print_logs(kubectl: Kubectl, pod: str, tail: int, follow: bool) -> No
     options = ["--container", "ccf", f"--tail={tail}", *(["--follow"] if follow else [])]
     try:
         async for line in kubectl.lines("logs", pod, *options):
-            print(f"{pod}  {harmless(line)}", flush=True)
+            print(f"{pod}  {escape_controls(line)}", flush=True)
     except KubectlFailed as error:
-        complaints().print(f"{pod}: {error}", style="warn")
+        error_console().print(f"{pod}: {error}", style="warn")
 
 
 @on_cluster
@@ -89,10 +101,11 @@ async def report(
     connectivity: Connectivity = Route.AUTO,
     output: Output = Format.TEXT,
 ) -> None:
-    """Collect what a bug report needs in one archive.
+    """Collect diagnostics for a bug report in one archive.
 
-    Objects with their surveys, events, logs of nodes and operator, what nodes answer. Secrets are not asked for,
-    and private keys and tokens are taken out of everything else."""
+    The archive contains the network's objects with their ledger surveys, events, node and operator logs, and the nodes'
+    responses. The command does not read Secrets, and it removes private keys and tokens from everything else.
+    """
     network = await load(kubectl, name)
     within = kubectl.within(network.namespace)
     files = {"README.txt": _readme(network)}
@@ -107,8 +120,8 @@ async def report(
         _operators(kubectl, network),
     )
     files |= dict(collected)
-    async with routes(within, connectivity) as open_ways:
-        node_answers = await ask_nodes(open_ways, network)
+    async with routes(within, connectivity) as open_routes:
+        node_answers = await query_nodes(open_routes, network)
     files["nodes.json"] = json.dumps(
         {name: asdict(answers) for name, answers in node_answers.items()}, indent=1, default=str
     )
@@ -116,17 +129,17 @@ async def report(
     file = out or Path(f"{name}-report-{datetime.now(UTC):%Y%m%dT%H%M%SZ}.tar.gz")
     _archive(file, file.name.partition(".")[0], files)
     if output is Format.TEXT:
-        print(f"{file}: {len(files)} files. Look through it before you hand it on.")
+        print(f"Wrote {len(files)} files to {file}. Review the archive before you share it.")
     else:
         write({"file": str(file), "holds": sorted(files)}, output)
 
 
 def _readme(network: Network) -> str:
     return (
-        f"CCF network {network.name} in namespace {network.namespace}, collected {datetime.now(UTC):%Y-%m-%d %H:%M:%S} "
-        "UTC by kubectl ccf report.\nSecrets were not asked for; private keys and tokens were taken out.\n"
-        f"By version {__version__} of the plugin; versions.txt: of kubectl and the API server.\n"
-        "status.txt: what kubectl ccf status shows. network.yaml: the object. nodes.json: what each node said itself.\n"
+        f"This report describes CCF network {network.name} in namespace {network.namespace}.\nkubectl ccf "
+        f"{__version__} collected it at {datetime.now(UTC):%Y-%m-%d %H:%M:%S} UTC.\nSecrets were not read. Private "
+        "keys and tokens were removed.\n\nstatus.txt: the output of kubectl ccf status\nnetwork.yaml: the CCFNetwork "
+        "object\nnodes.json: the responses of each node\nversions.txt: the versions of kubectl and the API server\n"
     )
 
 
@@ -134,11 +147,11 @@ async def _text(kubectl: Kubectl, file: str, *command: str) -> tuple[str, str]:
     try:
         return file, await kubectl.run(*command)
     except KubectlFailed as error:
-        return file, f"could not be had: {error}\n"
+        return file, f"This information could not be collected: {error}\n"
 
 
 async def _operators(kubectl: Kubectl, network: Network) -> tuple[str, str]:
-    """What the operator's pods have logged, wherever they are, but of other networks."""
+    """Collect the logs of the operator's pods in all namespaces, without the lines about other networks."""
     file = "logs/operator.txt"
     try:
         listed = json.loads(
@@ -146,30 +159,34 @@ async def _operators(kubectl: Kubectl, network: Network) -> tuple[str, str]:
                 "get", "pods", "--all-namespaces", "--selector", operator_pods.SELECTOR, "--output", "json"
             )
         )
-        said = [
+        outputs = [
             await kubectl.within(pod["metadata"]["namespace"]).run("logs", pod["metadata"]["name"], "--prefix")
             for pod in listed["items"]
         ]
     except KubectlFailed as error:
-        return file, f"could not be had: {error}\n"
-    lines = [line for one in said for line in one.splitlines(keepends=True) if not _is_of_another(network, line)]
-    return file, "".join(lines) or "no pod of the operator was found, or it has said nothing\n"
+        return file, f"This information could not be collected: {error}\n"
+    lines = [
+        line for one in outputs for line in one.splitlines(keepends=True) if not _is_about_other_network(network, line)
+    ]
+    return file, "".join(lines) or "No operator pod was found, or its log is empty.\n"
 
 
-def _is_of_another(network: Network, line: str) -> bool:
-    """Whether a line of the operator's log is about another network, which is nobody's business here."""
+def _is_about_other_network(network: Network, line: str) -> bool:
+    """Return whether an operator log line is about another network. Such lines must not appear in the report."""
     try:
         logged = json.loads(line[line.index("{") :])
         about = (logged["namespace"], logged["network"])
     except (ValueError, KeyError, TypeError):
-        said = dict(_SUBJECT.findall(line))  # as the operator logs for people
-        about = (said.get("namespace"), said.get("network"))
+        fields = dict(_SUBJECT.findall(line))  # the operator's text log format
+        about = (fields.get("namespace"), fields.get("network"))
     return about[1] not in (None, "None") and about != (network.namespace, network.name)
 
 
 async def _object(kubectl: Kubectl, file: str, kind: str, name: str) -> tuple[str, str]:
     try:
-        return file, yaml.safe_dump(_lean(await kubectl.get(kind, name)), sort_keys=False, allow_unicode=True)
+        return file, yaml.safe_dump(
+            _strip_managed_fields(await kubectl.get(kind, name)), sort_keys=False, allow_unicode=True
+        )
     except KubectlFailed as error:
         raise cluster_failure(error) from error
 
@@ -179,8 +196,8 @@ async def _kind(kubectl: Kubectl, network: str, kind: str) -> tuple[str, str]:
     try:
         found = await kubectl.list(kind, f"{labels.NETWORK}={network}")
     except KubectlFailed as error:
-        return file, f"could not be had: {error}\n"
-    return file, yaml.safe_dump_all([_lean(one) for one in found], sort_keys=False, allow_unicode=True)
+        return file, f"This information could not be collected: {error}\n"
+    return file, yaml.safe_dump_all([_strip_managed_fields(one) for one in found], sort_keys=False, allow_unicode=True)
 
 
 async def _decisions(kubectl: Kubectl, network: str) -> tuple[str, str]:
@@ -188,12 +205,12 @@ async def _decisions(kubectl: Kubectl, network: str) -> tuple[str, str]:
     try:
         listed = json.loads(await kubectl.run("get", f"{labels.DECISION_PLURAL}.{labels.GROUP}", "--output", "json"))
     except KubectlFailed as error:
-        return file, f"could not be had: {error}\n"
-    ours = [_lean(one) for one in listed["items"] if one["spec"].get("network") == network]
+        return file, f"This information could not be collected: {error}\n"
+    ours = [_strip_managed_fields(one) for one in listed["items"] if one["spec"].get("network") == network]
     return file, yaml.safe_dump_all(ours, sort_keys=False, allow_unicode=True)
 
 
-def _lean(raw: Any) -> Any:
+def _strip_managed_fields(raw: Any) -> Any:
     raw["metadata"].pop("managedFields", None)
     return raw
 
@@ -215,6 +232,8 @@ def _archive(file: Path, folder: str, files: dict[str, str]) -> None:
                 entry.size, entry.mtime, entry.mode = len(content), int(time.time()), 0o600
                 archive.addfile(entry, io.BytesIO(content))
     except FileExistsError as error:
-        raise Failure(Exit.USAGE, f"{file} exists", "name another file with --out") from error
+        raise Failure(Exit.USAGE, f"File {file} already exists.", "Specify another file with --out.") from error
     except OSError as error:
-        raise Failure(Exit.USAGE, f"{file}: {error.strerror}", "name a file that can be written with --out") from error
+        raise Failure(
+            Exit.USAGE, f"Cannot write {file}: {error.strerror}", "Specify a writable path with --out."
+        ) from error

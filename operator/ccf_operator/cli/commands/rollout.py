@@ -1,4 +1,4 @@
-"""kubectl ccf rollout and kubectl ccf replace: how nodes that are well are replaced by others."""
+"""Implements the `rollout` and `replace` commands, which control the replacement of healthy nodes."""
 
 from __future__ import annotations
 
@@ -20,20 +20,24 @@ from ccf_operator.model import labels
 
 rollout = typer.Typer(
     no_args_is_help=True,
-    help="See how nodes are replaced by new ones, and steer it.\n\n"
-    "Each command changes fields of the spec: where those are kept in git, change them there; --dry-run prints them.",
+    help="Inspect and control the rolling replacement of nodes.\n\nThe pause, resume and abort commands change the "
+    "network's spec. If you keep the spec in Git, make the change there instead. Use --dry-run to print it.",
 )
 
 Node = Annotated[
     str,
-    typer.Argument(metavar="NODE", help="Name of the node, as of its pod.", autocompletion=completion_words.nodes),
+    typer.Argument(
+        metavar="NODE",
+        help="Name of the CCF node, which is also the name of its pod.",
+        autocompletion=completion_words.nodes,
+    ),
 ]
 
 
 @rollout.command("status")
 @on_cluster
 async def status(kubectl: Kubectl, name: NetworkName, output: Output = Format.TEXT) -> None:
-    """Show how far the replacement of nodes is, and what it waits for."""
+    """Show the progress of the rollout and what it is waiting for."""
     found = (await load(kubectl, name)).status.rollout
     if output is not Format.TEXT:
         write(json.loads(found.model_dump_json(by_alias=True, exclude_none=True)) if found is not None else {}, output)
@@ -45,33 +49,37 @@ async def status(kubectl: Kubectl, name: NetworkName, output: Output = Format.TE
 @rollout.command("pause")
 @on_cluster
 async def pause(kubectl: Kubectl, name: NetworkName, dry_run: DryRun = False) -> None:
-    """Leave nodes that are well as they are.
+    """Stop replacing healthy nodes.
 
-    Nodes that have ended are replaced all the same."""
+    The operator still replaces nodes that have terminated.
+    """
     await (_show_patch if dry_run else _patch)(kubectl, name, lambda network: patches.pause_patch())
 
 
 @rollout.command("resume")
 @on_cluster
 async def resume(kubectl: Kubectl, name: NetworkName, dry_run: DryRun = False) -> None:
-    """Go on after a pause, or try again after new nodes have failed."""
+    """Resume a paused rollout, or retry after new nodes failed."""
     await (_show_patch if dry_run else _patch)(kubectl, name, lambda network: patches.resume_patch(datetime.now(UTC)))
 
 
 @rollout.command("abort")
 @on_cluster
 async def abort(kubectl: Kubectl, name: NetworkName, dry_run: DryRun = False) -> None:
-    """Go back to the image and the command of before.
+    """Roll back to the previous image, command and settings.
 
-    Nodes that are new already are replaced again, one at a time."""
+    The operator replaces the nodes that were already updated, one at a time.
+    """
     await (_show_patch if dry_run else _patch)(kubectl, name, patches.abort_patch)
 
 
 @on_cluster
 async def replace(kubectl: Kubectl, name: NetworkName, node: Node, dry_run: DryRun = False) -> None:
-    """Replace one node by a new one.
+    """Replace one node with a new node.
 
-    The new one has caught up, or those who stay are a quorum without it, before the old one goes."""
+    The operator removes the old node only after the new node has caught up, or if the remaining nodes form a quorum
+    without it.
+    """
     await (_show_patch if dry_run else _patch)(kubectl, name, lambda network: patches.replace_patch(network, node))
 
 
@@ -84,9 +92,9 @@ async def _patch(kubectl: Kubectl, name: str, make: Callable[[Network], dict[str
     patch = make(network)
     kind = f"{labels.PLURAL}.{labels.GROUP}"
     try:
-        said = await kubectl.within(network.namespace).run(
+        result = await kubectl.within(network.namespace).run(
             *("patch", kind, name, "--type", "merge", "--field-manager", "kubectl-ccf", "--patch", json.dumps(patch))
         )
     except KubectlFailed as error:
         raise cluster_failure(error) from error
-    console().print(said.strip(), soft_wrap=True)
+    console().print(result.strip(), soft_wrap=True)

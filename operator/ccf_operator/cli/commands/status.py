@@ -1,4 +1,4 @@
-"""kubectl ccf status: the whole network on one screen."""
+"""Implements the `status` command, which queries a network and shows it on one screen."""
 
 from __future__ import annotations
 
@@ -21,24 +21,26 @@ from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance_view import Governance, read_ballots
 from ccf_operator.cli.kubectl import Kubectl
 from ccf_operator.cli.network import Network, load
-from ccf_operator.cli.node_queries import ask_nodes
+from ccf_operator.cli.node_queries import query_nodes
 from ccf_operator.cli.options import Connectivity, Format, NetworkName, Output, on_cluster
 from ccf_operator.cli.output import Fitted, write
 from ccf_operator.cli.screen import screen
 from ccf_operator.cli.service import expected_service
 from ccf_operator.cli.session import connect_session
-from ccf_operator.cli.terminal import complaints, console
+from ccf_operator.cli.terminal import console, error_console
 
-EVERY = 2.0
-"""Seconds between two passes of --watch."""
+WATCH_INTERVAL = 2.0
+"""With --watch, the screen refreshes after this many seconds."""
 
-Watch = Annotated[bool, typer.Option("--watch", "-w", help="Refresh every two seconds, until Ctrl-C.")]
-Offline = Annotated[bool, typer.Option("--offline", help="Ask no node: show what the operator has written.")]
+Watch = Annotated[bool, typer.Option("--watch", "-w", help="Refresh every two seconds until you press Ctrl-C.")]
+Offline = Annotated[
+    bool, typer.Option("--offline", help="Do not query the nodes. Show only the status that the operator wrote.")
+]
 
 
 @dataclass(frozen=True)
 class Observation:
-    """One pass: what Kubernetes knows, what the nodes say, and of a service that waits for members what these did."""
+    """Holds the data for one refresh. `governance` is set only if the service is waiting for its members."""
 
     network: Network
     node_answers: Mapping[str, NodeAnswers] = field(default_factory=dict)
@@ -54,15 +56,16 @@ async def status(
     offline: Offline = False,
     connectivity: Connectivity = Route.AUTO,
 ) -> None:
-    """Show a network on one screen.
+    """Show the state of a network and what to do next.
 
-    Where it is, what happens next and who must act, quorum, nodes, volumes, recoveries. Where lines are too short
-    for whole names, those of nodes and volumes lose the network's name (…-0f1e2-3)."""
+    The output includes the phase, who must act, the quorum, the nodes, the volumes and recent recoveries. In a narrow
+    terminal, node and volume names are shortened, for example to …-0f1e2-3.
+    """
     network = await load(kubectl, name)
-    async with routes(kubectl.within(network.namespace), connectivity) as open_ways:
+    async with routes(kubectl.within(network.namespace), connectivity) as open_routes:
 
         async def observe(network: Network) -> Observation:
-            return Observation(network) if offline else await _ask(kubectl, open_ways, network)
+            return Observation(network) if offline else await _query(kubectl, open_routes, network)
 
         if not watch:
             show(await observe(network), output, kubectl.flags)
@@ -73,51 +76,51 @@ async def status(
             while True:
                 observation = await observe(network)
                 if full is not None:
-                    full.update(Fitted(_drawn(observation, kubectl.flags)))
+                    full.update(Fitted(_render(observation, kubectl.flags)))
                 else:
                     show(observation, output, kubectl.flags)
-                await asyncio.sleep(EVERY)
+                await asyncio.sleep(WATCH_INTERVAL)
                 network = await _reload(kubectl, network)
 
 
 async def _reload(kubectl: Kubectl, before: Network) -> Network:
-    """The network as it is now; as it was while the API server cannot be asked, which is said."""
+    """Load the network again. While the API server is unavailable, print a warning and retry."""
     while True:
         try:
             return await load(kubectl, before.name)
         except Failure as failure:
             if failure.code is not Exit.CLUSTER:
                 raise
-            complaints().print(f"cannot refresh: {failure.why}", style="warn", soft_wrap=True)
-            await asyncio.sleep(EVERY)
+            error_console().print(f"Cannot refresh the status: {failure.why}", style="warn", soft_wrap=True)
+            await asyncio.sleep(WATCH_INTERVAL)
 
 
-async def _ask(kubectl: Kubectl, open_ways: Routes, network: Network) -> Observation:
-    node_answers = await ask_nodes(open_ways, network)
+async def _query(kubectl: Kubectl, open_routes: Routes, network: Network) -> Observation:
+    node_answers = await query_nodes(open_routes, network)
     if network.status.phase not in (Phase.AWAITING_OPEN, Phase.AWAITING_MEMBERS):
         return Observation(network, node_answers)
     try:
-        async with connect_session(open_ways, network, expected_service(network), node_answers) as session:
-            session.insist()
+        async with connect_session(open_routes, network, expected_service(network), node_answers) as session:
+            session.require_safe()
             return Observation(network, node_answers, await read_ballots(kubectl, session))
     except Failure as failure:
         return Observation(network, node_answers, Governance(problem=failure.why))
 
 
 def show(observation: Observation, output: Format, flags: Sequence[str]) -> None:
-    """Write one pass."""
+    """Print one observation in the requested format."""
     if output is Format.TEXT:
-        console().print(_drawn(observation, flags), crop=False)
+        console().print(_render(observation, flags), crop=False)
     else:
         write(document(observation), output)
 
 
-def _drawn(observation: Observation, flags: Sequence[str]) -> RenderableType:
+def _render(observation: Observation, flags: Sequence[str]) -> RenderableType:
     return screen(observation.network, observation.node_answers, datetime.now(UTC), flags, observation.governance)
 
 
 def document(observation: Observation) -> dict[str, Any]:
-    """The same for programs: the object's status, what each node said itself, and what members did."""
+    """Return the status, the node responses and the governance state for JSON or YAML output."""
     network = observation.network
     foreign_pods = sorted(pod.name for pod in network.foreign_pods)
     found = {

@@ -1,4 +1,4 @@
-"""kubectl ccf timeline: where the time of a recovery went."""
+"""Implements the `timeline` command, which shows how long each step of a recovery took."""
 
 from __future__ import annotations
 
@@ -9,17 +9,17 @@ from typing import Annotated
 import typer
 
 from ccf_operator.api.attempt_status import Attempt, AttemptSummary
-from ccf_operator.cli.attempt_timeline import attempt_timeline, document, drawn, picture
+from ccf_operator.cli.attempt_timeline import attempt_timeline, document, render_bars, render_svg
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.kubectl import Kubectl
 from ccf_operator.cli.network import load
 from ccf_operator.cli.options import Format, NetworkName, on_cluster
 from ccf_operator.cli.output import is_safe_to_print, write
-from ccf_operator.cli.terminal import console, harmless
+from ccf_operator.cli.terminal import console, escape_controls
 
 
 class Form(StrEnum):
-    """How a timeline is written."""
+    """Lists the output formats of a timeline."""
 
     TEXT = "text"
     SVG = "svg"
@@ -27,16 +27,21 @@ class Form(StrEnum):
     YAML = "yaml"
 
 
-Number = Annotated[int | None, typer.Argument(metavar="[ATTEMPT]", help="Number of the attempt (default: the newest).")]
-Output = Annotated[Form, typer.Option("--output", "-o", help="Bars in the terminal, a picture, or for programs.")]
+Number = Annotated[
+    int | None, typer.Argument(metavar="[ATTEMPT]", help="Number of the attempt. The default is the newest.")
+]
+Output = Annotated[
+    Form, typer.Option("--output", "-o", help="Output format. Use svg for an image, and json or yaml in scripts.")
+]
 
 
 @on_cluster
 async def timeline(kubectl: Kubectl, name: NetworkName, attempt: Number = None, output: Output = Form.TEXT) -> None:
-    """Show where the time of a recovery went.
+    """Show how long each step of a recovery took.
 
-    A bar for each part of the attempt, of the present one or of one that has ended. People may take days: where they
-    took longer than all else together, their bar is cut to that length."""
+    The command draws one bar for each step of a current or finished attempt. A step that waits for people can take
+    days. If it took longer than all automatic steps together, its bar is shortened to their total length.
+    """
     status = (await load(kubectl, name)).status
     known: list[Attempt | AttemptSummary] = [*status.history]
     if status.attempt is not None:
@@ -44,16 +49,22 @@ async def timeline(kubectl: Kubectl, name: NetworkName, attempt: Number = None, 
     chosen = next((one for one in known if attempt in (None, one.number)), None)
     if chosen is None:
         numbers = ", ".join(str(one.number) for one in known)
-        why = f"network {name} has no attempt {attempt}" if known else f"network {name} has had no recovery"
-        raise Failure(Exit.NOT_FOUND, why, f"name one of {numbers}" if known else "nothing: there is nothing to show")
+        why = f"Network {name} has no recovery attempt {attempt}." if known else f"Network {name} has had no recovery."
+        raise Failure(
+            Exit.NOT_FOUND,
+            why,
+            f"Specify one of these attempts: {numbers}" if known else "Run this command during or after a recovery.",
+        )
     found = attempt_timeline(name, chosen, datetime.now(UTC))
     if found is None:
-        raise Failure(Exit.NOT_FOUND, f"the times of attempt {chosen.number} are not known", "name another attempt")
+        raise Failure(
+            Exit.NOT_FOUND, f"The status has no timestamps for attempt {chosen.number}.", "Specify another attempt."
+        )
     match output:
         case Form.TEXT:
-            console().print(drawn(found))
+            console().print(render_bars(found))
         case Form.SVG:
-            svg = harmless(picture(found))
+            svg = escape_controls(render_svg(found))
             print(svg if is_safe_to_print(svg) else svg.encode("ascii", "xmlcharrefreplace").decode(), end="")
         case Form.JSON | Form.YAML:
             write(document(found), Format(output.value))

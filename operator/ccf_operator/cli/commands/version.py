@@ -1,4 +1,4 @@
-"""kubectl ccf version: the versions of the plugin and of the cluster's operator."""
+"""Implements the `version` command, which shows the versions of the plugin and of the cluster's operator."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from ccf_operator.cli.kubectl import Kubectl, KubectlFailed
 from ccf_operator.cli.operator_pods import SELECTOR, Lookup, OperatorPod, find_operator
 from ccf_operator.cli.options import Format, Output, on_cluster
 from ccf_operator.cli.output import write
-from ccf_operator.cli.terminal import complaints, harmless
+from ccf_operator.cli.terminal import error_console, escape_controls
 
 Client = Annotated[bool, typer.Option("--client", help="Show only the plugin's version. Do not contact the cluster.")]
 
@@ -38,7 +38,7 @@ async def version(kubectl: Kubectl, client: Client = False, output: Output = For
         raise
     _show(lookup, pods, output)
     for warning in _warnings(lookup, pods):
-        complaints().print(f"warning: {warning}", style="warn", soft_wrap=True)
+        error_console().print(f"warning: {warning}", style="warn", soft_wrap=True)
 
 
 def _show(lookup: Lookup, pods: list[OperatorPod], output: Format) -> None:
@@ -59,7 +59,7 @@ def _show(lookup: Lookup, pods: list[OperatorPod], output: Format) -> None:
     if not pods and lookup is not Lookup.SKIPPED:
         print("Operator: unknown", flush=True)
     for line in dict.fromkeys(map(_describe, pods)):  # identical replicas share one line
-        print(f"Operator: {harmless(line)}", flush=True)
+        print(f"Operator: {escape_controls(line)}", flush=True)
 
 
 def _describe(pod: OperatorPod) -> str:

@@ -1,1 +1,1 @@
-"""Trying a constitution: what it makes of the actions that the operator and the members' commands propose."""
+"""Tests how a constitution handles the actions that the operator and the member commands propose."""

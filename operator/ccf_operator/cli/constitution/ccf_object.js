@@ -1,10 +1,11 @@
-// What a constitution finds as `ccf` in a CCF node, over the tables and certificates of a sample service. `given` says:
-// tables: by name, rows by key; keys and values are strings with a character for each byte
-// apply: whether this is `apply`, which may write and has effects, and not `validate` or `resolve`
-// checksConstitutions: whether `ccf.gov` is there
-// ids: the member id of each certificate; constitutions: those that may be set
+// Provides the `ccf` object of a CCF node, backed by a sample service. `given` has these fields:
+// tables: the rows of each table, by name. Keys and values are strings with one character per byte.
+// apply: true for `apply`, which can write and have side effects. `validate` and `resolve` cannot.
+// checksConstitutions: whether `ccf.gov` exists
+// ids: the member ID of each certificate
+// constitutions: the sources that `validateConstitution` accepts
 // rsaKeys: the JSON Web Key of each RSA public key, by PEM
-// recovering: whether the node refuses whatever gives members new recovery shares
+// recovering: whether the node refuses operations that issue new recovery shares
 (given) => {
   const tables = new Map(Object.entries(given.tables).map(([name, rows]) => [name, new Map(Object.entries(rows))]));
 
@@ -59,7 +60,7 @@
     return handle;
   };
 
-  // A function that CCF may have and this sample has not: nothing can be said of an action that calls it.
+  // CCF may have functions that this sample lacks. An action that calls one is reported as untestable.
   const withUntried = (path, known) =>
     new Proxy(known, {
       get: (functions, name) =>

@@ -1,7 +1,7 @@
-"""Runs a constitution's functions as a CCF node does, over the tables of a sample service.
+"""Runs a constitution's functions like a CCF node does, against the tables of a sample service.
 
-QuickJS is CCF's own engine. It is given no function of Python, so that it can be stopped when it takes too long: what a
-node would answer is worked out before.
+It uses QuickJS, the same JavaScript engine as CCF. The time limit works only if the script cannot call Python
+functions, so all values that a node would provide are computed in advance.
 """
 
 from __future__ import annotations
@@ -16,21 +16,21 @@ from typing import Any
 import quickjs
 
 SECONDS = 5
-"""How long a function may take. A node gives it one second, unless the consortium has set another limit."""
+"""This is the time limit for one function. A CCF node allows one second, unless the consortium changes that."""
 MEMORY = 100 * 1024 * 1024
 STACK = 1024 * 1024
-"""As a node's own limits, in bytes."""
+"""The memory and stack limits, in bytes, are the same as those of a CCF node."""
 
 _CCF_OBJECT = (files("ccf_operator.cli.constitution") / "ccf_object.js").read_text(encoding="utf-8")
 _UNTRIED = "untried: "
 _WATCH = "(evaluation) => void evaluation.catch((error) => { globalThis.failure = String(error); })"
-"""Notes what an evaluation of a module ends with: it is a promise, and says nothing by itself."""
+"""Evaluating a module returns a promise. This script records its error, which would otherwise be lost."""
 
 Tables = Mapping[str, Mapping[str, bytes]]
 
 
 class Function(StrEnum):
-    """What a constitution exports."""
+    """Lists the functions that a constitution exports."""
 
     VALIDATE = "validate"
     RESOLVE = "resolve"
@@ -38,13 +38,16 @@ class Function(StrEnum):
 
 
 class Thrown(Exception):
-    """An exception left the constitution, or it does not evaluate."""
+    """Reports that the constitution threw an exception or could not be evaluated."""
 
 
 @dataclass(frozen=True)
-class Surroundings:
-    """What a constitution finds. `ids`: of members, by their certificates (PEM); `checks_constitutions`:
-    `ccf.gov` is there; `recovering`: a node refuses whatever gives members new recovery shares."""
+class Environment:
+    """Describes the environment in which a constitution runs.
+
+    `ids` maps certificates (PEM) to member IDs. `checks_constitutions` is true if `ccf.gov` exists. `recovering` is
+    true if the node refuses operations that issue new recovery shares.
+    """
 
     tables: Tables
     ids: Mapping[str, str]
@@ -54,8 +57,11 @@ class Surroundings:
     recovering: bool
 
 
-def call(source: str, function: Function, arguments: list[Any], found: Surroundings) -> Any:
-    """What a constitution's function returns, as JSON has it; None for undefined. Raises Thrown."""
+def call(source: str, function: Function, arguments: list[Any], found: Environment) -> Any:
+    """Call a constitution function and return its result as JSON data, or None for undefined.
+
+    Raises Thrown if the function throws an exception.
+    """
     context = _evaluated(source, function is Function.APPLY, found)
     try:
         answer = context.eval(f"JSON.stringify(constitution.{function}(...{json.dumps(arguments)}))")
@@ -64,8 +70,8 @@ def call(source: str, function: Function, arguments: list[Any], found: Surroundi
     return None if answer is None else json.loads(answer)
 
 
-def parameters(source: str, found: Surroundings) -> dict[Function, int | None]:
-    """How many parameters each function has, None where it is not exported. Raises Thrown if it does not evaluate."""
+def parameters(source: str, found: Environment) -> dict[Function, int | None]:
+    """Return each function's parameter count, or None if it is not exported. Raises Thrown if evaluation fails."""
     context = _evaluated(source, False, found)
     counts = {
         one: context.eval(f"typeof constitution.{one} === 'function' ? constitution.{one}.length : -1")
@@ -75,13 +81,12 @@ def parameters(source: str, found: Surroundings) -> dict[Function, int | None]:
 
 
 def untried(reason: str) -> str | None:
-    """The function of CCF that a constitution has called and the sample service does not have, where that is why an
-    action failed."""
+    """Return the name of the CCF function that the sample service lacks, if calling it caused this error."""
     _, found, name = reason.partition(_UNTRIED)
     return name.split()[0] if found else None
 
 
-def _evaluated(source: str, apply: bool, found: Surroundings) -> quickjs.Context:
+def _evaluated(source: str, apply: bool, found: Environment) -> quickjs.Context:
     context = quickjs.Context()
     context.set_memory_limit(MEMORY)
     context.set_max_stack_size(STACK)
@@ -105,7 +110,7 @@ def _evaluated(source: str, apply: bool, found: Surroundings) -> quickjs.Context
                 pass
         if (failure := context.eval("globalThis.failure")) is not None:
             raise _thrown(failure)
-        # A module that was evaluated before is found by its name; this is how its exports are reached.
+        # Importing the evaluated module by its name is the way to reach its exports.
         context.module("import * as exported from '<input>'; globalThis.constitution = exported;")
     except quickjs.JSException as error:
         raise _thrown(str(error)) from None
@@ -114,4 +119,4 @@ def _evaluated(source: str, apply: bool, found: Surroundings) -> quickjs.Context
 
 def _thrown(error: str) -> Thrown:
     reason = error.partition("\n")[0]
-    return Thrown(f"it takes longer than {SECONDS} seconds" if "interrupted" in reason else reason)
+    return Thrown(f"It runs for more than {SECONDS} seconds." if "interrupted" in reason else reason)

@@ -1,4 +1,7 @@
-"""A service that a constitution is tried on: three members who recover, the operator's, and two nodes."""
+"""Defines the sample service for constitution tests.
+
+It has three recovery members, an operator member and two nodes.
+"""
 
 from __future__ import annotations
 
@@ -21,13 +24,13 @@ from ccf_operator.cli.constitution.engine import Tables
 
 _SINGLE_KEY = "\0" * 8
 PROPOSAL = "5a" * 32
-"""Id of the proposal that is tried."""
+"""This is the ID of the proposal under test."""
 NODE, JOINER = "a1" * 32, "b2" * 32
-"""Ids of the node there is, and of one that waits to be trusted."""
+"""These are the IDs of the trusted node and the pending node."""
 
 
 class Situation(StrEnum):
-    """What becomes of the service when an action is proposed."""
+    """Lists the states of the service in which an action is tested. The values appear in the JSON output."""
 
     NEW = "new service"
     OPEN = "open service"
@@ -37,7 +40,7 @@ class Situation(StrEnum):
 
     @property
     def recovering(self) -> bool:
-        """Whether the service was recovered, and is not open yet."""
+        """Return whether the service was recovered and is not open yet."""
         return self in (Situation.RECOVERED, Situation.AWAITING_SHARES)
 
 
@@ -50,7 +53,7 @@ _STATUS = {
 
 @dataclass(frozen=True)
 class SampleService:
-    """Certificates (PEM) and an encryption key, of which the tables are made."""
+    """Holds the certificates (PEM) and the encryption key from which the tables are built."""
 
     service: str
     previous: str
@@ -61,7 +64,7 @@ class SampleService:
 
     @property
     def ids(self) -> dict[str, str]:
-        """What CCF would call the owner of each certificate."""
+        """Map each certificate to the ID that CCF derives from it."""
         certificates = (self.service, self.previous, *self.members, self.operator, self.newcomer)
         return {pem: member_id(pem) for pem in certificates}
 
@@ -74,7 +77,7 @@ class SampleService:
         return {self.encryption_key: {"kty": "RSA", "n": _base64url(numbers.n), "e": _base64url(numbers.e)}}
 
     def tables(self, situation: Situation) -> Tables:
-        """What a constitution can read of CCF's tables, in their present form (CCF facts §6)."""
+        """Return the CCF tables that a constitution can read, in their current format (CCF facts §6)."""
         recovers = {member_id(pem): pem for pem in self.members}
         everybody = {**recovers, member_id(self.operator): self.operator}
         data = {member_id(self.operator): {"is_operator": True}}
@@ -109,7 +112,7 @@ class SampleService:
 
 
 def make_sample() -> SampleService:
-    """A sample with keys of its own."""
+    """Create a sample service with new keys."""
     encryption = rsa.generate_private_key(65537, 2048).public_key()
     return SampleService(
         service=_certificate("CCF Service"),
@@ -126,8 +129,8 @@ def _certificate(name: str) -> str:
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
     builder = x509.CertificateBuilder().subject_name(subject).issuer_name(subject).public_key(key.public_key())
     builder = builder.serial_number(x509.random_serial_number()).not_valid_before(now)
-    made = builder.not_valid_after(now + timedelta(days=365)).sign(key, hashes.SHA384())
-    return made.public_bytes(Encoding.PEM).decode()
+    certificate = builder.not_valid_after(now + timedelta(days=365)).sign(key, hashes.SHA384())
+    return certificate.public_bytes(Encoding.PEM).decode()
 
 
 def _node(status: NodeStatus) -> dict[str, Any]:

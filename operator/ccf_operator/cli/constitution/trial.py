@@ -1,7 +1,7 @@
-"""What would fail with a constitution: it is tried on a sample service with each action that it must know.
+"""Tests a constitution against a sample service with each action that it must support.
 
-These are the actions that the operator proposes as its member, those of the members' commands, and those that members
-are asked to propose.
+These are the actions that the operator member proposes, that the member commands propose, and that the operator
+instructs members to propose.
 """
 
 from __future__ import annotations
@@ -17,14 +17,15 @@ from ccf_operator.ccf.governance.messages import Action, member_id
 from ccf_operator.ccf.states import VotingState
 from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.version import CCFVersion
-from ccf_operator.cli.constitution.engine import Function, Surroundings, Thrown, call, parameters, untried
+from ccf_operator.cli.constitution.engine import Environment, Function, Thrown, call, parameters, untried
 from ccf_operator.cli.constitution.sample_service import JOINER, NODE, PROPOSAL, SampleService, Situation
+from ccf_operator.model.plurals import counted
 
 _PARAMETERS = {Function.VALIDATE: (1, 1), Function.RESOLVE: (3, 4), Function.APPLY: (2, 2)}
-"""The fewest and the most that CCF takes."""
+"""These are the minimum and maximum parameter counts that CCF accepts."""
 _DECISIONS = tuple(VotingState)
-_FORMER = ("trust_node", "retire_node", "new_node_code")
-"""What CCF's own sample for operators lets them pass: no actions of any version that is still in use."""
+_OBSOLETE = ("trust_node", "retire_node", "new_node_code")
+"""CCF's sample constitution lets operators pass these actions, but no CCF version in use defines them."""
 _OPTIONAL = (
     ActionName.SET_MEMBER,
     ActionName.SET_MEMBER_DATA,
@@ -33,13 +34,13 @@ _OPTIONAL = (
     ActionName.SET_CONSTITUTION,
     ActionName.ADD_SNP_HOST_DATA,
 )
-"""What a consortium may do without, if it wants to stay as it is."""
+"""A consortium that never changes its members, its rules or its code does not need these actions."""
 _UNKNOWN = "no_such_action"
 _SINCE = actions.certificate_time(1767225600)
 
 
 class Verdict(StrEnum):
-    """How an action comes off."""
+    """Lists the possible results of testing an action."""
 
     WORKS = "works"
     DOUBTFUL = "doubtful"
@@ -47,7 +48,7 @@ class Verdict(StrEnum):
 
 
 class Proposer(StrEnum):
-    """Who proposes an action."""
+    """Identifies who proposes an action."""
 
     OPERATOR = "operator"
     MEMBERS = "members"
@@ -55,7 +56,7 @@ class Proposer(StrEnum):
 
 @dataclass(frozen=True)
 class Finding:
-    """What a constitution makes of an action, and why; `action` is None for what is wrong with all of it."""
+    """Holds the result of testing an action, with the reason. `action` is None if the entire constitution fails."""
 
     verdict: Verdict
     why: str
@@ -65,7 +66,7 @@ class Finding:
 
 
 class _Refused(Exception):
-    """An action does not pass, or not for sure: `verdict`."""
+    """Reports that an action fails or may fail, depending on `verdict`."""
 
     def __init__(self, why: str, verdict: Verdict = Verdict.FAILS) -> None:
         super().__init__(why)
@@ -73,37 +74,44 @@ class _Refused(Exception):
 
 
 def try_constitution(source: str, version: CCFVersion, sample: SampleService) -> list[Finding]:
-    """Try a constitution, its files joined by line ends as CCF joins them, as nodes of a version would run it."""
+    """Test a constitution as this CCF version would run it. `source` is its files joined by newlines, as in CCF."""
     trial = _Trial(source, version, sample)
     try:
         trial.check_exports()
     except _Refused as refused:
         return [Finding(refused.verdict, str(refused))]
-    return [*trial.needed(), *trial.allowing_code(), *trial.refused_while_recovering(), *trial.former_names()]
+    return [
+        *trial.needed(),
+        *trial.code_upgrade_actions(),
+        *trial.refused_while_recovering(),
+        *trial.obsolete_actions(),
+    ]
 
 
 class _Trial:
     def __init__(self, source: str, version: CCFVersion, sample: SampleService) -> None:
         self._source, self._version, self._sample = source, version, sample
-        self._keeps_who_recovers = supports(version, Capability.UNSAFE_ACTIONS_REFUSED_WHILE_RECOVERING)
+        self._protects_recovery_members = supports(version, Capability.UNSAFE_ACTIONS_REFUSED_WHILE_RECOVERING)
         self._everybody = [{"member_id": member_id(pem), "vote": True} for pem in sample.members]
         self._operator = member_id(sample.operator)
 
     def check_exports(self) -> None:
-        """Raises _Refused if the constitution does not evaluate, or has not the functions that CCF calls."""
+        """Raise _Refused if the constitution cannot be evaluated or lacks a function that CCF calls."""
         try:
-            found = parameters(self._source, self._surroundings(Situation.OPEN))
+            found = parameters(self._source, self._environment(Situation.OPEN))
         except Thrown as thrown:
-            raise _Refused(f"it does not evaluate: {thrown}") from thrown
+            raise _Refused(f"The constitution cannot be evaluated: {thrown}") from thrown
         for function, (fewest, most) in _PARAMETERS.items():
             count = found[function]
             if count is None:
-                raise _Refused(f"it exports no function {function}")
+                raise _Refused(f"The constitution does not export the function {function}().")
             if not fewest <= count <= most:
-                raise _Refused(f"its function {function} takes {count} arguments, and CCF gives it {most}")
+                raise _Refused(
+                    f"CCF calls {function}() with {counted(most, 'argument')}, but the function declares {count}."
+                )
 
     def needed(self) -> Iterator[Finding]:
-        """Actions that must pass where all members vote for them."""
+        """Test the actions that must pass if all members vote for them."""
         sample = self._sample
         opening = actions.transition_service_to_open(sample.service)
         reopening = actions.transition_service_to_open(sample.service, sample.previous)
@@ -129,8 +137,8 @@ class _Trial:
         if supports(self._version, Capability.COSE_ONLY_LEDGERS):
             yield self._try(adding, Proposer.MEMBERS, Situation.COSE_ONLY)
 
-    def allowing_code(self) -> Iterator[Finding]:
-        """Actions that let nodes of new code join. A constitution needs those of its own platform alone."""
+    def code_upgrade_actions(self) -> Iterator[Finding]:
+        """Test the actions that allow nodes with new code to join. Only those for one platform are required."""
         digest = "ab" * 32
         of_snp = actions.add_snp_host_data(digest)
         of_uvm = actions.add_snp_uvm_endorsement(f"did:x509:0:sha256:{'A' * 43}::subject:CN:sample", "sample", "100")
@@ -140,8 +148,8 @@ class _Trial:
             yield self._try(action, Proposer.MEMBERS, Situation.OPEN)
 
     def refused_while_recovering(self) -> Iterator[Finding]:
-        """Actions that would change who can recover the service."""
-        if not self._keeps_who_recovers:
+        """Test that actions that change who can recover the service are refused during a recovery."""
+        if not self._protects_recovery_members:
             return
         sample = self._sample
         for action in (
@@ -153,14 +161,14 @@ class _Trial:
         ):
             yield self._try_refusal(action)
 
-    def former_names(self) -> Iterator[Finding]:
-        """Actions that an operator may pass alone, and that do not exist."""
+    def obsolete_actions(self) -> Iterator[Finding]:
+        """Find obsolete actions that the constitution lets an operator pass but does not define."""
         if self._may_operator_pass({"name": _UNKNOWN, "args": {}}):
             return
-        for name in _FORMER:
+        for name in _OBSOLETE:
             action = {"name": name, "args": {}}
             if self._may_operator_pass(action) and self._refusal(action, Situation.OPEN) is not None:
-                why = "there is no such action, though resolve lets operators pass it"
+                why = "resolve() lets operators pass this action, but the constitution does not define it."
                 yield Finding(Verdict.FAILS, why, name, Proposer.OPERATOR, Situation.OPEN)
 
     def _try(self, action: Action, proposer: Proposer, situation: Situation) -> Finding:
@@ -168,35 +176,37 @@ class _Trial:
             self._validate(action, situation)
             decided = self._resolve(action, situation, self._everybody[0]["member_id"], self._everybody)
             if decided != VotingState.ACCEPTED:
-                raise _Refused(f"resolve says {decided}, though all members vote for it", Verdict.DOUBTFUL)
+                raise _Refused(
+                    f"resolve() returns {decided} even if all members vote for the action.", Verdict.DOUBTFUL
+                )
             self._resolve(action, situation, self._operator, [])
             self._call(Function.APPLY, [_proposal(action), PROPOSAL], situation)
         except _Refused as refused:
             verdict, why = refused.verdict, str(refused)
             if self._is_missing(action, situation):
-                why = "there is no such action"
+                why = "The constitution does not define this action."
                 verdict = Verdict.DOUBTFUL if action["name"] in _OPTIONAL else Verdict.FAILS
             elif situation is Situation.COSE_ONLY:
-                verdict = Verdict.DOUBTFUL  # few services do
+                verdict = Verdict.DOUBTFUL  # few services sign with COSE only
             return Finding(verdict, why, action["name"], proposer, situation)
         alone = proposer is Proposer.OPERATOR and self._may_operator_pass(action, situation)
-        why = "passes if the operator proposes it" if alone else "passes if members vote for it"
+        why = "Passes if the operator proposes it." if alone else "Passes if the members vote for it."
         return Finding(Verdict.WORKS, why, action["name"], proposer, situation)
 
     def _try_refusal(self, action: Action) -> Finding:
-        """That an action is refused in both states of a service that is being recovered."""
+        """Test that an action is refused in both states of a recovering service."""
         for situation in (Situation.RECOVERED, Situation.AWAITING_SHARES):
             refused = self._refusal(action, situation)
             if refused is None:
-                why = f"must be refused with CCF {self._version}"
+                why = f"CCF {self._version} requires the constitution to refuse this action."
                 return Finding(Verdict.FAILS, why, action["name"], Proposer.MEMBERS, situation)
             if refused.verdict is Verdict.DOUBTFUL:
                 return Finding(refused.verdict, str(refused), action["name"], Proposer.MEMBERS, situation)
-        why = "refused, as it must be"
+        why = "Refused, as required."
         return Finding(Verdict.WORKS, why, action["name"], Proposer.MEMBERS, Situation.RECOVERED)
 
     def _refusal(self, action: Action, situation: Situation) -> _Refused | None:
-        """Why an action is not valid, or cannot be applied; None if it can."""
+        """Return why an action fails in `validate` or `apply`, or None if it passes both."""
         try:
             self._validate(action, situation)
             self._call(Function.APPLY, [_proposal(action), PROPOSAL], situation)
@@ -211,48 +221,48 @@ class _Trial:
             return False
 
     def _is_missing(self, action: Action, situation: Situation) -> bool:
-        """Whether it is refused by name, in the same words as one that no constitution has."""
-        said = []
+        """Return whether the action is undefined, which is the case if it gets the same error as an invented name."""
+        errors = []
         for name in (action["name"], _UNKNOWN):
             try:
                 self._validate({**action, "name": name}, situation)
                 return False
             except _Refused as refused:
-                said.append(str(refused))
-        return action["name"] in said[0] and said[0].replace(action["name"], _UNKNOWN) == said[1]
+                errors.append(str(refused))
+        return action["name"] in errors[0] and errors[0].replace(action["name"], _UNKNOWN) == errors[1]
 
     def _validate(self, action: Action, situation: Situation) -> None:
         found = self._call(Function.VALIDATE, [_proposal(action)], situation)
         if not isinstance(found, dict) or "valid" not in found:
-            raise _Refused('validate does not answer {"valid": ..., "description": ...}')
+            raise _Refused('validate() must return an object in the form {"valid": ..., "description": ...}.')
         if not found["valid"]:
             raise self._refused(Function.VALIDATE, str(found.get("description")))
 
     def _resolve(self, action: Action, situation: Situation, proposer: object, votes: Sequence[object]) -> str:
         found = self._call(Function.RESOLVE, [_proposal(action), proposer, votes, PROPOSAL], situation)
         if found not in _DECISIONS:
-            raise _Refused(f"resolve says {json.dumps(found)}, which is none of {', '.join(_DECISIONS)}")
+            raise _Refused(f"resolve() returns {json.dumps(found)}, but it must return one of {', '.join(_DECISIONS)}.")
         return str(found)
 
     def _call(self, function: Function, arguments: list[object], situation: Situation) -> object:
         try:
-            return call(self._source, function, arguments, self._surroundings(situation))
+            return call(self._source, function, arguments, self._environment(situation))
         except Thrown as thrown:
             raise self._refused(function, str(thrown)) from thrown
 
     @staticmethod
     def _refused(function: Function, reason: str) -> _Refused:
         if (name := untried(reason)) is not None:
-            return _Refused(f"{function} calls {name}, which cannot be tried here", Verdict.DOUBTFUL)
-        return _Refused(f"{function}: {reason.splitlines()[0] if reason else 'no reason'}")
+            return _Refused(f"{function}() calls {name}, which the plugin cannot test.", Verdict.DOUBTFUL)
+        return _Refused(f"{function}() failed: {reason.splitlines()[0] if reason else 'no reason given'}")
 
-    def _surroundings(self, situation: Situation) -> Surroundings:
-        return Surroundings(
+    def _environment(self, situation: Situation) -> Environment:
+        return Environment(
             tables=self._sample.tables(situation),
             ids=self._sample.ids,
             rsa_keys=self._sample.rsa_keys,
             checks_constitutions=supports(self._version, Capability.CONSTITUTION_CHECK),
-            recovering=situation.recovering and self._keeps_who_recovers,
+            recovering=situation.recovering and self._protects_recovery_members,
         )
 
 

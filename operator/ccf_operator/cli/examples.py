@@ -1,0 +1,117 @@
+"""Holds the examples that `--help` and the reference page show for each command.
+
+They are separate from the commands so that the top-level help does not have to import any command.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+_CERT = "--cert alice_cert.pem"
+_KEYS = f"{_CERT} --key alice_privk.pem"
+
+EXAMPLES: dict[str, dict[str, str]] = {
+    "": {
+        "Show the state of the network named bank": "status bank",
+        "Show the options and examples of a command": "recovery approve --help",
+    },
+    "status": {
+        "Show the network named bank": "status bank",
+        "Watch a network in another namespace": "status bank -n prod --watch",
+    },
+    "logs": {"Stream the logs of all nodes": "logs bank --follow"},
+    "cert": {"Save the service certificate for clients": "cert bank > service_cert.pem"},
+    "certificates": {"Check when the certificates expire": "certificates bank"},
+    "report": {"Write an archive for a bug report": "report bank --out bank-report.tar.gz"},
+    "version": {"Compare the plugin with the operator": "version", "Show only the plugin": "version --client"},
+    "recovery": {"Review the plan before you decide anything": "recovery plan bank"},
+    "recovery plan": {"Show the possible data loss and your options": "recovery plan bank"},
+    "recovery approve": {
+        "Accept the data loss that the plan shows": 'recovery approve bank --reason "Two disks are destroyed"',
+        "Print the decision without submitting it": "recovery approve bank --dry-run",
+    },
+    "recovery pin": {"Recover from a specific volume": "recovery pin bank bank-ledger-0f1e2-1"},
+    "recovery exclude": {"Skip a volume that is out of date": "recovery exclude bank bank-ledger-0f1e2-2"},
+    "recovery start": {"Stop the service and recover it as a drill": 'recovery start bank --reason "Quarterly drill"'},
+    "recovery abort": {"Pause while you look for a missing disk": 'recovery abort bank --reason "Restoring a disk"'},
+    "recovery resume": {"Allow a new attempt": "recovery resume bank"},
+    "recovery adopt": {"Recover from the volumes of a deleted network or a restored backup": "recovery adopt bank"},
+    "recovery ignore": {"Start an empty service instead": 'recovery ignore bank --reason "Old test data"'},
+    "recovery history": {"List past attempts": "recovery history bank", "Show attempt 2": "recovery history bank 2"},
+    "timeline": {
+        "Show the newest attempt": "timeline bank",
+        "Save attempt 2 as an image": "timeline bank 2 -o svg > recovery.svg",
+    },
+    "submit-share": {"Decrypt and submit your share": f"submit-share bank {_KEYS} --enc-key alice_enc_privk.pem"},
+    "share": {"Download your share to decrypt it in an HSM": f"share bank {_CERT} --out share.enc"},
+    "members": {"List the members and their recovery roles": "members bank"},
+    "ack": {"Become an active member": f"ack bank {_KEYS}"},
+    "open": {
+        "Open a new service": f"open bank {_KEYS}",
+        "Accept a recovered service only if it matches your certificate": (
+            f"open bank {_KEYS} --known-service service_cert.pem"
+        ),
+    },
+    "proposals": {"List the proposals that need votes": "proposals bank"},
+    "propose": {"Propose the actions in a file": f"propose bank proposal.json {_KEYS}"},
+    "vote": {"Vote for the proposal whose ID starts with 3f2a91c0": f"vote bank 3f2a91c0 yes {_KEYS}"},
+    "withdraw": {"Withdraw a proposal that you submitted": f"withdraw bank 3f2a91c0 {_KEYS}"},
+    "trust": {"Approve the replacement of a failed node": f"trust bank {_KEYS}"},
+    "renew": {"Renew the certificates for 90 days": f"renew bank --days 90 {_KEYS}"},
+    "prepare": {"Write the files open and open.tbs": f"prepare open bank {_CERT} --out open"},
+    "prepare ack": {"Write the files ack and ack.tbs": f"prepare ack bank {_CERT} --out ack"},
+    "prepare open": {"Write the files open and open.tbs": f"prepare open bank {_CERT} --out open"},
+    "prepare propose": {"Prepare the actions in a file": f"prepare propose bank proposal.json {_CERT} --out propose"},
+    "prepare vote": {"Prepare a vote for a proposal": f"prepare vote bank 3f2a91c0 yes {_CERT} --out vote"},
+    "prepare withdraw": {"Prepare a withdrawal": f"prepare withdraw bank 3f2a91c0 {_CERT} --out withdraw"},
+    "prepare trust": {"Prepare the replacement of a failed node": f"prepare trust bank {_CERT} --out trust"},
+    "prepare renew": {"Prepare a renewal for 90 days": f"prepare renew bank --days 90 {_CERT} --out renew"},
+    "prepare submit-share": {
+        "Prepare a share that your HSM decrypted": f"prepare submit-share bank --share share.bin {_CERT} --out submit"
+    },
+    "finish": {"Send the message in the file open after you signed open.tbs": "finish bank open --signature open.sig"},
+    "constitution": {"Test a constitution that is in one file": "constitution check constitution.js"},
+    "constitution check": {
+        "Test against the CCF version that a network runs": (
+            "constitution check validate.js apply.js resolve.js actions.js --network bank"
+        )
+    },
+    "backup": {
+        "Back up to an S3 bucket": "backup bank --to s3://backups/bank --secret s3-credentials",
+        "Back up to a PVC": "backup bank --to pvc://backups/bank",
+    },
+    "backups": {"List the backups in the namespace prod": "backups -n prod"},
+    "verify-backup": {"Check a stored backup for corruption": "verify-backup bank-x7k2p"},
+    "restore": {
+        "Create a network from the newest backup in a bucket": (
+            "restore bank -f bank.yaml --from s3://backups/bank --secret s3-credentials"
+        )
+    },
+    "rollout": {"Check the progress of an upgrade": "rollout status bank"},
+    "rollout status": {"Check the progress of an upgrade": "rollout status bank"},
+    "rollout pause": {"Keep the remaining nodes on their current image": "rollout pause bank"},
+    "rollout resume": {"Continue the rollout": "rollout resume bank"},
+    "rollout abort": {
+        "Roll back": "rollout abort bank",
+        "Print the change to commit to Git": "rollout abort bank --dry-run",
+    },
+    "replace": {"Replace a node that misbehaves": "replace bank bank-0f1e2-1"},
+}
+"""Each key is a command path. Its value maps the purpose of an example to the words after `kubectl ccf`."""
+
+
+def example_text(path: str) -> str:
+    """Return a command's examples as shell text. A hidden alias has none."""
+    return "\n\n".join(f"# {purpose}\nkubectl ccf {words}" for purpose, words in EXAMPLES.get(path, {}).items())
+
+
+def write_examples(context: Any, formatter: Any) -> None:
+    """Append the examples of the context's command to its help, without wrapping them."""
+    names: list[str] = []
+    while context.parent is not None:
+        names.insert(0, context.info_name)
+        context = context.parent
+    if text := example_text(" ".join(names)):
+        with formatter.section("Examples"):
+            for line in text.splitlines():
+                formatter.write(f"  {line}\n" if line else "\n")

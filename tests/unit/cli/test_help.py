@@ -1,0 +1,54 @@
+"""The help groups the commands, and every command shows an example that parses."""
+
+from __future__ import annotations
+
+import re
+import shlex
+
+import pytest
+
+from ccf_operator.cli.app import run
+from ccf_operator.cli.errors import Exit
+from ccf_operator.cli.examples import EXAMPLES
+from hack import cli_reference
+from unit.cli.documented import COMMANDS
+
+
+def command_paths(command, *path):
+    yield " ".join(path)
+    for name, subcommand in getattr(command, "commands", {}).items():
+        if not subcommand.hidden:
+            yield from command_paths(subcommand, *path, name)
+
+
+PATHS = list(command_paths(COMMANDS))
+
+
+@pytest.mark.parametrize("path", PATHS)
+def test_every_command_shows_an_example_that_parses(path, capsys, monkeypatch):
+    for variable in ("CERT", "KEY"):
+        monkeypatch.delenv(f"CCF_MEMBER_{variable}", raising=False)
+    assert run([*path.split(), "--help"]) == Exit.DONE
+    examples = re.findall(r"(?m)^  kubectl ccf (.*)", capsys.readouterr().out.partition("\nExamples:\n")[2])
+    assert examples
+    for example in examples:
+        words, command = shlex.split(example.partition(" > ")[0]), COMMANDS
+        assert words[: len(path.split())] == path.split()
+        while hasattr(command, "commands"):
+            command = command.commands[words.pop(0)]
+        if words != ["--help"]:
+            command.make_context(command.name, words)
+
+
+def test_no_example_belongs_to_a_missing_command():
+    assert set(EXAMPLES) == set(PATHS)
+
+
+def test_the_help_and_the_reference_page_have_the_same_groups_and_examples(capsys):
+    groups = ["Observe", "Recover", "Govern", "Back up", "Roll out"]
+    assert run(["--help"]) == Exit.DONE
+    assert re.findall(r"(?m)^(\w[\w ]*):$", capsys.readouterr().out) == ["Options", *groups, "Examples"]
+    page = cli_reference.page()
+    assert re.findall(r"(?m)^## (.*)", page) == [*groups, "Exit codes"]
+    for path in filter(None, PATHS):
+        assert all(f"\nkubectl ccf {words}\n" in page for words in EXAMPLES[path].values())

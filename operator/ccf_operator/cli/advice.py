@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Sequence
 from dataclasses import dataclass
 
@@ -108,7 +109,11 @@ def advise(network: Network, flags: Sequence[str] = ()) -> Advice:
             step = (command("vote", name, required.targets[0][:8], "yes"), "Shows the proposal, then prompts you.")
         elif kind is ActionKind.TRUST_OR_REMOVE_NODES and required.command is not None:
             step = (command("trust", name), "The first member proposes the change. The others vote for it.")
-        return Advice(NAMED_IN_TEXT, status.next_step, (step,))
+        # If the text ends with the same command, show only the plugin's version, which has the user's own flags.
+        text, _, last_line = status.next_step.rpartition("\n")
+        without_flags = step[0].removesuffix(shlex.join(flags)).strip()
+        is_repeated = bool(text) and last_line.strip().startswith(f"{without_flags} ")
+        return Advice(NAMED_IN_TEXT, text if is_repeated else status.next_step, (step,))
     if kind is ActionKind.RELEASE_MACHINES and (machines := out_of_service_commands(network, flags)):
         return Advice(
             ON_CALL,

@@ -92,6 +92,13 @@ def test_a_terminated_node_is_shown_while_it_is_in_the_configuration() -> None:
     assert "(137)" not in shown(observe(phases.awaiting_members()))
 
 
+@pytest.mark.parametrize("flags", [(), ("--context", "prod")])
+def test_the_trust_command_is_shown_once(flags: tuple[str, ...]) -> None:
+    text = shown(observe(phases.degraded()), 160, *flags)
+    assert text.count("kubectl ccf trust bank") == 1
+    assert " ".join(("kubectl ccf trust bank", *flags)) in text
+
+
 def test_steps_are_not_broken_apart() -> None:
     text = shown(observe(phases.awaiting_members()))
     assert re.search(r"recovered \+[\d.]+s", text)

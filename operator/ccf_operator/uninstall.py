@@ -30,7 +30,7 @@ async def remaining(gateway: Gateway, namespaces: list[str]) -> list[str]:
     return [f"{n['metadata']['namespace']}/{n['metadata']['name']}" for found in lists for n in found]
 
 
-async def free_rights(gateway: Gateway, binding: str, namespaces: list[str]) -> None:
+async def release_role_bindings(gateway: Gateway, binding: str, namespaces: list[str]) -> None:
     """Remove the finalizer from the operator's RoleBindings, because nothing else will. Raises KubeError."""
     for namespace in namespaces if binding else ():
         found = await gateway.get_role_binding(namespace, binding)
@@ -57,7 +57,7 @@ async def main() -> int:
     async with await Gateway.connect() as gateway:
         networks = await remaining(gateway, namespaces)
         if not networks:
-            await free_rights(gateway, os.environ.get("CCF_OPERATOR_ROLE_BINDING", ""), namespaces)
+            await release_role_bindings(gateway, os.environ.get("CCF_OPERATOR_ROLE_BINDING", ""), namespaces)
     if networks:
         print(refusal(networks, os.environ.get("CCF_OPERATOR_KEEP", "helm rollback")), file=sys.stderr)
         return 1

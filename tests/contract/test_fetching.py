@@ -22,7 +22,7 @@ from ccf_operator.contract.layout import INCOMING
 from ccf_operator.contract.stage_plan import StagePlan
 from ccf_operator.stage import node_files
 from ccf_operator.stage.backfill import backfill
-from ccf_operator.stage.history import held_up_to
+from ccf_operator.stage.history import last_contiguous_seqno
 from ccf_operator.stage.joining import HistoryRequest, Part
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.room import NoRoom
@@ -144,7 +144,7 @@ async def test_joiners_fetch_a_snapshot_whoever_else_is_dead_or_silent(
 
     assert await service.staged(used, service.joiner(1, snapshotSources=sources)) == service.seqno
     assert names(used / "gen-1" / "snapshots") == {service.snapshot.name}
-    assert held_up_to(used / "gen-1" / "history") == service.seqno
+    assert last_contiguous_seqno(used / "gen-1" / "history") == service.seqno
     assert await service.staged(new, service.joiner(0, snapshotSources=sources)) == service.seqno
     assert (new / "gen-0" / "snapshots" / service.snapshot.name).read_bytes() == service.snapshot.read_bytes()
     assert (names(new / "gen-0" / "history"), service.asked) == (set(), [])
@@ -178,7 +178,7 @@ async def test_a_used_volume_takes_only_what_its_ledger_proves_and_is_recent(san
     before, _ = snapshots_of(service.node)[-2]
     damage(service.snapshot)
     assert await service.staged(used := service.volume("a"), service.joiner(1)) == before
-    assert (held_up_to(used / "gen-1" / "history"), service.asked) == (before, [])
+    assert (last_contiguous_seqno(used / "gen-1" / "history"), service.asked) == (before, [])
     for bound in ("recentSnapshot", "leastSnapshot"):
         joiner = service.joiner(1, None, **{bound: before + 1})
         assert await service.staged(service.volume(bound), joiner) == service.seqno

@@ -335,7 +335,7 @@ class TestGovernance:
         large = {"name": "set_member_data", "args": {"member_id": "x", "member_data": "x" * 30_000}}
         with pytest.raises(gov_api.GovernanceError, match="413 TransactionTooLarge") as refused:
             await sandbox.propose(node, large)
-        assert not refused.value.may_have_been_done
+        assert not refused.value.may_have_been_applied
         await write(sandbox, node, 1)
 
     async def test_the_operators_member_takes_back_pressure_for_no_refusal(self, sandbox: Sandbox) -> None:

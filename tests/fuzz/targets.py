@@ -36,7 +36,7 @@ from ccf_operator.ccf.node_client import read_answer
 from ccf_operator.ccf.response_parsing import Unreadable
 from ccf_operator.model.limits import NODE_ANSWER
 from ccf_operator.model.stored_formats import NewerFormat
-from ccf_operator.stage.node_files import BRIEF, NodeFiles, NotToBeHad
+from ccf_operator.stage.node_files import BRIEF, FileUnavailable, NodeFiles
 from simulator.merkle import SignMode
 from unit.backup.copies import chunk, copy, order, store_in, written_on
 from unit.ccf.recorded_node import RECORDINGS
@@ -168,7 +168,7 @@ def _read_as_stage(data: bytes) -> None:
         patch("ssl.SSLContext.wrap_socket", lambda _context, plain: plain),
     ):
         node = _node_files()
-        with suppress(NotToBeHad), closing(node):
+        with suppress(FileUnavailable), closing(node):
             snapshot_file(Path(node.find("/node/snapshot") or ""))
             node.offer("/node/snapshot/file", 1)
             assert len(node.piece("/node/snapshot/file", 0, 4)) <= 4

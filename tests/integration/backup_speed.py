@@ -19,7 +19,7 @@ from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.contract.backup_order import AUTHORITIES, Location, RestoreOrder, dump_order
 from ccf_operator.contract.layout import VERIFIED
 from ccf_operator.stage.reading import Reading
-from ccf_operator.stage.surveying import survey_and_remember
+from ccf_operator.stage.surveying import survey_and_checkpoint
 from integration.bucket import BUCKET, KEYS, rclone_configuration, serving_private_bucket
 from unit.backup.copies import order, written_on
 from unit.stage.volumes import silent
@@ -74,7 +74,7 @@ def main(rclone: str, megabytes: int = 1000, rounds: int = 3) -> None:
 
 
 def _verify_as_scrubbing_does(volume: Path) -> None:
-    survey_and_remember(volume, read_lineage([volume / "gen-0" / "ledger"]), silent, Reading())
+    survey_and_checkpoint(volume, read_lineage([volume / "gen-0" / "ledger"]), silent, Reading())
     assert (volume / VERIFIED).is_dir()
 
 

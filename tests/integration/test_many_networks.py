@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections import Counter
 
-from ccf_operator.kube.request_queue import AT_ONCE, UNHURRIED_AT_ONCE
+from ccf_operator.kube.request_queue import AT_ONCE, MAX_LOW_PRIORITY_REQUESTS
 from integration.manifests import minimal
 from integration.world.proxy import Call
 from integration.world.world import World
@@ -51,6 +51,6 @@ async def test_networks_that_cannot_start_do_not_starve_one_that_is_recovered(wo
     await world.nothing_is_missing()
     assert operator.proxy.gave_up == 0, "a request has timed out"
     assert load.most["all"] <= AT_ONCE
-    assert load.most["broken"] <= UNHURRIED_AT_ONCE
+    assert load.most["broken"] <= MAX_LOW_PRIORITY_REQUESTS
     seen = {call.path for call in operator.proxy.calls}
     assert all(f"{collection}/broken-{number}" in seen for number in range(BROKEN)), "nobody is forgotten"

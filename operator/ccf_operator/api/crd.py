@@ -66,7 +66,7 @@ PRINTER_COLUMNS: tuple[Schema, ...] = (
 )
 """The columns of `kubectl get ccf`. Columns with priority 1 appear only with `-o wide`."""
 
-UNSEEN_STATUS: Schema = {"observedGeneration": -1}
+INITIAL_STATUS: Schema = {"observedGeneration": -1}
 """The default status before the first reconcile. Without a status, kstatus would report the network as ready."""
 
 _ATOMIC: Schema = {"x-kubernetes-map-type": "atomic"}
@@ -248,7 +248,7 @@ def definition(*, deprecated_fields: bool = True) -> Schema:
             **_object(
                 labels.KIND,
                 _with_owned_keys(structural(CCFNetworkSpec, ".spec")),
-                {**status, **_ATOMIC, "default": UNSEEN_STATUS},
+                {**status, **_ATOMIC, "default": INITIAL_STATUS},
             ),
             "x-kubernetes-validations": [rule.to_schema() for rule in RULES[""]],
         },

@@ -29,10 +29,10 @@ class Action(StrEnum):
 
     @classmethod
     def _missing_(cls, value: object) -> Action | None:
-        return cls.IGNORE if value == EARLIER_IGNORE else None
+        return cls.IGNORE if value == DEPRECATED_IGNORE else None
 
 
-EARLIER_IGNORE = "Disown"
+DEPRECATED_IGNORE = "Disown"
 """The deprecated name of Ignore. It is still accepted, because existing decisions remain as records."""
 
 
@@ -63,7 +63,7 @@ class CCFRecoveryDecisionSpec(ApiModel):
         "status.recoveryToken. The operator refuses a decision whose token does not match."
     )
     action: Action = Field(
-        json_schema_extra={"enum": [*Action, EARLIER_IGNORE]},
+        json_schema_extra={"enum": [*Action, DEPRECATED_IGNORE]},
         description="Action to take. Approve: recover the best ledger and accept the data loss in "
         "status.attempt.possibleLoss. Manual mode requires approval even if no data can be lost. Abort: stop the "
         "attempt, remove what it created and pause recovery. Abort also cancels a Start before any node is "

@@ -11,7 +11,7 @@ from ccf_operator.api.base import Internal, Moment, OpenEnum, RecordedTxID, Stat
 from ccf_operator.model.node_command import Command as Command
 
 
-class EndEvidence(StrEnum):
+class TerminationEvidence(StrEnum):
     """The only kinds of evidence that prove that a node has terminated."""
 
     CONTAINER_TERMINATED = "ContainerTerminated"
@@ -20,7 +20,7 @@ class EndEvidence(StrEnum):
     MACHINE_DELETED = "MachineDeleted"
 
 
-class SilenceCause(StrEnum):
+class UnresponsiveCause(StrEnum):
     """The connection error that explains why a running node does not respond to the operator."""
 
     REFUSED = "Refused"
@@ -113,7 +113,7 @@ class NeverRan(StrEnum):
 class Ended(StatusModel):
     """The proof that a node has terminated."""
 
-    evidence: EndEvidence = Field(description="Kind of evidence that proves the termination.")
+    evidence: TerminationEvidence = Field(description="Kind of evidence that proves the termination.")
     at: Moment = Field(description="Time when the operator saw the evidence.")
     exit_code: int | None = Field(
         default=None,
@@ -157,7 +157,7 @@ class Ended(StatusModel):
         why = data.get("neverRan", data.get("never_ran"))
         if why is not None:
             return {"reason": str(why), **data}
-        if data.get("evidence") == EndEvidence.NEVER_STARTED and data.get("reason") in set(NeverRan):
+        if data.get("evidence") == TerminationEvidence.NEVER_STARTED and data.get("reason") in set(NeverRan):
             return {**data, "neverRan": data["reason"]}
         return data
 
@@ -178,7 +178,7 @@ class Silence(StatusModel):
     """
 
     since: Moment = Field(description="Time when the node stopped responding.")
-    cause: SilenceCause | None = Field(default=None, description="Kind of connection error.")
+    cause: UnresponsiveCause | None = Field(default=None, description="Kind of connection error.")
     address: str = Field(default="", description="Address (IP:port) at which the operator tries to reach the node.")
     words: str = Field(default="", description="Human-readable description of the connection error.")
     machine_ready: bool | None = Field(
@@ -444,6 +444,6 @@ class NodeRecord(StatusModel):
     note: str | None = Field(default=None, description="Additional information about the node for administrators.")
 
     @property
-    def serves_whole_ledger(self) -> bool:
+    def serves_complete_ledger(self) -> bool:
         """Return whether the node is serving and its volume needs no backfill."""
         return self.serving and self.backfill is None

@@ -42,19 +42,19 @@ def _missing_enum_values(wanted: Schema, served: Schema) -> list[str]:
     return [] if allowed is None else [str(value) for value in wanted.get("enum") or () if value not in allowed]
 
 
-def not_kept(wrote: Any, kept: Any, path: str) -> list[str]:
+def differing_paths(wrote: Any, kept: Any, path: str) -> list[str]:
     """Return the topmost paths at which the JSON value that the API server stored differs from the one written."""
     if isinstance(wrote, dict) and isinstance(kept, dict):
         return [
             place
             for name in sorted(wrote.keys() | kept.keys())
             for place in (
-                not_kept(wrote[name], kept[name], f"{path}.{name}")
+                differing_paths(wrote[name], kept[name], f"{path}.{name}")
                 if name in wrote and name in kept
                 else [f"{path}.{name}"]
             )
         ]
     if isinstance(wrote, list) and isinstance(kept, list) and len(wrote) == len(kept):
-        places = (not_kept(one, other, f"{path}[]") for one, other in zip(wrote, kept, strict=True))
+        places = (differing_paths(one, other, f"{path}[]") for one, other in zip(wrote, kept, strict=True))
         return sorted({place for found in places for place in found})
     return [] if wrote == kept else [path]

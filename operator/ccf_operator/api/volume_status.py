@@ -98,7 +98,7 @@ class LedgerCheck(StatusModel):
     )
 
 
-class StagedRoom(StatusModel):
+class StagedDiskSpace(StatusModel):
     """The disk space on a volume, as the init container measured it just before the last node started."""
 
     at: Moment = Field(description="Time when the operator saw the measurement.")
@@ -178,7 +178,7 @@ class VolumeRecord(StatusModel):
     check: LedgerCheck | None = Field(
         default=None, description="Result of the last scrub, which reads and verifies the committed ledger files."
     )
-    room: StagedRoom | None = Field(
+    room: StagedDiskSpace | None = Field(
         default=None, description="Disk space on the volume just before its last node started."
     )
     note: str | None = Field(default=None, description="Additional information about the volume for administrators.")

@@ -19,7 +19,7 @@ from ccf_operator.backup.verification import (
     BackupDamaged,
     Fetch,
     describe_backup,
-    fetched_from,
+    fetch_from_store,
     read_back,
     service_chain,
     verify,
@@ -29,7 +29,7 @@ from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
 from ccf_operator.ccf.ledger.snapshots import complete_snapshots
 from ccf_operator.ccf.ledger.survey import Survey
 from ccf_operator.contract.backup_order import CopyOrder
-from ccf_operator.contract.backup_report import MOST_REMOVED, BackupReport
+from ccf_operator.contract.backup_report import MAX_REMOVED, BackupReport
 from ccf_operator.model.stored_formats import NewerFormat
 from ccf_operator.stage.generations import recorded_lineage
 from ccf_operator.stage.history import is_readable_and_proven, ledger_directories, snapshot_directories
@@ -75,7 +75,7 @@ def copy_ledger(
         )
     sent, problem = 0, None
     if manifest is not None:
-        problem = verify(fetched_from(store), manifest, scratch, say) if order.verify else None
+        problem = verify(fetch_from_store(store), manifest, scratch, say) if order.verify else None
     else:
         try:
             manifest, sent = _make_backup(volume, order, store, manifests, scratch, say, clock)
@@ -323,7 +323,7 @@ def _apply_retention(
     if newest.schedule is None or order.retention is None:
         return
     _raise_if_unreadable(unreadable)
-    for one in expired(manifests, newest, order.retention)[:MOST_REMOVED]:
+    for one in expired(manifests, newest, order.retention)[:MAX_REMOVED]:
         say("removing", backup=one.backup)
         store.expire_manifest(one)
         yield one.backup

@@ -54,7 +54,7 @@ def verify_stored(store: BackupStore, backup: str, scratch: Path, say: Say) -> B
         return BackupReport(verified=False, problem=f"Backup {backup} no longer exists in the backup storage.")
     except BadManifest as error:
         return BackupReport(verified=False, problem=str(error))
-    if (problem := verify(fetched_from(store), manifest, scratch, say)) is not None:
+    if (problem := verify(fetch_from_store(store), manifest, scratch, say)) is not None:
         return BackupReport(verified=False, problem=problem)
     return replace(describe_backup(manifest), verified=True)
 
@@ -92,7 +92,7 @@ def describe_backup(manifest: Manifest) -> BackupReport:
     )
 
 
-def fetched_from(store: BackupStore) -> Fetch:
+def fetch_from_store(store: BackupStore) -> Fetch:
     """Return a function that downloads files from `store`."""
     return lambda file, target: store.read_file(file.digest, target)
 

@@ -10,7 +10,7 @@ import os
 import socket
 import ssl
 
-from ccf_operator.api.node_status import SilenceCause
+from ccf_operator.api.node_status import UnresponsiveCause
 from ccf_operator.ccf.node_responses import ConnectionFailure
 from ccf_operator.ccf.pinned_tls import PeerIdentity
 from ccf_operator.model.identity import BadCertificate
@@ -36,22 +36,22 @@ def connection_failure(error: BaseException, peer: PeerIdentity) -> ConnectionFa
     """Classify an error from a request to `peer`. The error is one of `http.CONNECTION_FAILURES`, or TimeoutError."""
     if isinstance(error, TimeoutError):
         if not peer.connected:
-            return ConnectionFailure(SilenceCause.TIMED_OUT, "connection timed out")
-        return ConnectionFailure(SilenceCause.NO_REPLY, _describe_timeout(peer))
+            return ConnectionFailure(UnresponsiveCause.TIMED_OUT, "connection timed out")
+        return ConnectionFailure(UnresponsiveCause.NO_REPLY, _describe_timeout(peer))
     if isinstance(error, socket.gaierror):
         return ConnectionFailure(
-            SilenceCause.NAME_UNKNOWN, _one_line(f"name does not resolve: {error.strerror or error}")
+            UnresponsiveCause.NAME_UNKNOWN, _one_line(f"name does not resolve: {error.strerror or error}")
         )
     if isinstance(error, BadCertificate):
-        return ConnectionFailure(SilenceCause.TLS, _one_line(f"TLS: certificate: {error}"))
+        return ConnectionFailure(UnresponsiveCause.TLS, _one_line(f"TLS: certificate: {error}"))
     if isinstance(error, ssl.SSLError):
-        return ConnectionFailure(SilenceCause.TLS, _one_line(f"TLS: {getattr(error, 'reason', None) or error}"))
+        return ConnectionFailure(UnresponsiveCause.TLS, _one_line(f"TLS: {getattr(error, 'reason', None) or error}"))
     if not peer.connected:
         return _not_connected(error)
     if peer.proven is None:
-        return ConnectionFailure(SilenceCause.TLS, "TLS: the connection was closed during the handshake")
+        return ConnectionFailure(UnresponsiveCause.TLS, "TLS: the connection was closed during the handshake")
     return ConnectionFailure(
-        SilenceCause.PROTOCOL,
+        UnresponsiveCause.PROTOCOL,
         _one_line(f"the response is not from a CCF node: {error}" if str(error) else "connection closed"),
     )
 
@@ -63,12 +63,12 @@ def timed_out(peer: PeerIdentity) -> ConnectionFailure:
 
 def _not_connected(error: BaseException) -> ConnectionFailure:
     if isinstance(error, ConnectionRefusedError):
-        return ConnectionFailure(SilenceCause.REFUSED, "connection refused")
+        return ConnectionFailure(UnresponsiveCause.REFUSED, "connection refused")
     code = error.errno if isinstance(error, OSError) else None
     detail = os.strerror(code) if code is not None else str(error) or type(error).__name__
     if code is None or code in _NO_ROUTE:
-        return ConnectionFailure(SilenceCause.UNREACHABLE, _one_line(f"unreachable: {detail}"))
-    return ConnectionFailure(SilenceCause.UNREACHABLE, _one_line(f"no connection: {detail}"))
+        return ConnectionFailure(UnresponsiveCause.UNREACHABLE, _one_line(f"unreachable: {detail}"))
+    return ConnectionFailure(UnresponsiveCause.UNREACHABLE, _one_line(f"no connection: {detail}"))
 
 
 def _describe_timeout(peer: PeerIdentity) -> str:

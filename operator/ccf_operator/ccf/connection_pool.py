@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from ccf_operator.ccf.http import NodeConnection
 from ccf_operator.ccf.pinned_tls import PeerIdentity
 
-LONGEST_USE = 2.0
+MAX_CONNECTION_AGE = 2.0
 """The maximum age, in seconds, of a connection on which a poll can start. For this long, the operator may not notice a
 renewed certificate, or a firewall that allows only established connections.
 """
@@ -35,7 +35,7 @@ class ConnectionPool:
     reach only some nodes, and the operator would route clients away from healthy ones.
     """
 
-    def __init__(self, longest_use: float = LONGEST_USE) -> None:
+    def __init__(self, longest_use: float = MAX_CONNECTION_AGE) -> None:
         self._longest_use = longest_use
         self._until = -math.inf
         self._idle: dict[tuple[str, int, str | None], _Idle] = {}

@@ -17,7 +17,7 @@ from ccf_operator.model import limits, names
 from ccf_operator.model.identity import BadCertificate
 from ccf_operator.model.text import printable_line
 
-TAKEN_OVER_SECONDS = 1.0
+REUSED_CONNECTION_TIMEOUT = 1.0
 """How long to wait for the first response on a reused connection, which a firewall or proxy may have dropped."""
 CONNECTION_FAILURES = (OSError, BadCertificate, httptools.HttpParserError, httptools.HttpParserUpgrade)
 """The errors that mean that a node did not respond."""
@@ -75,7 +75,7 @@ class NodeConnection:
         return self._streams is not None and not self._streams[0].at_eof() and not self._streams[1].is_closing()
 
     async def open(self) -> None:
-        """Connect, unless the connection is already open. Raises NotTheNode and CONNECTION_FAILURES."""
+        """Connect, unless the connection is already open. Raises UnexpectedNodeId and CONNECTION_FAILURES."""
         if self.is_open:
             return
         self.close()
@@ -109,10 +109,10 @@ class NodeConnection:
         return answer
 
     async def request(self, method: str, path: str) -> Response:
-        """Send a request without a body. Raises NotTheNode, CONNECTION_FAILURES, and Unreadable if oversized."""
+        """Send a request without a body. Raises UnexpectedNodeId, CONNECTION_FAILURES, and Unreadable if oversized."""
         if self._is_taken_over and self.is_open:
             with suppress(*CONNECTION_FAILURES):  # retry on a new connection, which gives a more precise error
-                async with asyncio.timeout(TAKEN_OVER_SECONDS):
+                async with asyncio.timeout(REUSED_CONNECTION_TIMEOUT):
                     answer = await self._round_trip(method, path)
                 self._is_taken_over = False
                 self._identity.connect()

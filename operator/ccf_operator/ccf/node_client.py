@@ -17,7 +17,7 @@ from ccf_operator.ccf.connection_failures import connection_failure, timed_out
 from ccf_operator.ccf.connection_pool import NO_REUSE, ConnectionPool
 from ccf_operator.ccf.http import CONNECTION_FAILURES, NodeConnection, Response, refusal, why
 from ccf_operator.ccf.node_responses import ConnectionFailure, NodeAnswers
-from ccf_operator.ccf.pinned_tls import NotTheNode, PeerIdentity
+from ccf_operator.ccf.pinned_tls import PeerIdentity, UnexpectedNodeId
 from ccf_operator.ccf.states import IN_A_SERVICE
 from ccf_operator.ccf.unusable_answer import RequestFailed, UnusableAnswer
 
@@ -63,7 +63,7 @@ async def ask(
                     unusable += filter(None, [reading.unusable])
                     if not _reports_wrong_id(found, identity):
                         so_far(_answers(identity, found, problems, unusable))
-    except NotTheNode as error:
+    except UnexpectedNodeId as error:
         impostor = True
         problems.append(str(error))
     except TimeoutError:
@@ -155,7 +155,7 @@ async def _send(
                 answer = await connection.request(command.method, command.path)
     except TimeoutError:
         return UnusableAnswer.of(endpoint, None, f"no answer within {seconds:g} s")
-    except (*CONNECTION_FAILURES, NotTheNode, response_parsing.Unreadable) as error:
+    except (*CONNECTION_FAILURES, UnexpectedNodeId, response_parsing.Unreadable) as error:
         return UnusableAnswer.of(endpoint, None, why(error))
     return None if answer.status in _SUCCESS else UnusableAnswer.error(endpoint, *answer)
 

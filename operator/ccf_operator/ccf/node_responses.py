@@ -13,7 +13,7 @@ from typing import Annotated
 
 from pydantic import Field, StrictInt, ValidateAs
 
-from ccf_operator.api.node_status import Command, SilenceCause
+from ccf_operator.api.node_status import Command, UnresponsiveCause
 from ccf_operator.ccf.answer_fields import (
     Count,
     Flag,
@@ -115,7 +115,7 @@ class ConsensusDetails:
 class ConnectionFailure:
     """The reason why a node did not respond. `words` is a short phrase for users."""
 
-    cause: SilenceCause
+    cause: UnresponsiveCause
     words: str
 
 
@@ -181,6 +181,6 @@ class NodeAnswers:
         return None
 
     @property
-    def may_yet_testify(self) -> bool:
+    def may_still_answer(self) -> bool:
         """Whether the node's consensus state may still arrive. The operator takes no destructive action until then."""
         return self.awaited and self.consensus is None

@@ -19,10 +19,10 @@ from typing import Protocol, cast
 import httpcore
 import httpx
 
-from ccf_operator.model.identity import BadCertificate, certificate_ends_at, endorsed_by, node_id
+from ccf_operator.model.identity import BadCertificate, der_expires_at, endorsed_by, node_id
 
 
-class NotTheNode(Exception):
+class UnexpectedNodeId(Exception):
     """The peer proved a node ID other than the expected one."""
 
     def __init__(self, expected: str, found: str) -> None:
@@ -42,7 +42,7 @@ class Admission(Protocol):
         """Record that a TCP connection was established to a peer that is not verified yet."""
 
     def admit(self, certificate: bytes | None) -> None:
-        """Check the certificate (DER) of a finished handshake. Raises NotTheNode, NotEndorsed or BadCertificate."""
+        """Check the peer's certificate (DER). Raises UnexpectedNodeId, NotEndorsed or BadCertificate."""
 
 
 class PeerIdentity:
@@ -59,15 +59,15 @@ class PeerIdentity:
         self.connected = True
 
     def admit(self, certificate: bytes | None) -> None:
-        """Check the certificate (DER) of a finished handshake. Raises NotTheNode, BadCertificate."""
+        """Check the certificate (DER) of a finished handshake. Raises UnexpectedNodeId, BadCertificate."""
         if certificate is None:
             raise BadCertificate("the peer sent no certificate")
         found = node_id(certificate)
         if self.expected is None:
             self.expected = found
         if found != self.expected:
-            raise NotTheNode(self.expected, found)
-        self.proven, self.certificate_expires_at = found, certificate_ends_at(certificate)
+            raise UnexpectedNodeId(self.expected, found)
+        self.proven, self.certificate_expires_at = found, der_expires_at(certificate)
 
 
 class EndorsedPeer:
@@ -85,7 +85,7 @@ class EndorsedPeer:
         self._peer.connect()
 
     def admit(self, certificate: bytes | None) -> None:
-        """Check the certificate (DER) of a finished handshake. Raises NotTheNode, NotEndorsed, BadCertificate."""
+        """Check the certificate (DER) of a finished handshake. Raises UnexpectedNodeId, NotEndorsed, BadCertificate."""
         self._peer.admit(certificate)
         assert certificate is not None
         if not endorsed_by(certificate, self._service):

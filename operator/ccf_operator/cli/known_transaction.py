@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from ccf_operator.ccf.governance.gov_api import GovernanceClient, GovernanceError
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.ccf.pinned_tls import NotEndorsed, NotTheNode
+from ccf_operator.ccf.pinned_tls import NotEndorsed, UnexpectedNodeId
 from ccf_operator.ccf.response_parsing import Unreadable
 from ccf_operator.ccf.states import TransactionStatus
 from ccf_operator.cli.service import Check, Expected, ServiceFinding
@@ -33,7 +33,7 @@ async def check_known_transaction(
         )
     try:
         status = await client.transaction_status(str(known))
-    except (GovernanceError, Unreadable, NotEndorsed, NotTheNode, BadCertificate) as error:
+    except (GovernanceError, Unreadable, NotEndorsed, UnexpectedNodeId, BadCertificate) as error:
         return Check(ServiceFinding.BAD, f"{unproven}: {error}")
     if status == TransactionStatus.INVALID:
         return Check(ServiceFinding.BAD, f"The ledger does not contain transaction {known}. CCF reports it as Invalid.")

@@ -9,7 +9,7 @@ from pathlib import Path
 from cryptography.hazmat.primitives.asymmetric.utils import decode_dss_signature
 from pydantic import BaseModel, PositiveInt, ValidationError
 
-from ccf_operator.ccf.governance.cose import ToSign, assemble, digest_of, is_signed_by, side_by_side, to_sign
+from ccf_operator.ccf.governance.cose import ToSign, assemble, digest_of, is_signed_by, to_raw_signature, to_sign
 from ccf_operator.ccf.governance.messages import Message, MessageType, Request
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.identity import Certificate, parse_certificate
@@ -92,7 +92,7 @@ class UnsignedMessage:
     def sign(self, signature: bytes) -> Message:
         """Attach a signature from `read_signature` to the message. Raises Failure if the signature does not match."""
         try:
-            r_s = side_by_side(signature, self.certificate.key)
+            r_s = to_raw_signature(signature, self.certificate.key)
         except ValueError as error:
             raise Failure(Exit.USAGE, f"The signature is malformed: {error}", _SIGNATURE_FORMATS) from error
         if not is_signed_by(self.certificate.key, self.message, r_s):

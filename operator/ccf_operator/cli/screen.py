@@ -188,7 +188,7 @@ def _state(record: NodeRecord, answers: NodeAnswers | None, now: datetime) -> Te
     if answers is not None and not answers.reached:
         return Text("unresponsive", style="warn")
     if record.serving:
-        return Text("serving", style="good") if record.serves_whole_ledger else Text("backfilling", style="busy")
+        return Text("serving", style="good") if record.serves_complete_ledger else Text("backfilling", style="busy")
     state = answers.startup_state(record.command) if answers is not None else None
     if state is not None and record.joined_at is None:
         return Text(state, style="busy")

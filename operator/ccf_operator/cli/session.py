@@ -19,7 +19,7 @@ from ccf_operator.ccf.governance.gov_api import (
 )
 from ccf_operator.ccf.governance.messages import Message
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.ccf.pinned_tls import EndorsedPeer, NotEndorsed, NotTheNode, ProvenTransport
+from ccf_operator.ccf.pinned_tls import EndorsedPeer, NotEndorsed, ProvenTransport, UnexpectedNodeId
 from ccf_operator.ccf.response_parsing import Unreadable
 from ccf_operator.cli.connectivity import NoRoute, Route, Routes, routes
 from ccf_operator.cli.errors import Exit, Failure
@@ -69,7 +69,7 @@ class Session:
             return await self.client.get(path)
         except GovernanceError as error:
             raise _failure(error, self.network.name) from error
-        except (NotEndorsed, NotTheNode, BadCertificate) as error:
+        except (NotEndorsed, UnexpectedNodeId, BadCertificate) as error:
             raise _not_endorsed(self.node, error) from error
 
     async def read(self, path: str, parse: Callable[[object], T]) -> T:
@@ -106,7 +106,7 @@ class Session:
             return await self.client.post(message)
         except GovernanceError as error:
             raise _failure(error, self.network.name) from error
-        except (NotEndorsed, NotTheNode, BadCertificate) as error:
+        except (NotEndorsed, UnexpectedNodeId, BadCertificate) as error:
             raise _not_endorsed(self.node, error) from error
 
     async def _committed(self, transaction_id: str) -> None:
@@ -251,7 +251,7 @@ def _failure(error: GovernanceError, network: str) -> Failure:
         )
     if error.status == 0:
         return _unreachable(str(error))
-    if error.may_have_been_done:
+    if error.may_have_been_applied:
         return Failure(
             Exit.UNREACHABLE,
             f"The primary did not respond in time, but it may have applied the message: {error}",

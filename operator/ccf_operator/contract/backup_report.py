@@ -13,7 +13,7 @@ from ccf_operator.contract.pod_report import UNREADABLE, load_report
 from ccf_operator.model.txid import TxID
 
 _LIMIT = 400
-MOST_REMOVED = 20
+MAX_REMOVED = 20
 """The maximum number of deleted backups in one report, because a termination message is limited to 4096 bytes."""
 
 
@@ -59,7 +59,7 @@ def dump_report(report: BackupReport) -> str:
     short = {name: text[:_LIMIT] for name in ("problem", "damage") if (text := getattr(report, name)) is not None}
     tx_id = str(report.tx_id) if report.tx_id is not None else None
     return json.dumps(
-        {**asdict(report), **short, "tx_id": tx_id, "removed": report.removed[:MOST_REMOVED]}, separators=(",", ":")
+        {**asdict(report), **short, "tx_id": tx_id, "removed": report.removed[:MAX_REMOVED]}, separators=(",", ":")
     )
 
 

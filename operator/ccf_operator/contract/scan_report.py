@@ -12,7 +12,9 @@ from typing import Any
 from ccf_operator.contract.pod_report import UNREADABLE, load_report
 from ccf_operator.contract.volume_annotation import VolumeAnnotation, read_annotation, write_annotation
 
-_PROBLEMS, _PROBLEM_LENGTH = 4, 120
+_MAX_PROBLEMS = 4
+_MAX_TEXT = 480
+"""The characters that the reported problems share."""
 
 
 @dataclass(frozen=True)
@@ -48,7 +50,8 @@ class ScanReport:
 
 def dump_report(report: ScanReport) -> str:
     """Return the report as JSON, shortened to fit in a termination message."""
-    problems = [problem[:_PROBLEM_LENGTH] for problem in report.problems[:_PROBLEMS]]
+    reported = report.problems[:_MAX_PROBLEMS]
+    problems = [problem[: _MAX_TEXT // len(reported)] for problem in reported]
     return json.dumps({**report.to_json(), "problems": problems}, separators=(",", ":"))
 
 

@@ -13,7 +13,7 @@ from ccf_operator.model.txid import TxID
 
 _DAMAGE_LIMIT = 400
 
-MOST_REMOVED = 64
+MAX_REMOVED = 64
 """The maximum number of emptied generations that are reported and recorded. The newest are kept."""
 
 
@@ -53,7 +53,7 @@ def dump_report(report: ScrubReport) -> str:
     """Return the report as JSON, shortened to fit in a termination message."""
     damage = report.damage[:_DAMAGE_LIMIT] if report.damage is not None else None
     up_to = str(report.up_to) if report.up_to is not None else None
-    removed = sorted(report.removed)[-MOST_REMOVED:]
+    removed = sorted(report.removed)[-MAX_REMOVED:]
     return json.dumps({**asdict(report), "up_to": up_to, "damage": damage, "removed": removed}, separators=(",", ":"))
 
 

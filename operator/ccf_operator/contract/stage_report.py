@@ -123,7 +123,7 @@ class GenerationClaim:
 
 
 @dataclass(frozen=True)
-class RoomReport:
+class DiskSpaceReport:
     """The free space on the volume, and the size of the ledger that the node starts with.
 
     `free_bytes` is None if the file system does not report it.
@@ -153,7 +153,7 @@ class Report:
     """The seqno of the snapshot that the node starts from, or None if it replays or copies the entire ledger."""
     missing_bytes: int | None = None
     """The additional free space that is needed, if the volume is too full and the amount is known."""
-    room: RoomReport | None = None
+    room: DiskSpaceReport | None = None
     """The disk space on the volume. It is set if the generation was staged."""
     layout_version: int | None = None
     """The layout version of the volume, if it is newer than this release supports."""
@@ -205,7 +205,7 @@ def parse_report(text: str) -> Report | None:
             snapshot=_number(found.get("snapshot")),
             missing_bytes=_number(found.get("missingBytes")),
             layout_version=_number(found.get("layoutVersion")),
-            room=RoomReport(_number(room.get("freeBytes")), int(room.get("ledgerBytes") or 0)) if room else None,
+            room=DiskSpaceReport(_number(room.get("freeBytes")), int(room.get("ledgerBytes") or 0)) if room else None,
         )
     except UNREADABLE:
         return None

@@ -14,7 +14,7 @@ from ccf_operator.api.service_status import Configuration, LedgerVersions
 from ccf_operator.model.identity import key_fingerprint
 from ccf_operator.model.stored_formats import PVC_ANNOTATION
 
-GREATEST_NUMBER = 10**9
+MAX_NUMBER = 10**9
 """The maximum number of a generation, node or volume. The operator writes no larger one, which could break names."""
 
 
@@ -84,7 +84,7 @@ def read_annotation(text: str | None) -> VolumeAnnotation | None:
         annotation.next_node or 0,
         annotation.next_volume or 0,
     )
-    return annotation if is_valid_lineage and all(0 <= number <= GREATEST_NUMBER for number in numbers) else None
+    return annotation if is_valid_lineage and all(0 <= number <= MAX_NUMBER for number in numbers) else None
 
 
 def write_annotation(annotation: VolumeAnnotation) -> str:

@@ -17,7 +17,7 @@ from ccf_operator.controller.backup_schedules import BackupSchedules
 from ccf_operator.controller.backups import Backups
 from ccf_operator.controller.execute.executor import Executor
 from ccf_operator.controller.metrics import Metrics
-from ccf_operator.controller.namespace_rights import NamespaceRights
+from ccf_operator.controller.namespace_rights import RoleBindingFinalizers
 from ccf_operator.controller.networks.awaited_config_maps import AwaitedConfigMaps
 from ccf_operator.controller.networks.loop import NetworkLoop
 from ccf_operator.controller.networks.network_loops import NetworkLoops
@@ -113,7 +113,7 @@ class Operator:
         if ended.is_set() or self._closing:
             return
         if self.settings.role_binding:
-            rights = NamespaceRights(self._gateway, self.settings.role_binding, self.settings.namespaces)
+            rights = RoleBindingFinalizers(self._gateway, self.settings.role_binding, self.settings.namespaces)
             self._rights = asyncio.create_task(rights.run(), name="rights")
         with self.metrics.leading():
             self.standby.take_over()

@@ -21,7 +21,7 @@ from ccf_operator.ccf.versions.version import version_or_none
 from ccf_operator.controller.metrics import Metrics
 from ccf_operator.controller.network_object import is_deleting, network_ref, spec_of, status_of, to_wire
 from ccf_operator.controller.object_tasks import ObjectKey, ObjectTasks, PollingWorker
-from ccf_operator.controller.observe.node_poller import CHANCE_SECONDS
+from ccf_operator.controller.observe.node_poller import NODE_POLL_TIMEOUT
 from ccf_operator.controller.observe.observer import Clock
 from ccf_operator.domain.backups.conditions import is_finished
 from ccf_operator.domain.backups.incremental import EarlierBackup, trusted_manifest
@@ -163,7 +163,7 @@ class Backups:
             network_spec=spec_of(network) if network is not None else None,
             network=status_of(network) if network is not None and not is_deleting(network) else None,
             network_uid=network_uid,
-            another_is_verified=any(
+            another_is_being_verified=any(
                 of == network_uid and uid != metadata["uid"] for uid, of in self._verifying.items()
             ),
             pods=pods,
@@ -229,13 +229,13 @@ async def _seqno_to_await(network: NetworkStatus) -> int | None:
     if not is_proposed and not supports(version_or_none(primary.ccf_version) or ASSUMED, Capability.SNAPSHOT_CREATION):
         return None
     answers = await node_client.ask(
-        primary.pod_ip, names.OPERATOR_PORT, expected_node_id=primary.node_id, timeout=CHANCE_SECONDS
+        primary.pod_ip, names.OPERATOR_PORT, expected_node_id=primary.node_id, timeout=NODE_POLL_TIMEOUT
     )
     if answers.commit is None:
         return None
     if not is_proposed:
         try:
-            await node_client.create_snapshot(primary.pod_ip, names.OPERATOR_PORT, primary.node_id, CHANCE_SECONDS)
+            await node_client.create_snapshot(primary.pod_ip, names.OPERATOR_PORT, primary.node_id, NODE_POLL_TIMEOUT)
         except node_client.SnapshotRefused as error:
             _log.warning("snapshot refused, so the backup omits the open chunk", node=primary.name, error=str(error))
             return None

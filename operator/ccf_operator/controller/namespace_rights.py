@@ -22,7 +22,7 @@ _log = logs.get(__name__)
 
 
 @dataclass
-class NamespaceRights:
+class RoleBindingFinalizers:
     """Manages the finalizer of the RoleBinding with this name in each namespace."""
 
     gateway: Gateway

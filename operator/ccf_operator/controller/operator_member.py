@@ -19,7 +19,7 @@ from ccf_operator.api.reasons import MemberReason
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.gov_api import GovernanceClient, GovernanceError, Member
 from ccf_operator.ccf.governance.parsing import parse_state_digest
-from ccf_operator.ccf.pinned_tls import NotTheNode, PeerIdentity, ProvenTransport
+from ccf_operator.ccf.pinned_tls import PeerIdentity, ProvenTransport, UnexpectedNodeId
 from ccf_operator.ccf.response_parsing import Unreadable
 from ccf_operator.ccf.states import VotingState
 from ccf_operator.ccf.unusable_answer import RequestFailed, UnusableAnswer
@@ -102,12 +102,12 @@ class OperatorMember:
                 outcome = await self._send(client, member, message)
         except GovernanceError as error:
             # A service without a primary rejects every message, so a 503 is not a refusal of this one.
-            if not error.may_have_been_done and error.status != HTTPStatus.SERVICE_UNAVAILABLE:
+            if not error.may_have_been_applied and error.status != HTTPStatus.SERVICE_UNAVAILABLE:
                 self._refused = {message.token: str(error)}  # Only the refusal of the latest message is ever needed.
             raise NotSigned(error.answer if error.status != HTTPStatus.OK else str(error)) from error
         except Unreadable as error:
             raise NotSigned(UnusableAnswer.unreadable(_endpoint(message), HTTPStatus.OK, error)) from error
-        except (TimeoutError, NotTheNode, BadCertificate) as error:
+        except (TimeoutError, UnexpectedNodeId, BadCertificate) as error:
             problem = str(error) or f"no response within {SIGN_SECONDS:g} s"
             raise NotSigned(UnusableAnswer.of(_endpoint(message), None, problem)) from error
         self._refused.pop(message.token, None)

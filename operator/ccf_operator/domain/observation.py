@@ -149,7 +149,7 @@ class PodView:
         return self.claim or self.labels.get(VOLUME)
 
     @property
-    def is_held_by_others(self) -> bool:
+    def is_blocked_by_injected_container(self) -> bool:
         """Whether an injected container is running and keeps the operator's containers from starting."""
         begun = any(one.running or one.terminated is not None for one in (self.stage, self.ccf, self.scanner))
         return not begun and any(one.running and not one.ready for one in self.others.values())
@@ -357,8 +357,8 @@ class RefusedEffect:
     """A requested effect whose last try was refused.
 
     `about` is the object as `Kind name`, and `since` is the time of the first refusal. A `passing` refusal is probably
-    transient, and is reported only if it persists. `made_otherwise` means that the network already has an object with
-    this name, created from different inputs.
+    transient, and is reported only if it persists. `has_different_inputs` means that the network already has an
+    object with this name, created from different inputs.
     """
 
     effect: Effect
@@ -368,7 +368,7 @@ class RefusedEffect:
     message: str
     since: datetime
     passing: bool = False
-    made_otherwise: bool = False
+    has_different_inputs: bool = False
 
 
 @dataclass(frozen=True)
@@ -486,7 +486,7 @@ def scanner_name(observation: Observation, claim_uid: str) -> str:
     return earlier if earlier in observation.pods else volume_scanner(observation.name, claim_uid)
 
 
-def is_refused_for_its_code(pod: PodView) -> bool:
+def is_attestation_refused(pod: PodView) -> bool:
     """Return whether a pod's node exited because the service rejected its attestation."""
     return pod.ccf.terminated is not None and refused_attestation(pod.ccf.terminated.message) is not None
 

@@ -18,7 +18,7 @@ from ccf_operator.ccf.node_responses import ConsensusDetails
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import Effect, RoutineEffect
-from ccf_operator.domain.governance.snapshots import can_be_asked_for_snapshot, makes_snapshots_within
+from ccf_operator.domain.governance.snapshots import makes_snapshots_within, supports_snapshot_requests
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.requeue import STEADY, requeue_after
 
@@ -122,7 +122,7 @@ def _keeps_snapshot_interval(context: ReadOnlyContext) -> bool:
         return False
     has_member = context.spec.governance.operator_member is not None
     late = (record for record in context.status.live_nodes() if not makes_snapshots_within(record, interval))
-    return any(has_member or can_be_asked_for_snapshot(record) for record in late)
+    return any(has_member or supports_snapshot_requests(record) for record in late)
 
 
 def _is_due_soon(context: ReadOnlyContext) -> bool:
@@ -140,7 +140,7 @@ def _steady_node(context: ReadOnlyContext, record: NodeRecord) -> SteadyNode | N
     pod, answers = context.pod(record), context.answers(record)
     if pod is None or pod.ip is None or pod.deleting or not (pod.ready and pod.ccf.running):
         return None
-    if record.node_id is None or record.stop is not None or not record.serves_whole_ledger:
+    if record.node_id is None or record.stop is not None or not record.serves_complete_ledger:
         return None
     if answers is None or answers.consensus is None or answers.problem or record.silence is not None:
         return None

@@ -20,7 +20,7 @@ from ccf_operator.model import labels, logs
 from ccf_operator.model.backoff import Backoff
 from ccf_operator.model.interruptible_sleep import interruptible_sleep
 
-WELL_SECONDS = 60.0
+CRD_CHECK_INTERVAL = 60.0
 """Seconds between two checks while all CRDs are complete."""
 PROBLEM_BACKOFF = Backoff(1.0, 5.0)
 """Seconds between two checks while a CRD is missing or outdated."""
@@ -102,7 +102,7 @@ class Definitions:
             if self.problems:
                 await asyncio.sleep(PROBLEM_BACKOFF.delay(failures))
                 continue
-            await interruptible_sleep(self._refresh, WELL_SECONDS)
+            await interruptible_sleep(self._refresh, CRD_CHECK_INTERVAL)
 
     async def check(self) -> None:
         """Check the CRDs now. Raises KubeError if the request fails, and keeps the previous state in that case."""

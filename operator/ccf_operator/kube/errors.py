@@ -37,7 +37,7 @@ class Conflict(KubeError):
     """The object has a different UID or resourceVersion than the request expected."""
 
 
-class MadeOtherwise(Conflict):
+class SpecMismatch(Conflict):
     """The operator already created an object with this name, but from a different spec or configuration."""
 
 

@@ -26,13 +26,19 @@ from ccf_operator.kube.errors import (
     Forbidden,
     Invalid,
     KubeError,
-    MadeOtherwise,
     NameTaken,
     NotFound,
     NotServed,
+    SpecMismatch,
 )
 from ccf_operator.kube.micro_time import micro_time
-from ccf_operator.kube.ownership import controller_of, is_made_otherwise, may_be_taken_over, owner_uid, references_for
+from ccf_operator.kube.ownership import (
+    controller_of,
+    has_different_digest,
+    may_be_taken_over,
+    owner_uid,
+    references_for,
+)
 from ccf_operator.model import labels
 from ccf_operator.model.digests import digest
 from ccf_operator.model.names import NetworkRef
@@ -356,7 +362,7 @@ class Gateway(ApiRequests):
         """Create an object unless one with its name exists. An existing object is never changed.
 
         Raises NameTaken if the existing object has a different owner than the manifest's controller or, for a manifest
-        without a controller, a different `ccf.dev/network-uid` label. Raises MadeOtherwise if the owner matches but the
+        without a controller, a different `ccf.dev/network-uid` label. Raises SpecMismatch if the owner matches but the
         spec digest or the configuration digest differs.
         """
         api_version, kind, namespace, name = _identity(manifest)
@@ -378,8 +384,8 @@ class Gateway(ApiRequests):
                     raise
                 if not _same_owner(manifest, existing):
                     raise NameTaken(kind, name) from None
-                if is_made_otherwise(existing, manifest):
-                    raise MadeOtherwise(
+                if has_different_digest(existing, manifest):
+                    raise SpecMismatch(
                         f"{kind} {name} already exists with a different spec or configuration."
                     ) from None
                 return "exists"

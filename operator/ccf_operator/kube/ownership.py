@@ -52,7 +52,7 @@ def config_digest(raw: Mapping[str, Any]) -> str | None:
     return (raw["metadata"].get("annotations") or {}).get(labels.CONFIG_DIGEST)
 
 
-def is_made_otherwise(existing: Mapping[str, Any], wanted: Mapping[str, Any]) -> bool:
+def has_different_digest(existing: Mapping[str, Any], wanted: Mapping[str, Any]) -> bool:
     """Return whether an existing object has a different spec digest or configuration digest than the wanted one.
 
     A missing digest counts as a match, because a previous operator release created that object.

@@ -18,7 +18,7 @@ from enum import Enum, auto
 
 AT_ONCE = 50
 """The maximum number of concurrent requests. Without it, the client would open a hundred connections."""
-UNHURRIED_AT_ONCE = 8
+MAX_LOW_PRIORITY_REQUESTS = 8
 """How many of the concurrent requests may have low or background priority."""
 BUSY_FROM = 8
 """The number of pending high-priority requests at which the API server counts as busy."""
@@ -41,9 +41,9 @@ priority: ContextVar[Priority] = ContextVar("priority", default=Priority.HIGH)
 class RequestQueue:
     """Admits requests to one API server. Requests with the same priority are admitted in order of arrival."""
 
-    def __init__(self, at_once: int = AT_ONCE, unhurried_at_once: int = UNHURRIED_AT_ONCE) -> None:
+    def __init__(self, at_once: int = AT_ONCE, max_low_priority: int = MAX_LOW_PRIORITY_REQUESTS) -> None:
         self._all = asyncio.Semaphore(at_once)
-        self._low_priority = asyncio.Semaphore(unhurried_at_once)
+        self._low_priority = asyncio.Semaphore(max_low_priority)
         self._pending_high_priority = 0
         self._held_until = 0.0
 

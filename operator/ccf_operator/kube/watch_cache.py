@@ -18,7 +18,7 @@ from typing import Any
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.model import labels
 
-BELIEVED_SECONDS = 24 * 3600.0
+CACHE_MAX_AGE = 24 * 3600.0
 """Seconds after which a cached object must be confirmed again. An empty list has no events, so the cache cannot detect
 it."""
 
@@ -92,7 +92,7 @@ class WatchCache:
         """
         store = self._stores[kind]
         entry = store.entries.get((namespace, name))
-        if entry is not None and (entry.gaps != self._gaps or self._clock() - entry.shown_at > BELIEVED_SECONDS):
+        if entry is not None and (entry.gaps != self._gaps or self._clock() - entry.shown_at > CACHE_MAX_AGE):
             gaps = self._gaps
             found = await gateway.find(entry.api_version, kind, namespace, name)
             if found is not None and version_of(found) == entry.version:

@@ -39,7 +39,7 @@ def expires_at(pem: str) -> datetime:
     return load_certificate(pem).not_valid_after_utc
 
 
-def certificate_ends_at(der: bytes) -> datetime:
+def der_expires_at(der: bytes) -> datetime:
     """Return the expiry time (UTC) of a DER certificate. Raises BadCertificate."""
     return _load_der(der).not_valid_after_utc
 

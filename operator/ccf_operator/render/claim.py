@@ -35,7 +35,9 @@ def claim(spec: CCFNetworkSpec, network: NetworkRef, volume: str, created_for: s
     return manifest
 
 
-def claim_again(spec: CCFNetworkSpec, network: NetworkRef, wanted: RecreateClaim, created_for: str) -> dict[str, Any]:
+def recreated_claim(
+    spec: CCFNetworkSpec, network: NetworkRef, wanted: RecreateClaim, created_for: str
+) -> dict[str, Any]:
     """Return a replacement for a deleted PVC, with the settings that it needs to bind to the same PersistentVolume.
 
     Kubernetes binds it only after an administrator clears the PersistentVolume's `claimRef` to the deleted PVC.

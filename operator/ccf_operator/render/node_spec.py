@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-from ccf_operator.api.node_status import Command, EndEvidence, NodeRecord
+from ccf_operator.api.node_status import Command, NodeRecord, TerminationEvidence
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.versions.capabilities import Capability, supports
@@ -183,5 +183,5 @@ def _reported_version(record: NodeRecord) -> CCFVersion:
 def _may_still_write(record: NodeRecord) -> bool:
     """Return whether a node's termination was only inferred or declared, and its ID and address are known."""
     ended = record.ended
-    inferred = ended is not None and ended.evidence is not EndEvidence.CONTAINER_TERMINATED
+    inferred = ended is not None and ended.evidence is not TerminationEvidence.CONTAINER_TERMINATED
     return inferred and record.node_id is not None and record.pod_ip is not None

@@ -30,7 +30,7 @@ Footprint = dict[str, tuple[int, int]]
 """The size and modification time (ns) of each ledger file on a volume, except in the plan's own generation."""
 
 
-class StillWritten(Exception):
+class ActiveWriterFound(Exception):
     """A node still writes to the volume or still responds. `alive` holds the names of the nodes that are known."""
 
     def __init__(self, why: str, alive: Iterable[str]) -> None:
@@ -51,18 +51,18 @@ def record_files(volume: Path, plan: StagePlan) -> WrittenFiles:
     return WrittenFiles(time.monotonic(), _files(volume, plan))
 
 
-def refuse_what_lives(
+def require_no_active_writers(
     volume: Path, plan: StagePlan, first: WrittenFiles, sleep: Callable[[float], None] = time.sleep
 ) -> None:
-    """Raise StillWritten if a previous node responds, or if a ledger file changed since `first`. Raises OSError.
+    """Raise ActiveWriterFound if a previous node responds, or if a ledger file changed since `first`. Raises OSError.
 
     Unless the exit of every previous node was reported, wait until SECONDS_BETWEEN have passed since `first`.
     """
     if plan.former:
-        answering = _who_answers(plan.former)
+        answering = _responding_nodes(plan.former)
         if answering:
             who = ", ".join(f"{one.node} ({one.address}:{one.port})" for one in answering)
-            raise StillWritten(f"Node {who} still responds with its own key.", [one.node for one in answering])
+            raise ActiveWriterFound(f"Node {who} still responds with its own key.", [one.node for one in answering])
         sleep(max(0.0, first.at + SECONDS_BETWEEN - time.monotonic()))
     now = _files(volume, plan)
     changed = sorted(name for name in {*first.files, *now} if first.files.get(name) != now.get(name))
@@ -70,7 +70,7 @@ def refuse_what_lives(
         generations = dict.fromkeys(name.partition("/")[0] for name in changed)
         alive = [node for name in generations if (node := _writer(volume / name)) is not None]
         size = f"{first.files.get(changed[0], (0, 0))[0]} to {now.get(changed[0], (0, 0))[0]} bytes"
-        raise StillWritten(
+        raise ActiveWriterFound(
             f"{changed[0]} went from {size} while it was read. Active writer: {', '.join(alive) or 'unknown'}.", alive
         )
 
@@ -96,7 +96,7 @@ def _writer(generation: Path) -> str | None:
         return None
 
 
-def _who_answers(former: tuple[Former, ...]) -> list[Former]:
+def _responding_nodes(former: tuple[Former, ...]) -> list[Former]:
     with ThreadPoolExecutor(max_workers=len(former)) as pool:
         answers = list(pool.map(_responds, former))
     return [one for one, answered in zip(former, answers, strict=True) if answered]

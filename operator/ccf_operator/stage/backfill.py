@@ -21,10 +21,10 @@ from ccf_operator.contract.layout import generation as directory_name
 from ccf_operator.contract.stage_plan import HistoryPlan, StagePlan
 from ccf_operator.stage.background_survey import surveying_in_background
 from ccf_operator.stage.durable_files import copy_file, sync_directory
-from ccf_operator.stage.history import held_up_to
+from ccf_operator.stage.history import last_contiguous_seqno
 from ccf_operator.stage.joining import EVIDENCE, HistoryRequest, Part, Receive, files_with_evidence
 from ccf_operator.stage.reading import Reading
-from ccf_operator.stage.surveying import Say, survey_and_remember
+from ccf_operator.stage.surveying import Say, survey_and_checkpoint
 from ccf_operator.stage.volume_check import check_volume
 
 
@@ -84,7 +84,7 @@ class _Incoming:
         request = self._request()
         with surveying_in_background(self.writable, self.directory / HISTORY, self.say):
             fetch_chunks(self.plan.chunk_sources, service_certificate, request, self.directory, self.say, self.reading)
-        if held_up_to(self.directory / HISTORY) < self.snapshot.seqno:
+        if last_contiguous_seqno(self.directory / HISTORY) < self.snapshot.seqno:
             return None
         served = read_lineage([self.directory / EVIDENCE]).committed_end
         with suppress(FileNotFoundError):  # the node renamed the file in the meantime
@@ -119,13 +119,13 @@ class _Incoming:
     def _request(self) -> HistoryRequest:
         (before := self.directory / HISTORY).mkdir(parents=True, exist_ok=True)
         return HistoryRequest(
-            held_up_to(before), self.snapshot.seqno, part=Part.CHUNKS, evidence=self.snapshot.evidence
+            last_contiguous_seqno(before), self.snapshot.seqno, part=Part.CHUNKS, evidence=self.snapshot.evidence
         )
 
     def _verified_chunks(self) -> Sequence[LedgerFile]:
         """Verify the received files against the snapshot, and return those up to its seqno. Raises NotFilled."""
         lineage = read_lineage([self.directory / HISTORY, self.directory / EVIDENCE])
-        found = survey_and_remember(self.writable, lineage, self.say, self.reading)
+        found = survey_and_checkpoint(self.writable, lineage, self.say, self.reading)
         chunks = chunks_up_to(chain(lineage.committed), self.snapshot.seqno)
         if chunks is None or found.service_key != self.plan.joins or not is_proven(self.snapshot, found):
             problems = "".join(f" {problem}" for problem in found.problems)

@@ -13,9 +13,9 @@ from pathlib import Path
 from ccf_operator.ccf.ledger.files import ledger_file
 from ccf_operator.contract.layout import HISTORY
 from ccf_operator.stage.durable_files import sync_directory
-from ccf_operator.stage.history import held_up_to
-from ccf_operator.stage.joining import EVIDENCE, PARTIAL, HistoryRequest, remove_what_is_replaced
-from ccf_operator.stage.node_files import AMPLE, NodeFiles, NotToBeHad, Offer
+from ccf_operator.stage.history import last_contiguous_seqno
+from ccf_operator.stage.joining import EVIDENCE, PARTIAL, HistoryRequest, remove_transfer_leftovers
+from ccf_operator.stage.node_files import AMPLE, FileUnavailable, NodeFiles, Offer
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.room import require_room
 from ccf_operator.stage.surveying import Say
@@ -39,13 +39,13 @@ def fetch_chunks(
 
     Raises OSError. Raises NoRoom before the first write if the files do not fit.
     """
-    remove_what_is_replaced(generation)
+    remove_transfer_leftovers(generation)
     with ExitStack() as connections:
         nodes = {
             source: connections.enter_context(closing(NodeFiles(source, AMPLE, service_certificate)))
             for source in sources
         }
-        offers = _offers(list(nodes.values()), held_up_to(generation / HISTORY), request.evidence, say)
+        offers = _offers(list(nodes.values()), last_contiguous_seqno(generation / HISTORY), request.evidence, say)
         size = sum(offer.size for offer in offers)
         require_room(generation, size)
         reading.expect(size)
@@ -57,7 +57,7 @@ def fetch_chunks(
             try:
                 nodes[offer.source].download(offer, partial, reading)
                 partial.replace(directory / offer.name)
-            except NotToBeHad as error:
+            except FileUnavailable as error:
                 say("not-fetched", file=offer.name, source=offer.source, error=str(error))
                 break
             finally:
@@ -73,7 +73,7 @@ def _offers(nodes: list[NodeFiles], after: int, up_to: int, say: Say) -> list[Of
         for node in list(nodes):
             try:
                 offer = _beginning_at(node, after + 1)
-            except NotToBeHad as error:
+            except FileUnavailable as error:
                 say("not-answered", error=f"{node.source}: {error}")
                 nodes.remove(node)
                 continue

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 from ccf_operator.ccf.ledger.snapshots import SnapshotFile, is_proven, is_signed_by_service, snapshot_file
 from ccf_operator.stage.durable_files import sync_directory
-from ccf_operator.stage.node_files import AMPLE, NodeFiles, NotToBeHad, Offer, Patience, gather_offers
+from ccf_operator.stage.node_files import AMPLE, FileUnavailable, NodeFiles, Offer, Patience, gather_offers
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.surveying import Say
 
@@ -94,7 +94,7 @@ class SnapshotFetcher:
         partial.path.unlink(missing_ok=True)  # left by a scrubber that was killed
         try:
             if (free := shutil.disk_usage(self.directory).free) < FREE_SPACE_FACTOR * offer.size:
-                raise NotToBeHad(f"the snapshot has {offer.size:,} bytes, and only {free:,} bytes are free")
+                raise FileUnavailable(f"the snapshot has {offer.size:,} bytes, and only {free:,} bytes are free")
             self.reading.expect(offer.size)
             with closing(NodeFiles(offer.source, AMPLE, endorser)) as node:
                 node.download(offer, partial.path, self.reading)
@@ -103,7 +103,7 @@ class SnapshotFetcher:
                 return False
             partial.path.rename(wanted.path)
             sync_directory(self.directory)
-        except (NotToBeHad, OSError) as error:  # the caller can continue without the snapshot, only more slowly
+        except (FileUnavailable, OSError) as error:  # the caller can continue without the snapshot, only more slowly
             self.say("not-fetched", snapshot=offer.name, source=offer.source, error=str(error))
             return False
         finally:

@@ -66,7 +66,7 @@ def claim(volume: Path, plan: StagePlan) -> Path:
     return directory
 
 
-def refuse_what_is_outdated(volume: Path, plan: StagePlan) -> None:
+def require_current_plan(volume: Path, plan: StagePlan) -> None:
     """Raise Outdated if another plan claimed this plan's generation or a later one. Raises OSError.
 
     A claim by the same plan is not an error here. It means that the kubelet restarted the pod.

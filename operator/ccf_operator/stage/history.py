@@ -77,7 +77,7 @@ def is_readable_and_proven(snapshot: SnapshotFile, found: Survey, say: Say) -> b
         return False
 
 
-def held_up_to(directory: Path) -> int:
+def last_contiguous_seqno(directory: Path) -> int:
     """Return the last seqno that a directory's committed files reach from entry 1 without a gap. Raises OSError."""
     files = chain(read_lineage([directory]).committed)
     return (files[-1].last or 0) if files else 0
@@ -90,7 +90,7 @@ def link_files(files: Iterable[LedgerFile], directory: Path, otherwise: Callable
     sync_directory(directory)
 
 
-def link_by_path(source: Path, target: Path) -> None:
+def symlink_or_copy(source: Path, target: Path) -> None:
     """Create a relative symbolic link to a file, or copy the file if the file system has no symbolic links.
 
     Use this only if the link is not needed after the source generation is deleted.

@@ -28,15 +28,15 @@ from ccf_operator.stage.history import (
     StartingPoint,
     clear,
     find_starting_point,
-    held_up_to,
     keep_files,
+    last_contiguous_seqno,
     ledger_directories,
     link_files,
     snapshot_directories,
     start_from,
 )
 from ccf_operator.stage.reading import Reading
-from ccf_operator.stage.surveying import Say, survey_all_bytes, survey_and_remember
+from ccf_operator.stage.surveying import Say, survey_all_bytes, survey_and_checkpoint
 
 if TYPE_CHECKING:
     from ccf_operator.ccf.ledger.survey import Survey
@@ -93,7 +93,7 @@ def files_with_evidence(ledger: Lineage, request: HistoryRequest) -> list[Ledger
     return [file for file in (*ledger.committed, *ledger.tail) if request.least < file.first <= request.evidence]
 
 
-def remove_what_is_replaced(generation: Path) -> None:
+def remove_transfer_leftovers(generation: Path) -> None:
     """Free the disk space that an interrupted or unverified transfer used."""
     for name in (SNAPSHOTS, EVIDENCE):
         clear(generation / name)
@@ -208,7 +208,7 @@ def _own_starting_point(
         link_files(own[0].committed, generation / HISTORY, copy_file)
     elif history.service is None:
         link_files(files_of_earlier_service(volume, history, say, reading), generation / HISTORY, copy_file)
-    follows = _files_of_earlier_joiners(volume, generation, held_up_to(generation / HISTORY), say, reading)
+    follows = _files_of_earlier_joiners(volume, generation, last_contiguous_seqno(generation / HISTORY), say, reading)
     link_files(follows, generation / HISTORY, copy_file)
     if own is None:
         return None
@@ -228,7 +228,7 @@ def _own_ledger(volume: Path, history: HistoryPlan, say: Say, reading: Reading) 
     if history.service is None or not directories or not all(directory.is_dir() for directory in directories):
         return None
     lineage = read_lineage(directories)
-    found = survey_and_remember(volume, lineage, say, reading)
+    found = survey_and_checkpoint(volume, lineage, say, reading)
     ends_in_time = found.last_signed is not None and (history.until is None or found.last_signed <= history.until)
     return (lineage, found) if found.sound and found.service_key == history.service and ends_in_time else None
 
@@ -263,7 +263,7 @@ def _files_of_earlier_joiners(
     others = (volume / directory_name(number) / HISTORY for number in generation_numbers(volume))
     laid_out = (path for path in others if path.parent != generation)
     given = (path for history in laid_out for path in (history, history / INCOMING / HISTORY) if path.is_dir())
-    newest = next((path for path in given if held_up_to(path) > after), None)
+    newest = next((path for path in given if last_contiguous_seqno(path) > after), None)
     if newest is None:
         return ()
     whole = _intact_prefix(volume, chain(read_lineage([newest]).committed), say, reading)
@@ -312,7 +312,7 @@ def _received(
 
     before, evidence, snapshots = (generation / name for name in (HISTORY, EVIDENCE, SNAPSHOTS))
     clear(evidence)
-    held = held_up_to(before)
+    held = last_contiguous_seqno(before)
     request = HistoryRequest(held, least)
     seqno = None
     while True:
@@ -320,7 +320,7 @@ def _received(
             if not receive(request, generation):
                 break
         lineage = read_lineage([before, evidence])
-        found = survey_and_remember(generation.parent, lineage, say, reading)
+        found = survey_and_checkpoint(generation.parent, lineage, say, reading)
         is_joined = found.service_key == history.joins
         start = find_starting_point([snapshots], lineage, found, least, say) if is_joined else None
         if start is not None:
@@ -334,7 +334,7 @@ def _received(
         )
         if found.sound and is_joined:
             refused = min(snapshot.seqno for snapshot in complete_snapshots([snapshots]))
-            request = replace(request, after=held_up_to(before), before=refused)
+            request = replace(request, after=last_contiguous_seqno(before), before=refused)
             continue
         clear(before)
         if not request.after:

@@ -46,7 +46,7 @@ _LONGEST_SIZE = 19
 """Digits of a file size, which has 63 bits."""
 
 
-class NotToBeHad(Exception):
+class FileUnavailable(Exception):
     """A node does not respond or does not send a file. The message gives the reason."""
 
 
@@ -66,7 +66,7 @@ class Offer:
 
 
 class NodeFiles:
-    """A connection to the node at `host:port`, opened on first use. Failed requests raise NotToBeHad.
+    """A connection to the node at `host:port`, opened on first use. Failed requests raise FileUnavailable.
 
     `endorser` is the certificate (PEM) of the service that must have issued the peer's certificate, which can be
     expired. If it is None, any peer is accepted.
@@ -91,7 +91,7 @@ class NodeFiles:
         try:
             parent, _, name = urlsplit(response.getheader("location", "")).path.rpartition("/")
         except ValueError as error:
-            raise NotToBeHad("the node redirects to an invalid URL") from error
+            raise FileUnavailable("the node redirects to an invalid URL") from error
         return name if parent == directory and len(name) <= _LONGEST_NAME else None
 
     def offer(self, path: str, seqno: int) -> Offer | None:
@@ -107,17 +107,17 @@ class NodeFiles:
         return None
 
     def download(self, offer: Offer, target: Path, reading: Reading) -> None:
-        """Download to a new file. The caller must sync its directory. Raises NotToBeHad or OSError."""
+        """Download to a new file. The caller must sync its directory. Raises FileUnavailable or OSError."""
         reading.enter(offer.name)
         if (written := copy_stream_unsynced(_Pieces(self, offer.path), offer.size, target, reading.reach)) < offer.size:
-            raise NotToBeHad(f"the download ends after {written:,} of {offer.size:,} bytes")
+            raise FileUnavailable(f"the download ends after {written:,} of {offer.size:,} bytes")
         sync_file(target)
 
     def piece(self, path: str, start: int, size: int) -> bytes:
         """Return up to `size` bytes of a file, starting at `start`."""
         response, body = self._get_range(path, start, size)
         if response.status != HTTPStatus.PARTIAL_CONTENT:
-            raise NotToBeHad(f"{response.status} {body[:100].decode(errors='replace')}".strip())
+            raise FileUnavailable(f"{response.status} {body[:100].decode(errors='replace')}".strip())
         return body[:size]
 
     def _get_range(self, path: str, start: int, size: int) -> tuple[http.client.HTTPResponse, bytes]:
@@ -147,7 +147,7 @@ class NodeFiles:
                 return response, body
         except (http.client.HTTPException, OSError, BadCertificate) as error:
             self.close()
-            raise NotToBeHad(str(error) or type(error).__name__) from error
+            raise FileUnavailable(str(error) or type(error).__name__) from error
 
 
 @dataclass
@@ -176,15 +176,15 @@ def gather_offers(
     Once there is an offer, an unresponsive node delays it by at most `patience.better`. `endorser` is as in
     `NodeFiles`.
     """
-    answers: SimpleQueue[Sequence[Offer] | NotToBeHad] = SimpleQueue()
+    answers: SimpleQueue[Sequence[Offer] | FileUnavailable] = SimpleQueue()
 
     def ask_one(source: str) -> None:
-        answer: Sequence[Offer] | NotToBeHad = ()
+        answer: Sequence[Offer] | FileUnavailable = ()
         try:
             with closing(NodeFiles(source, patience, endorser)) as node:
                 answer = ask(node)
-        except NotToBeHad as error:
-            answer = NotToBeHad(f"{source}: {error}")
+        except FileUnavailable as error:
+            answer = FileUnavailable(f"{source}: {error}")
         finally:
             answers.put(answer)
 
@@ -200,7 +200,7 @@ def gather_offers(
             yield offers.pop(0)
             continue
         unanswered -= 1
-        if isinstance(answer, NotToBeHad):
+        if isinstance(answer, FileUnavailable):
             say("not-answered", error=str(answer))
         else:
             offers += answer

@@ -13,12 +13,12 @@ from ccf_operator.contract.layout import LEDGER
 from ccf_operator.stage.generations import MANIFEST
 
 
-class BelongsToAnother(PermissionError):
+class OwnedByAnotherUser(PermissionError):
     """A node's files belong to another user, and only that user can read them."""
 
 
-def refuse_files_of_another(volume: Path) -> None:
-    """Check that the manifests and ledgers on a volume are readable. Raises BelongsToAnother or OSError."""
+def require_readable_files(volume: Path) -> None:
+    """Check that the manifests and ledgers on a volume are readable. Raises OwnedByAnotherUser or OSError."""
     me = os.geteuid()
     for path in _needed(volume):
         wanted = os.R_OK | os.X_OK if path.is_dir() else os.R_OK
@@ -29,7 +29,7 @@ def refuse_files_of_another(volume: Path) -> None:
         except FileNotFoundError:
             continue  # renamed during the listing
         if owner != me:
-            raise BelongsToAnother(
+            raise OwnedByAnotherUser(
                 f"{path.relative_to(volume)} belongs to user {owner}, but this pod runs as user {me}. Set "
                 f"spec.pods.runAsUser to {owner}."
             )

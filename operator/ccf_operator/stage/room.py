@@ -18,7 +18,7 @@ from ccf_operator.ccf.ledger.files import LedgerFile, chain
 from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
 from ccf_operator.contract.layout import HISTORY
 from ccf_operator.contract.stage_plan import StagePlan
-from ccf_operator.contract.stage_report import Outcome, Report, RoomReport
+from ccf_operator.contract.stage_report import DiskSpaceReport, Outcome, Report
 from ccf_operator.stage.history import ledger_directories
 
 WRITTEN_BY_CCF = 256 << 10
@@ -79,12 +79,12 @@ def has_free_inodes(volume: Path) -> bool:
     return statistics.f_files == 0 or statistics.f_favail > 0
 
 
-def measure_room(volume: Path, ledger: Lineage) -> RoomReport:
+def measure_room(volume: Path, ledger: Lineage) -> DiskSpaceReport:
     """Return the free space on a volume and the size of the ledger that its next node starts with. Raises OSError."""
-    return RoomReport(_free_bytes(volume), _size([*chain(ledger.committed), *ledger.tail]))
+    return DiskSpaceReport(_free_bytes(volume), _size([*chain(ledger.committed), *ledger.tail]))
 
 
-def require_room_for_ledger(generation: Path, plan: StagePlan) -> RoomReport:
+def require_room_for_ledger(generation: Path, plan: StagePlan) -> DiskSpaceReport:
     """Check and return the disk space for a joiner or first node with a prepared generation.
 
     The volume needs space for the part of the ledger that its history lacks, which the node or a backfill writes later.

@@ -14,14 +14,20 @@ from ccf_operator.contract.stage_plan import StagePlan
 from ccf_operator.contract.stage_report import Outcome, Report
 from ccf_operator.model.stored_formats import NewerFormat
 from ccf_operator.stage import generations
-from ccf_operator.stage.active_writers import StillWritten, record_files, refuse_what_lives
+from ccf_operator.stage.active_writers import ActiveWriterFound, record_files, require_no_active_writers
 from ccf_operator.stage.comparison import list_uncompared
 from ccf_operator.stage.durable_files import create_file
 from ccf_operator.stage.generations import Claimed, Missing, Outdated
-from ccf_operator.stage.history import find_starting_point, link_by_path, link_files, snapshot_directories, start_from
+from ccf_operator.stage.history import (
+    find_starting_point,
+    link_files,
+    snapshot_directories,
+    start_from,
+    symlink_or_copy,
+)
 from ccf_operator.stage.joining import NoSnapshot, Receive, lay_out_history, receive_snapshot
 from ccf_operator.stage.later_services import possible_openings
-from ccf_operator.stage.ownership import BelongsToAnother
+from ccf_operator.stage.ownership import OwnedByAnotherUser
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.room import (
     measure_room,
@@ -30,7 +36,7 @@ from ccf_operator.stage.room import (
     require_room_for_ledger,
     require_writable,
 )
-from ccf_operator.stage.surveying import Say, report_survey, survey_comparing_for, survey_on_volume
+from ccf_operator.stage.surveying import Say, report_survey, survey_on_volume, survey_with_comparison_deadline
 from ccf_operator.stage.volume_check import check_volume
 
 if TYPE_CHECKING:
@@ -54,7 +60,7 @@ def stage(
     reading = reading or Reading()
     try:
         check_volume(volume)
-        generations.refuse_what_is_outdated(volume, plan)
+        generations.require_current_plan(volume, plan)
         refuse_full_volume(volume, plan)
         directory = generations.claim(volume, plan)
         say("claimed", generation=plan.generation, node=plan.node, command=plan.command)
@@ -70,7 +76,7 @@ def stage(
         return Report(Outcome.OUTDATED, plan.generation, error=str(outdated), claims=tuple(outdated.claims))
     except Claimed as claimed:
         return Report(Outcome.CLAIMED, plan.generation, error=str(claimed))
-    except StillWritten as written:
+    except ActiveWriterFound as written:
         return Report(
             Outcome.WRITTEN, plan.generation, error=str(written)[:_MAX_ERROR_LENGTH], alive=written.alive[:_MAX_NAMES]
         )
@@ -80,7 +86,7 @@ def stage(
         return Report(Outcome.NO_SNAPSHOT, plan.generation, error=str(reason))
     except NewerFormat as newer:
         return Report(Outcome.NEWER_FORMAT, plan.generation, error=str(newer), layout_version=newer.found)
-    except BelongsToAnother as reason:
+    except OwnedByAnotherUser as reason:
         return Report(Outcome.FAILED, plan.generation, error=str(reason))
     except OSError as error:
         return report_failure(error, plan.generation)
@@ -93,7 +99,7 @@ def _recover(volume: Path, plan: StagePlan, directory: Path, say: Say, reading: 
     if lineage.empty:
         return Report(Outcome.EMPTY, plan.generation, error=f"Generations {list(plan.lineage)} contain no ledger.")
     limit = plan.history.compare_ms if plan.history is not None else None
-    survey, uncompared = survey_comparing_for(
+    survey, uncompared = survey_with_comparison_deadline(
         math.inf if limit is None else limit / 1000, volume, lineage, say, reading
     )
     if uncompared:
@@ -109,7 +115,7 @@ def _recover(volume: Path, plan: StagePlan, directory: Path, say: Say, reading: 
     copied = generations.copy_tail(lineage, directory)
     snapshot = _link_history_and_snapshot(volume, plan, lineage, survey, directory, say)
     require_writable(directory)
-    refuse_what_lives(volume, plan, first)
+    require_no_active_writers(volume, plan, first)
     room = measure_room(volume, lineage)
     report = Report(Outcome.STAGED, plan.generation, survey=found, copied=tuple(copied), snapshot=snapshot, room=room)
     create_file(directory / generations.SURVEY, json.dumps(report.to_json(), indent=1).encode())
@@ -122,7 +128,7 @@ def _link_history_and_snapshot(
     """Link the committed files and the newest usable snapshot for a candidate, and return the snapshot's seqno."""
     if plan.history is None:
         return None
-    link_files(lineage.committed, directory / HISTORY, link_by_path)
+    link_files(lineage.committed, directory / HISTORY, symlink_or_copy)
     if (least := least_snapshot_to_recover_from(plan.history.least_snapshot, survey)) is None:
         return None
     start = find_starting_point(snapshot_directories(volume, plan.lineage), lineage, survey, least, say)

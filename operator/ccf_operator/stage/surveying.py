@@ -55,14 +55,14 @@ def survey_on_volume(
 def survey_all_bytes(
     volume: Path, lineage: Lineage, say: Say, reading: Reading, clock: Callable[[], float] = time.time
 ) -> Survey:
-    """Like `survey_and_remember`, but skip a file only if all its bytes match, however old the checkpoint is.
+    """Like `survey_and_checkpoint`, but skip a file only if all its bytes match, however old the checkpoint is.
 
     This detects the same damage as `survey_whole`. Raises OSError.
     """
-    return survey_comparing_for(math.inf, volume, lineage, say, reading, clock)[0]
+    return survey_with_comparison_deadline(math.inf, volume, lineage, say, reading, clock)[0]
 
 
-def survey_comparing_for(
+def survey_with_comparison_deadline(
     seconds: float, volume: Path, lineage: Lineage, say: Say, reading: Reading, clock: Callable[[], float] = time.time
 ) -> tuple[Survey, Sequence[KnownFile]]:
     """Like `survey_all_bytes`, but stop comparing files after `seconds`. Raises OSError.
@@ -70,7 +70,7 @@ def survey_comparing_for(
     Also return the files that were skipped without a comparison. The survey is valid only if they are unchanged.
     """
     began, ledger = clock(), chain(lineage.committed)
-    verified = read_verified(volume).outwardly_part_of(ledger)
+    verified = read_verified(volume).matching_metadata(ledger)
     known = zip(ledger, verified.files[: verified.skipped], strict=False)
     left = deque(KnownFile(file.path, it.size, it.digest) for file, it in known)
     reading.expect(sum(file.size for file in left))
@@ -118,7 +118,7 @@ def survey_whole(lineage: Lineage, say: Say, reading: Reading, clock: Callable[[
     return replace(found, verified=replace(found.verified, read_at=began))
 
 
-def survey_and_remember(volume: Path, lineage: Lineage, say: Say, reading: Reading) -> Survey:
+def survey_and_checkpoint(volume: Path, lineage: Lineage, say: Say, reading: Reading) -> Survey:
     """Run `survey_on_volume` and store its checkpoints for the next survey. Raises OSError."""
     return _remember(volume, survey_on_volume(volume, lineage, say, reading))
 

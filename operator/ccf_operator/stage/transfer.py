@@ -27,14 +27,14 @@ from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.contract.layout import HISTORY, SNAPSHOTS
 from ccf_operator.stage.durable_files import PIECE, copy_stream_unsynced, sync_directory, sync_file
 from ccf_operator.stage.generations import recorded_lineage
-from ccf_operator.stage.history import held_up_to, ledger_directories, snapshot_directories
+from ccf_operator.stage.history import last_contiguous_seqno, ledger_directories, snapshot_directories
 from ccf_operator.stage.joining import (
     EVIDENCE,
     PARTIAL,
     HistoryRequest,
     Part,
     files_with_evidence,
-    remove_what_is_replaced,
+    remove_transfer_leftovers,
 )
 from ccf_operator.stage.listening import listen
 from ccf_operator.stage.reading import Reading
@@ -214,14 +214,14 @@ class Receiver:
         return False
 
     def _receive_from(self, plain: socket.socket, context: _Context, request: HistoryRequest, generation: Path) -> bool:
-        request = replace(request, after=held_up_to(generation / HISTORY))
+        request = replace(request, after=last_contiguous_seqno(generation / HISTORY))
         with context.tls.wrap_socket(plain, server_side=True) as connection, connection.makefile("rwb") as stream:
             _write_line(stream, {"mac": _mac(self.token, _RECEIVER, context.certificate), **asdict(request)})
             message = _read_line(stream)
             if not _is_mac(message.get("mac"), self.token, _SENDER, context.certificate):
                 raise TransferFailed("The sender does not know the token for this transfer.")
             files, size = _number(message, "files"), _number(message, "bytes")
-            remove_what_is_replaced(generation)
+            remove_transfer_leftovers(generation)
             require_room(generation, size)
             self._receive_files(stream, files, generation)
             for name in (HISTORY, SNAPSHOTS, EVIDENCE):

@@ -7,12 +7,12 @@ from pathlib import Path
 from ccf_operator.contract.layout import generation
 from ccf_operator.model.stored_formats import VOLUME_LAYOUT
 from ccf_operator.stage.generations import generation_numbers, read_manifest
-from ccf_operator.stage.ownership import refuse_files_of_another
+from ccf_operator.stage.ownership import require_readable_files
 
 
 def check_volume(volume: Path) -> None:
-    """Check that this process can read the volume. Raises BelongsToAnother, NewerFormat, OSError."""
-    refuse_files_of_another(volume)
+    """Check that this process can read the volume. Raises OwnedByAnotherUser, NewerFormat, OSError."""
+    require_readable_files(volume)
     check_layout(volume)
 
 

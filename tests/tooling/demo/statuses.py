@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from ccf_operator.api.attempt_status import Attempt, AttemptPhase, Candidate, Winner
-from ccf_operator.api.node_status import Command, Ended, EndEvidence, NodeRecord
+from ccf_operator.api.node_status import Command, Ended, NodeRecord, TerminationEvidence
 from ccf_operator.api.service_status import QuorumEvidence
 
 NOON = datetime(2030, 1, 1, 12, tzinfo=UTC)
@@ -21,7 +21,7 @@ def node(name: str, command: Command = Command.JOIN, **more: Any) -> NodeRecord:
 
 
 def killed() -> Ended:
-    return Ended(evidence=EndEvidence.CONTAINER_TERMINATED, at=NOON, exit_code=137)
+    return Ended(evidence=TerminationEvidence.CONTAINER_TERMINATED, at=NOON, exit_code=137)
 
 
 def candidate(volume: str, **more: Any) -> Candidate:

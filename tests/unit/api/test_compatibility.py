@@ -84,7 +84,7 @@ def test_a_candidate_without_a_result_is_not_surpassed_before_the_choice() -> No
 
 def test_only_a_status_with_missing_copies_needs_a_rewrite() -> None:
     assert needs_rewrite(FULL)
-    assert not needs_rewrite(crd.UNSEEN_STATUS)
+    assert not needs_rewrite(crd.INITIAL_STATUS)
 
 
 def test_the_crd_marks_every_old_field_as_deprecated() -> None:

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.api import crd
-from ccf_operator.api.served_fields import lacking, not_kept
+from ccf_operator.api.served_fields import differing_paths, lacking
 
 
 def schema(**properties: Any) -> dict[str, Any]:
@@ -73,4 +73,4 @@ def test_a_definition_lacks_nothing_of_itself(definition: Any) -> None:
     ],
 )
 def test_what_came_back_otherwise_is_named(wrote: Any, kept: Any, found: list[str]) -> None:
-    assert not_kept(wrote, kept, ".status") == found
+    assert differing_paths(wrote, kept, ".status") == found

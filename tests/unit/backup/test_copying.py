@@ -22,7 +22,7 @@ from ccf_operator.model.identity import key_fingerprint
 from ccf_operator.model.txid import TxID
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.scan import scan_volume
-from ccf_operator.stage.surveying import survey_and_remember
+from ccf_operator.stage.surveying import survey_and_checkpoint
 from unit.backup.copies import NOON, chunk, copy, order, store_in, wanted, written_on
 from unit.ccf.written_service import WrittenService
 from unit.stage.volumes import COMMITTED, fail_on_reading, fingerprints, put_ledger, silent, with_snapshots
@@ -223,7 +223,7 @@ def rotten(tmp_path: Path) -> Path:
         for _ in range(3):
             chunk(service)
     shutil.copytree(volume, tmp_path / "twin")
-    survey_and_remember(volume, read_lineage([volume / "gen-0" / "ledger"]), silent, Reading())
+    survey_and_checkpoint(volume, read_lineage([volume / "gen-0" / "ledger"]), silent, Reading())
     [file] = volume.glob("gen-0/ledger/ledger_5-*")
     before, content = file.stat(), bytearray(file.read_bytes())
     content[100_001] ^= 1

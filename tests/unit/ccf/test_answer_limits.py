@@ -17,7 +17,7 @@ from ccf_operator.ccf.response_parsing import Unreadable
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.session import Session
 from ccf_operator.model.limits import GOVERNANCE_ANSWER, MIB, NODE_ANSWER, PROPOSAL
-from ccf_operator.stage.node_files import AMPLE, NodeFiles, NotToBeHad
+from ccf_operator.stage.node_files import AMPLE, FileUnavailable, NodeFiles
 from members import generate_operator_member
 from unit.ccf.recorded_node import from_table, serve
 from unit.cli import phases
@@ -46,7 +46,7 @@ async def test_the_governance_client_stops_reading_at_the_limit(path: str, limit
 
     with pytest.raises(GovernanceError) as refused:
         await client_of(httpx.Response(200, content=pieces())).get(path)
-    assert refused.value.may_have_been_done
+    assert refused.value.may_have_been_applied
     assert sent == limit.maximum + MIB
 
 
@@ -114,5 +114,5 @@ async def test_stage_gets_no_file_from_a_malformed_answer(tmp_path, sent: bytes,
             if expected is None:
                 assert await asked is None
             else:
-                with pytest.raises(NotToBeHad, match=expected):
+                with pytest.raises(FileUnavailable, match=expected):
                     await asked

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from ccf_operator.api.node_status import SilenceCause
+from ccf_operator.api.node_status import UnresponsiveCause
 from ccf_operator.ccf.connection_pool import ConnectionPool
 from ccf_operator.ccf.node_client import ask
 from ccf_operator.ccf.node_responses import NodeAnswers
@@ -74,7 +74,7 @@ async def test_a_node_that_has_ended_refuses_whatever_became_of_its_connection(t
     has_ended = True
     answers = await poll(served, pool)
     assert answers.silence is not None
-    assert (answers.reached, answers.silence.cause) == (False, SilenceCause.REFUSED)
+    assert (answers.reached, answers.silence.cause) == (False, UnresponsiveCause.REFUSED)
 
 
 async def test_connections_to_all_nodes_end_together(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from ccf_operator.ccf.http import CONNECTION_FAILURES, NodeConnection
-from ccf_operator.ccf.pinned_tls import NotTheNode, PeerIdentity
+from ccf_operator.ccf.pinned_tls import PeerIdentity, UnexpectedNodeId
 from unit.ccf.recorded_node import Served, from_table, serve
 
 
@@ -47,7 +47,7 @@ async def test_an_impostor_is_sent_nothing_however_often_it_is_asked(tmp_path: P
     async with serve(tmp_path, from_table({})) as served:
         with closing(NodeConnection("127.0.0.1", served.port, PeerIdentity("ab" * 32))) as connection:
             for _ in range(2):
-                with pytest.raises(NotTheNode):
+                with pytest.raises(UnexpectedNodeId):
                     await connection.get("/node/state")
         assert served.received == b""
 

@@ -9,7 +9,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import NameOID
 
-from ccf_operator.ccf.pinned_tls import EndorsedPeer, NotEndorsed, NotTheNode
+from ccf_operator.ccf.pinned_tls import EndorsedPeer, NotEndorsed, UnexpectedNodeId
 from ccf_operator.model.identity import BadCertificate, node_id
 
 LONG_AGO = datetime(2001, 1, 1, tzinfo=UTC)
@@ -49,7 +49,7 @@ def test_another_node_of_the_same_service_is_not() -> None:
     service, node, other = key(), key(), key()
     expected = node_id(issue("node", node, "CCF Service", service))
     peer = EndorsedPeer(pem(issue("CCF Service", service, "CCF Service", service)), expected)
-    with pytest.raises(NotTheNode):
+    with pytest.raises(UnexpectedNodeId):
         peer.admit(issue("node", other, "CCF Service", service))
 
 

@@ -55,7 +55,7 @@ def test_external_and_local_signing_produce_the_same_message(tmp_path: Path) -> 
 @pytest.mark.parametrize("form", ["DER", "r and s", "base64", "base64url", "JSON value", "JSON signature", "folded"])
 def test_all_signature_encodings_are_accepted(tmp_path: Path, form: str) -> None:
     der = signature(unsigned().message.sig_structure)
-    flat = cose.side_by_side(der, CERTIFICATE.key)
+    flat = cose.to_raw_signature(der, CERTIFICATE.key)
     urlsafe = base64.urlsafe_b64encode(flat).decode().rstrip("=")
     written = {
         "DER": der,

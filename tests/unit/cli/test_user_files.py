@@ -97,7 +97,7 @@ def test_any_saved_form_of_a_certificate_and_key_gives_the_same_member(saved, ce
 
 
 @seeded
-@given(st.data(), st.sampled_from([SIGNATURE, cose.side_by_side(SIGNATURE, KEY.public_key())]))
+@given(st.data(), st.sampled_from([SIGNATURE, cose.to_raw_signature(SIGNATURE, KEY.public_key())]))
 def test_any_saved_form_of_a_share_or_signature_gives_its_bytes(saved, data, signature):
     assert identity.read_share(saved(data.draw(saved_binary(SHARE)))) == SHARE
     assert read_signature(saved(data.draw(saved_binary(signature)))) == signature

@@ -28,3 +28,8 @@ def test_a_pod_of_an_earlier_operator_does_not_say_whose_the_generations_are() -
 @pytest.mark.parametrize("text", ["", "Killed", "[]", "null", "{}", '{"facts": null}', "[" * 100_000])
 def test_anything_else_is_no_report(text: str) -> None:
     assert parse_report(text) is None
+
+
+def test_a_single_long_problem_is_reported_in_full() -> None:
+    report = ScanReport(problems=("x" * 400,))
+    assert parse_report(dump_report(report)) == report

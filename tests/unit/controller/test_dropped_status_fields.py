@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.controller.networks.dropped_status_fields import (
-    MEANT_AFTER,
+    INTENTIONAL_AFTER,
     StatusNotPersisted,
     StatusPersistence,
     lacks_only,
@@ -49,10 +49,10 @@ def test_one_that_has_only_lost_something_is_not_believed_at_once() -> None:
     clock = Clock()
     kept = StatusPersistence(clock)
     kept.read("1", WHOLE)
-    for clock.now in (0.0, MEANT_AFTER - 0.1):
+    for clock.now in (0.0, INTENTIONAL_AFTER - 0.1):
         with pytest.raises(StatusNotPersisted):
             kept.read("2", CUT)
-    clock.now = MEANT_AFTER
+    clock.now = INTENTIONAL_AFTER
     kept.read("2", CUT)
 
 

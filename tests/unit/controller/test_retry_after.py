@@ -8,7 +8,7 @@ from contextlib import AbstractAsyncContextManager, asynccontextmanager
 
 import pytest
 
-from ccf_operator.controller.namespace_rights import NamespaceRights
+from ccf_operator.controller.namespace_rights import RoleBindingFinalizers
 from ccf_operator.controller.orphaned_pods import OrphanedPods
 from ccf_operator.kube.errors import Unavailable
 from ccf_operator.kube.gateway import Gateway
@@ -19,7 +19,7 @@ from unit.controller.api_server import Answer, ApiServer
 
 @asynccontextmanager
 async def rights(gateway: Gateway) -> AsyncIterator[None]:
-    running = asyncio.create_task(NamespaceRights(gateway, "binding", ("default",)).run())
+    running = asyncio.create_task(RoleBindingFinalizers(gateway, "binding", ("default",)).run())
     yield
     await cancel_and_wait(running)
 

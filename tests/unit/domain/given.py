@@ -9,7 +9,7 @@ from typing import Any
 
 from ccf_operator.api.attempt_status import Attempt, AttemptPhase, Candidate, CandidateResult, Start, Survey, Winner
 from ccf_operator.api.decision import DecisionState
-from ccf_operator.api.node_status import Command, Ended, EndEvidence, Machine, NodeRecord
+from ccf_operator.api.node_status import Command, Ended, Machine, NodeRecord, TerminationEvidence
 from ccf_operator.api.service_status import (
     Configuration,
     Participation,
@@ -120,7 +120,9 @@ def on(name: str = "m1", boot_id: str | None = "boot-m1") -> Machine:
     return Machine(name=name, uid=f"uid-{name}", boot_id=boot_id)
 
 
-def end(evidence: EndEvidence = EndEvidence.CONTAINER_TERMINATED, *, kept: bool = True, after: float = 0) -> Ended:
+def end(
+    evidence: TerminationEvidence = TerminationEvidence.CONTAINER_TERMINATED, *, kept: bool = True, after: float = 0
+) -> Ended:
     return Ended(evidence=evidence, at=at(after), exit_code=137, disk_kept=kept)
 
 

@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from datetime import timedelta
 from typing import Any
 
-from ccf_operator.api.crd import UNSEEN_STATUS
+from ccf_operator.api.crd import INITIAL_STATUS
 from ccf_operator.controller.network_object import to_wire
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.observation import SpecReferences
@@ -110,7 +110,7 @@ def _is_changed(of: dict[str, Any]) -> None:
 
 
 def _has_no_status(of: dict[str, Any]) -> None:
-    of["status"] = dict(UNSEEN_STATUS)
+    of["status"] = dict(INITIAL_STATUS)
 
 
 CASES = (

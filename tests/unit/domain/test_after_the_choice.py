@@ -12,7 +12,7 @@ from ccf_operator.api.attempt_status import AttemptPhase, AttemptResult, Opening
 from ccf_operator.api.decision import Action
 from ccf_operator.api.status import Phase
 from ccf_operator.domain.decide import decide
-from ccf_operator.domain.recovery.recovered_network import DEAD_END_PATIENCE
+from ccf_operator.domain.recovery.recovered_network import DEAD_END_CONFIRMATION_TIME
 from ccf_operator.model.txid import TxID
 from unit.domain.world import World
 
@@ -141,7 +141,7 @@ def test_before_the_opening_has_committed_it_is_a_dead_end_and_a_new_attempt_lea
         assert world.deleted_running == ended, "nothing is destroyed before it is certain"
         world.step()
         assert world.now - began < timedelta(minutes=1)
-    assert world.now - began > DEAD_END_PATIENCE
+    assert world.now - began > DEAD_END_CONFIRMATION_TIME
     assert world.status.prior_network(Opening.POSSIBLE) is None
     finish(world, committed)
     assert world.status.recoveries == 1

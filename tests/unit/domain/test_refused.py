@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.attempt_status import Attempt, CandidateResult, CandidateStage, Timeline
-from ccf_operator.api.node_status import Command, Ended, EndEvidence
+from ccf_operator.api.node_status import Command, Ended, TerminationEvidence
 from ccf_operator.api.obstacle_status import ObstacleSource
 from ccf_operator.api.status import Phase
 from ccf_operator.domain.adoption.volume_scan import scan_failure
@@ -141,7 +141,7 @@ def test_a_node_that_cannot_be_told_to_stop_is_not_given_up_for_not_stopping() -
 
 @pytest.mark.parametrize("held", [True, False], ids=["its pod is held", "its pod is let go"])
 def test_no_candidate_starts_beside_a_node_that_is_only_said_to_be_gone_until_its_pod_is_let_go(held: bool) -> None:
-    gone = Ended(evidence=EndEvidence.OUT_OF_SERVICE, at=given.START)
+    gone = Ended(evidence=TerminationEvidence.OUT_OF_SERVICE, at=given.START)
     record = given.record("a", ended=gone, stop="Fenced")
     recovers = given.record(
         "r-a", volume="v-a", generation=1, command=Command.RECOVER, attempt=1, pod_uid=None, node_id=None

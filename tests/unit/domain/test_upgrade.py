@@ -18,7 +18,7 @@ from ccf_operator.ccf.states import ServiceState, StartupState
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import DeletePod
 from ccf_operator.domain.observation import Observation
-from ccf_operator.domain.recovery.tokens import names_attempt
+from ccf_operator.domain.recovery.tokens import token_belongs_to_attempt
 from unit.domain import given
 from unit.domain.given import START, UID, answers, claim, labels_of, machine, observation, pod
 
@@ -91,7 +91,7 @@ def test_the_attempt_of_an_earlier_operator_goes_on(phase: str) -> None:
         assert status.attempt is not None
         assert (status.attempt.number, status.attempt.phase) == (before.attempt.number, before.attempt.phase)
         assert status.attempt.winner == before.attempt.winner
-        assert names_attempt(before.attempt.token, status.attempt, UID)
+        assert token_belongs_to_attempt(before.attempt.token, status.attempt, UID)
         assert not [effect for effect in plan.effects if isinstance(effect, DeletePod)]
     assert (status.counters.next_attempt, status.history) == (before.counters.next_attempt, [])
 

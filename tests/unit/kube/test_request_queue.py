@@ -26,7 +26,7 @@ class Requests:
 
 
 async def test_no_more_than_so_many_at_once_and_all_get_their_turn() -> None:
-    requests = Requests(RequestQueue(at_once=3, unhurried_at_once=1))
+    requests = Requests(RequestQueue(at_once=3, max_low_priority=1))
     async with asyncio.TaskGroup() as tasks:
         for number in range(10):
             tasks.create_task(requests.one(str(number), waits=False))
@@ -39,7 +39,7 @@ async def test_no_more_than_so_many_at_once_and_all_get_their_turn() -> None:
 
 
 async def test_any_number_that_only_wait_hold_up_nobody_else() -> None:
-    requests = Requests(RequestQueue(at_once=3, unhurried_at_once=1))
+    requests = Requests(RequestQueue(at_once=3, max_low_priority=1))
     async with asyncio.TaskGroup() as tasks:
         for number in range(100):
             tasks.create_task(requests.one(f"waits {number}", waits=True))
@@ -67,7 +67,7 @@ async def test_a_pass_is_not_held_back_by_what_another_was_told() -> None:
 
 
 async def test_a_turn_that_is_not_waited_for_any_longer_is_free() -> None:
-    requests = Requests(RequestQueue(at_once=1, unhurried_at_once=1))
+    requests = Requests(RequestQueue(at_once=1, max_low_priority=1))
     first = asyncio.create_task(requests.one("first", waits=True))
     await requests.begun.get()
     second = asyncio.create_task(requests.one("second", waits=True))
@@ -83,7 +83,7 @@ async def test_a_turn_that_is_not_waited_for_any_longer_is_free() -> None:
     ("number", "waits", "busy"), [(BUSY_FROM - 1, False, False), (BUSY_FROM, False, True), (BUSY_FROM, True, False)]
 )
 async def test_only_requests_in_a_hurry_make_it_busy(number: int, waits: bool, busy: bool) -> None:
-    requests = Requests(RequestQueue(at_once=number, unhurried_at_once=number))
+    requests = Requests(RequestQueue(at_once=number, max_low_priority=number))
     async with asyncio.TaskGroup() as tasks:
         for name in range(number):
             tasks.create_task(requests.one(str(name), waits=waits))

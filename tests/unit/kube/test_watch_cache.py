@@ -7,7 +7,7 @@ from typing import Any
 
 from ccf_operator.kube.applied import is_as_applied, with_digest
 from ccf_operator.kube.gateway import Gateway, Raw
-from ccf_operator.kube.watch_cache import BELIEVED_SECONDS, CachedReads, WatchCache
+from ccf_operator.kube.watch_cache import CACHE_MAX_AGE, CachedReads, WatchCache
 from ccf_operator.model import labels
 from unit.controller.api_server import ApiServer
 
@@ -83,7 +83,7 @@ async def test_a_new_list_that_shows_all_again_costs_no_request() -> None:
 async def test_what_has_gone_without_any_sign_does_not_count_for_ever() -> None:
     watched = Watched()
     watched.show(None, made("Pod", "a"))
-    watched.now = BELIEVED_SECONDS
+    watched.now = CACHE_MAX_AGE
     assert await watched.pods() == ["a"]
 
     watched.now += 1

@@ -15,7 +15,7 @@ from cryptography.x509.oid import NameOID
 from ccf_operator.ccf.governance.messages import member_id
 from ccf_operator.model.identity import (
     BadCertificate,
-    certificate_ends_at,
+    der_expires_at,
     endorsed_by,
     expires_at,
     key_fingerprint,
@@ -71,7 +71,7 @@ def test_a_certificate_of_a_version_that_there_is_not_is_called_a_bad_one() -> N
         lambda: expires_at(pem),
         lambda: member_id(pem),
         lambda: node_id(der),
-        lambda: certificate_ends_at(der),
+        lambda: der_expires_at(der),
         lambda: endorsed_by(der, service),
     ]
     for read in reading:

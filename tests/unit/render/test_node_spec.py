@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from ccf_operator.api.node_status import Command, Ended, EndEvidence
+from ccf_operator.api.node_status import Command, Ended, TerminationEvidence
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.observation import SpecReferences
 from ccf_operator.domain.spec_digests import pod_spec_digest
@@ -91,7 +91,7 @@ def test_peers_count_as_what_they_say_or_as_the_image_they_share() -> None:
         "gone": {
             "image": "other",
             "ccf_version": "ccf-6.0.1",
-            "ended": Ended(evidence=EndEvidence.CONTAINER_TERMINATED, at=NOW),
+            "ended": Ended(evidence=TerminationEvidence.CONTAINER_TERMINATED, at=NOW),
         },
     }
     wanted.nodes += [own.model_copy(update={"name": name, **changes}) for name, changes in others.items()]

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field, replace
 from functools import cache
 from itertools import pairwise
 
-from ccf_operator.api.node_status import SilenceCause
+from ccf_operator.api.node_status import UnresponsiveCause
 from ccf_operator.ccf.node_responses import (
     Ack,
     ConnectionFailure,
@@ -355,7 +355,7 @@ class Ccf:
     def answers(self, process: Process) -> NodeAnswers:
         if process.mute or process.frozen:
             return NodeAnswers(
-                problem="timed out", silence=ConnectionFailure(SilenceCause.NO_REPLY, "connected, then nothing")
+                problem="timed out", silence=ConnectionFailure(UnresponsiveCause.NO_REPLY, "connected, then nothing")
             )
         log = process.log
         if process.replaying or (not log and process.joined is None):

@@ -10,7 +10,7 @@ from datetime import UTC, datetime, timedelta
 
 from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.decision import Action, CCFRecoveryDecisionSpec
-from ccf_operator.api.node_status import PodState, SilenceCause
+from ccf_operator.api.node_status import PodState, UnresponsiveCause
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.rollout_status import RolloutPhase
@@ -18,7 +18,7 @@ from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.ccf.node_responses import ConnectionFailure, NodeAnswers
 from ccf_operator.controller.execute.refused_effects import RefusedEffects, dependencies, refusal
-from ccf_operator.controller.observe.node_poller import CHANCE_SECONDS
+from ccf_operator.controller.observe.node_poller import NODE_POLL_TIMEOUT
 from ccf_operator.domain import effects as fx
 from ccf_operator.domain.decide import Plan, decide
 from ccf_operator.domain.nodes.termination import may_be_running, may_have_run_unseen
@@ -50,7 +50,7 @@ from unit.simulation.invariants import Invariants
 from unit.simulation.kubernetes_model import IMAGE, IMAGES, PULLED, Kubernetes, Pod, Violation
 from unit.simulation.status_invariants import assert_refusals_are_told, assert_told
 
-NOTHING_HEARD = NodeAnswers(silence=ConnectionFailure(SilenceCause.TIMED_OUT, "connection timed out"))
+NOTHING_HEARD = NodeAnswers(silence=ConnectionFailure(UnresponsiveCause.TIMED_OUT, "connection timed out"))
 INPUTS = SpecReferences(constitution=(("actions.js", "//"),), members=(MemberFiles("alice", "PEM", "PEM", None, None),))
 
 
@@ -186,15 +186,15 @@ class History:
         name = process.pod
         asked = self.asked_at.setdefault(name, self.now)
         waited = (self.now - asked).total_seconds()
-        if waited < min(process.answers_after, CHANCE_SECONDS):
+        if waited < min(process.answers_after, NODE_POLL_TIMEOUT):
             return NodeAnswers(problem="it has been asked", awaited=name not in self.had_their_chance)
         del self.asked_at[name]
-        if process.answers_after < CHANCE_SECONDS:
+        if process.answers_after < NODE_POLL_TIMEOUT:
             self.had_their_chance.discard(name)
             return None
         self.had_their_chance.add(name)
         return NodeAnswers(
-            problem="timed out", silence=ConnectionFailure(SilenceCause.NO_REPLY, "connected, then nothing")
+            problem="timed out", silence=ConnectionFailure(UnresponsiveCause.NO_REPLY, "connected, then nothing")
         )
 
     def hears(self, pod: Pod) -> bool:

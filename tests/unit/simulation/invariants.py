@@ -12,7 +12,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from ccf_operator.api.attempt_status import Attempt, AttemptPhase, AttemptResult, CandidateResult, Winner
-from ccf_operator.api.node_status import Command, EndEvidence, NodeRecord, StopReason
+from ccf_operator.api.node_status import Command, NodeRecord, StopReason, TerminationEvidence
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.status import NetworkStatus
@@ -43,7 +43,7 @@ from unit.simulation.kubernetes_model import Violation
 if TYPE_CHECKING:
     from unit.simulation.history import History
 
-_SEEN_BY_THE_KUBELET = frozenset({EndEvidence.CONTAINER_TERMINATED, EndEvidence.NEVER_STARTED})
+_SEEN_BY_THE_KUBELET = frozenset({TerminationEvidence.CONTAINER_TERMINATED, TerminationEvidence.NEVER_STARTED})
 
 
 class Invariants:

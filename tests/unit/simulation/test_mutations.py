@@ -21,7 +21,7 @@ from unittest.mock import ANY
 import pytest
 
 from ccf_operator.api.attempt_status import CandidateResult
-from ccf_operator.api.node_status import Command, Ended, EndEvidence, LedgerHistory
+from ccf_operator.api.node_status import Command, Ended, LedgerHistory, TerminationEvidence
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.ccf.ledger import branches
 from ccf_operator.ccf.ledger.branches import Joined
@@ -125,7 +125,7 @@ def _holds_nothing(_observation: Any, _pod: Any) -> None:
 def _unready_has_ended(record: Any, pod: Any, machines: Any, now: Any, watched_since: Any) -> Ended | None:
     found = machines.get(record.machine.name) if record.machine is not None else None
     if found is not None and not found.ready:
-        return Ended(evidence=EndEvidence.CONTAINER_TERMINATED, at=now)
+        return Ended(evidence=TerminationEvidence.CONTAINER_TERMINATED, at=now)
     return _prove_node_termination(record, pod, machines, now, watched_since)
 
 
@@ -450,7 +450,7 @@ MUTATIONS = (
     Mutation(
         1,
         "`stage` claims what it is told to",
-        "stage.generations.refuse_what_is_outdated",
+        "stage.generations.require_current_plan",
         lambda _volume, _plan: None,
         UnitTest(
             "stage.test_staging",
@@ -472,7 +472,7 @@ MUTATIONS = (
     Mutation(
         2,
         "a record that says so is proof of an end",
-        "domain.status_repair.edited_status.sign_of_life",
+        "domain.status_repair.edited_status.evidence_of_running",
         _never,
         UnitTest(
             "domain.status_repair.test_edited_status",
@@ -539,7 +539,7 @@ MUTATIONS = (
     Mutation(
         2,
         "who runs and is slow is not heard",
-        "domain.recovery.fencing.may_yet_testify",
+        "domain.recovery.fencing.may_still_answer",
         _no,
         UnitTest(
             "domain.recovery.test_attempt_steps",
@@ -549,7 +549,7 @@ MUTATIONS = (
     Mutation(
         3,
         "stage looks once",
-        "stage.active_writers.refuse_what_lives",
+        "stage.active_writers.require_no_active_writers",
         _never,
         UnitTest(
             "stage.test_active_writers",
@@ -679,7 +679,7 @@ MUTATIONS = (
     Mutation(
         3,
         "who cannot be fenced is waited for",
-        "domain.recovery.fencing.is_hopeless",
+        "domain.recovery.fencing.is_termination_overdue",
         _no,
         scenarios.a_survivor_that_is_needed_cannot_be_fenced,
     ),
@@ -826,7 +826,7 @@ MUTATIONS = (
     Mutation(
         8,
         "every disk keeps what it was given",
-        "domain.recovery.data_loss.assessment.doubt_about_disk",
+        "domain.recovery.data_loss.assessment.why_writes_may_be_lost",
         _never,
         scenarios.the_ends_of_all_disks_are_lost_unseen,
     ),
@@ -875,7 +875,7 @@ MUTATIONS = (
     Mutation(
         10,
         "two open services are not told",
-        "domain.recovery.two_services.ask_which_goes_on",
+        "domain.recovery.two_services.request_service_choice",
         lambda context, _base, _loss: AttemptState(context.attempt.phase),
         scenarios.there_are_two_services,
     ),
@@ -1319,8 +1319,8 @@ MUTATIONS = (
     Mutation(
         20,
         "a candidate goes by samples",
-        "stage.surveying.survey_comparing_for",
-        lambda _seconds, *others: (surveying.survey_and_remember(*others), ()),
+        "stage.surveying.survey_with_comparison_deadline",
+        lambda _seconds, *others: (surveying.survey_and_checkpoint(*others), ()),
         UnitTest(
             "stage.test_surveying",
             "test_a_candidate_finds_a_bit_that_was_lost_since_it_was_verified",

@@ -21,7 +21,7 @@ from ccf_operator.contract.stage_plan import BadPlan
 from ccf_operator.contract.stage_report import ExitCode, Outcome, termination_message
 from ccf_operator.model.identity import node_id
 from ccf_operator.stage import active_writers
-from ccf_operator.stage.active_writers import StillWritten, record_files, refuse_what_lives
+from ccf_operator.stage.active_writers import ActiveWriterFound, record_files, require_no_active_writers
 from ccf_operator.stage.staging import stage
 from unit.stage.volumes import plan, put_ledger, silent
 
@@ -31,7 +31,7 @@ GONE = {"node": "bank-a", "nodeId": "ab" * 32, "address": "127.0.0.1", "port": 1
 def second(volume: Path, first: active_writers.WrittenFiles, **fields: Any) -> list[float]:
     """The second pass, and how long was waited before it."""
     waited: list[float] = []
-    refuse_what_lives(volume, plan(1, **fields), first, waited.append)
+    require_no_active_writers(volume, plan(1, **fields), first, waited.append)
     return waited
 
 
@@ -68,7 +68,7 @@ def test_a_ledger_that_changes_between_two_passes_has_a_writer(tmp_path: Path, c
             stat = file.stat()
             file.write_bytes(file.read_bytes())
             os.utime(file, ns=(stat.st_atime_ns, stat.st_mtime_ns + 1))
-    with pytest.raises(StillWritten, match=f"gen-{generation}/ledger/") as found:
+    with pytest.raises(ActiveWriterFound, match=f"gen-{generation}/ledger/") as found:
         second(tmp_path, first)
     assert found.value.alive == ("bank-a",)
 
@@ -86,11 +86,11 @@ def test_a_former_node_that_answers_with_its_own_key_lives(
 ) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
     monkeypatch.setattr(
-        active_writers, "_who_answers", lambda former: [one for one in former if shown == one.node_id[:2]]
+        active_writers, "_responding_nodes", lambda former: [one for one in former if shown == one.node_id[:2]]
     )
     first = record_files(tmp_path, plan(1))
     if lives:
-        with pytest.raises(StillWritten, match="bank-a") as found:
+        with pytest.raises(ActiveWriterFound, match="bank-a") as found:
             second(tmp_path, first, former=[GONE])
         assert found.value.alive == ("bank-a",)
     else:
@@ -128,23 +128,23 @@ def test_the_key_it_shows_says_whether_it_is_the_node(node: tuple[str, int]) -> 
     identity, port = node
     itself, another = {**GONE, "nodeId": identity, "port": port}, {**GONE, "port": port}
     former = plan(1, former=[itself, another, GONE]).former
-    assert [one.node_id for one in active_writers._who_answers(former)] == [identity]
+    assert [one.node_id for one in active_writers._responding_nodes(former)] == [identity]
 
 
 def test_who_does_not_speak_tls_or_is_not_there_is_not_the_node() -> None:
     with socket.create_server(("127.0.0.1", 0)) as mute:
         there = {**GONE, "port": mute.getsockname()[1]}
         former = plan(1, former=[there, GONE]).former
-        assert active_writers._who_answers(former) == []
+        assert active_writers._responding_nodes(former) == []
 
 
 def test_the_report_names_who_writes_in_little_room(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
 
     def alive(*_: object) -> None:
-        raise StillWritten("x" * 900, [f"bank-{n:040}" for n in range(9)])
+        raise ActiveWriterFound("x" * 900, [f"bank-{n:040}" for n in range(9)])
 
-    monkeypatch.setattr("ccf_operator.stage.staging.refuse_what_lives", alive)
+    monkeypatch.setattr("ccf_operator.stage.staging.require_no_active_writers", alive)
     report = stage(tmp_path, plan(1), silent)
     assert (report.outcome, report.exit_code) == (Outcome.WRITTEN, ExitCode.WRITTEN)
     said = termination_message(report)

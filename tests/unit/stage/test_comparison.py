@@ -15,7 +15,7 @@ from ccf_operator.stage.__main__ import main
 from ccf_operator.stage.checkpoint_file import read_verified
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.staging import stage
-from ccf_operator.stage.surveying import survey_and_remember, survey_comparing_for, survey_on_volume
+from ccf_operator.stage.surveying import survey_and_checkpoint, survey_on_volume, survey_with_comparison_deadline
 from unit.stage.volumes import lose_a_bit, plan, put_ledger, silent
 
 FIRST, SECOND = "ledger_1-42.committed", "ledger_43-115.committed"
@@ -26,7 +26,7 @@ FIRST, SECOND = "ledger_1-42.committed", "ledger_43-115.committed"
 def ledger(tmp_path: Path) -> Path:
     """The directory of one that was verified."""
     directory = put_ledger(tmp_path, 0, "damaged/intact") / "ledger"
-    survey_and_remember(tmp_path, read_lineage([directory]), silent, Reading())
+    survey_and_checkpoint(tmp_path, read_lineage([directory]), silent, Reading())
     return directory
 
 
@@ -55,7 +55,7 @@ def test_without_time_only_what_is_new_is_read_before_the_start(tmp_path: Path, 
 @pytest.mark.parametrize(("seconds", "left"), [(0, [FIRST, SECOND]), (1.5, [SECOND]), (2.5, [])])
 def test_files_are_compared_until_the_time_is_up(tmp_path: Path, ledger: Path, seconds: float, left: list[str]) -> None:
     clock = itertools.count(0.0).__next__
-    _, uncompared = survey_comparing_for(seconds, tmp_path, read_lineage([ledger]), silent, Reading(), clock)
+    _, uncompared = survey_with_comparison_deadline(seconds, tmp_path, read_lineage([ledger]), silent, Reading(), clock)
     assert [file.path.name for file in uncompared] == left
 
 

@@ -12,7 +12,7 @@ import pytest
 from ccf_operator.backup.copying import copy_ledger
 from ccf_operator.contract.stage_report import Outcome
 from ccf_operator.stage.__main__ import main
-from ccf_operator.stage.ownership import BelongsToAnother, refuse_files_of_another
+from ccf_operator.stage.ownership import OwnedByAnotherUser, require_readable_files
 from ccf_operator.stage.scan import scan_volume
 from ccf_operator.stage.scrub import ScrubOrder, scrub
 from ccf_operator.stage.staging import stage
@@ -48,8 +48,8 @@ def unreadable(volume: Path) -> Iterator[Path]:
 
 
 def test_the_user_that_can_read_it_is_named(unreadable: Path) -> None:
-    with pytest.raises(BelongsToAnother) as refused:
-        refuse_files_of_another(unreadable)
+    with pytest.raises(OwnedByAnotherUser) as refused:
+        require_readable_files(unreadable)
     for fact in (LAST, str(NODE), str(ANOTHER), "spec.pods.runAsUser"):
         assert fact in str(refused.value)
 
@@ -63,12 +63,12 @@ def test_a_candidate_does_not_recover_the_part_that_it_can_read(unreadable: Path
 
 
 def test_a_scrubber_reports_no_damage(unreadable: Path) -> None:
-    with pytest.raises(BelongsToAnother):
+    with pytest.raises(OwnedByAnotherUser):
         scrub(unreadable, unreadable, ScrubOrder(generation=0, keep_snapshots=1), silent)
 
 
 def test_people_are_told_why_a_volume_that_was_found_could_not_be_read(unreadable: Path) -> None:
-    with pytest.raises(BelongsToAnother) as refused:
+    with pytest.raises(OwnedByAnotherUser) as refused:
         scan_volume(unreadable)
     said = unreadable / "said"
     assert main(["scan", "--volume", str(unreadable), "--termination-log", str(said)]) != 0
@@ -77,7 +77,7 @@ def test_people_are_told_why_a_volume_that_was_found_could_not_be_read(unreadabl
 
 def test_a_backup_is_none_of_the_part_that_can_be_read(unreadable: Path) -> None:
     (unreadable / "scratch").mkdir()
-    with pytest.raises(BelongsToAnother):
+    with pytest.raises(OwnedByAnotherUser):
         copy_ledger(unreadable, order("first"), store_in(unreadable / "store"), unreadable / "scratch", silent)
 
 
@@ -85,6 +85,6 @@ def test_what_everybody_may_read_is_refused_to_nobody(volume: Path) -> None:
     (volume / LAST).chmod(0o644)
     os.seteuid(ANOTHER)
     try:
-        refuse_files_of_another(volume)
+        require_readable_files(volume)
     finally:
         os.seteuid(0)

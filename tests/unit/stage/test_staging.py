@@ -11,7 +11,13 @@ from typing import Any
 import pytest
 
 from ccf_operator.ccf.ledger.survey import survey
-from ccf_operator.contract.stage_report import GenerationClaim, Outcome, RoomReport, parse_report, termination_message
+from ccf_operator.contract.stage_report import (
+    DiskSpaceReport,
+    GenerationClaim,
+    Outcome,
+    parse_report,
+    termination_message,
+)
 from ccf_operator.model.txid import TxID
 from ccf_operator.stage.room import WRITTEN_BY_CCF
 from ccf_operator.stage.staging import stage
@@ -90,14 +96,14 @@ def test_a_joiner_needs_room_for_what_it_lacks_of_the_ledger(
     )
     needed = 10**9 - held + WRITTEN_BY_CCF
 
-    def staged(generation: int, free: int) -> tuple[Outcome, int | None, RoomReport | None]:
+    def staged(generation: int, free: int) -> tuple[Outcome, int | None, DiskSpaceReport | None]:
         with pytest.MonkeyPatch.context() as disk:
             disk.setattr(shutil, "disk_usage", lambda _path: SimpleNamespace(total=1 << 31, free=free))
             report = stage(tmp_path, plan(generation, "Join", leastLedgerBytes=10**9, **given), silent)
         return report.outcome, report.missing_bytes, report.room
 
     assert staged(1, needed - 7) == (Outcome.NO_ROOM, 7, None)
-    assert staged(2, needed) == (Outcome.STAGED, None, RoomReport(needed, held))
+    assert staged(2, needed) == (Outcome.STAGED, None, DiskSpaceReport(needed, held))
 
 
 def test_a_candidate_tells_the_room_and_the_size_of_its_ledger(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -105,7 +111,7 @@ def test_a_candidate_tells_the_room_and_the_size_of_its_ledger(tmp_path: Path, m
     monkeypatch.setattr(shutil, "disk_usage", lambda _path: SimpleNamespace(total=1 << 30, free=10**8))
     told = parse_report(termination_message(stage(tmp_path, plan(1), silent)))
     assert told is not None
-    assert told.room == RoomReport(10**8, sum(path.stat().st_size for path in ledger.iterdir()))
+    assert told.room == DiskSpaceReport(10**8, sum(path.stat().st_size for path in ledger.iterdir()))
 
 
 def test_a_volume_that_does_not_tell_its_room_is_not_refused(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

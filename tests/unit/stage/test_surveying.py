@@ -18,7 +18,7 @@ from ccf_operator.contract.layout import VERIFIED
 from ccf_operator.stage.checkpoint_file import read_verified
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.staging import stage
-from ccf_operator.stage.surveying import GOOD_FOR, survey_all_bytes, survey_and_remember, survey_on_volume
+from ccf_operator.stage.surveying import CHECKPOINT_MAX_AGE, survey_all_bytes, survey_and_checkpoint, survey_on_volume
 from unit.stage.volumes import lose_a_bit, plan, put_ledger, silent, surveyed, with_snapshots
 
 SECOND = "ledger_43-115.committed"
@@ -49,7 +49,7 @@ def test_the_second_candidate_verifies_the_end_only_and_tells_all_it_reads_as_pr
 def test_a_candidate_finds_a_bit_that_was_lost_since_it_was_verified(tmp_path: Path, name: str, offset: int) -> None:
     """CCF would start from the snapshot after it, and the volume could win against a whole one."""
     ledger = with_snapshots(tmp_path) / "ledger"
-    survey_and_remember(tmp_path, read_lineage([ledger]), silent, Reading())
+    survey_and_checkpoint(tmp_path, read_lineage([ledger]), silent, Reading())
     lose_a_bit(ledger / name, offset)
     report = stage(tmp_path, plan(1, history={"leastSnapshot": 1}), silent)
     assert report.survey is not None
@@ -71,7 +71,7 @@ def test_whoever_follows_that_candidate_finds_it_too(tmp_path: Path, killed_at: 
 
     ledger = put_ledger(tmp_path, 0, "damaged/intact") / "ledger"
     lineage = read_lineage([ledger])
-    survey_and_remember(tmp_path, lineage, silent, Reading())
+    survey_and_checkpoint(tmp_path, lineage, silent, Reading())
     lose_a_bit(ledger / SECOND, SAMPLE)
     assert survey_on_volume(tmp_path, lineage, silent, Reading()).sound
     with suppress(Killed):
@@ -82,8 +82,8 @@ def test_whoever_follows_that_candidate_finds_it_too(tmp_path: Path, killed_at: 
 def test_what_has_all_its_bytes_is_as_good_as_just_verified(tmp_path: Path) -> None:
     """However old the note was; and the joiner that follows the candidate need not read it all either."""
     lineage = read_lineage([put_ledger(tmp_path, 0, "damaged/intact") / "ledger"])
-    survey_and_remember(tmp_path, lineage, silent, Reading())
-    late, joiner = time.time() + 2 * GOOD_FOR, Reading()
+    survey_and_checkpoint(tmp_path, lineage, silent, Reading())
+    late, joiner = time.time() + 2 * CHECKPOINT_MAX_AGE, Reading()
     said: list[str] = []
     survey_all_bytes(tmp_path, lineage, lambda event, **_facts: said.append(event), Reading(), lambda: late)
     assert said == ["verified-before", "surveying", "surveying"]
@@ -93,7 +93,7 @@ def test_what_has_all_its_bytes_is_as_good_as_just_verified(tmp_path: Path) -> N
 
 def test_a_note_without_digests_of_all_bytes_is_as_good_as_nothing(tmp_path: Path) -> None:
     lineage = read_lineage([put_ledger(tmp_path, 0, "damaged/intact") / "ledger"])
-    survey_and_remember(tmp_path, lineage, silent, Reading())
+    survey_and_checkpoint(tmp_path, lineage, silent, Reading())
     kept = tmp_path / VERIFIED / "ledger.json"
     note = json.loads(kept.read_bytes().partition(b"\n")[2])
     body = json.dumps({**note, "version": 3, "files": [file[:4] for file in note["files"]]}).encode()
@@ -106,7 +106,7 @@ def test_a_note_without_digests_of_all_bytes_is_as_good_as_nothing(tmp_path: Pat
 def test_what_does_not_read_is_as_good_as_nothing(tmp_path: Path, wrong: bytes) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
     lineage = read_lineage([tmp_path / "gen-0" / "ledger"])
-    survey_and_remember(tmp_path, lineage, silent, Reading())
+    survey_and_checkpoint(tmp_path, lineage, silent, Reading())
     (tmp_path / VERIFIED / "ledger.json").write_bytes(wrong)
     reading = Reading()
     assert survey_on_volume(tmp_path, lineage, silent, reading) == survey_lineage(lineage)
@@ -117,7 +117,7 @@ def test_what_seems_damaged_from_a_checkpoint_on_is_read_whole(tmp_path: Path) -
     """It may be the checkpoint that is wrong: nothing vouches for it."""
     put_ledger(tmp_path, 0, "damaged/intact")
     lineage = read_lineage([tmp_path / "gen-0" / "ledger"])
-    survey_and_remember(tmp_path, lineage, silent, Reading())
+    survey_and_checkpoint(tmp_path, lineage, silent, Reading())
     kept = tmp_path / VERIFIED / "ledger.json"
     known = load(kept.read_bytes())
     forged = [replace(one, peaks=tuple((height, bytes(32)) for height, _ in one.peaks)) for one in known.checkpoints]
@@ -128,7 +128,7 @@ def test_what_seems_damaged_from_a_checkpoint_on_is_read_whole(tmp_path: Path) -
 def test_a_file_that_was_replaced_is_read_again(tmp_path: Path) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
     lineage = read_lineage([tmp_path / "gen-0" / "ledger"])
-    survey_and_remember(tmp_path, lineage, silent, Reading())
+    survey_and_checkpoint(tmp_path, lineage, silent, Reading())
     first = lineage.committed[0].path
     first.write_bytes(bytes(first.stat().st_size))
     assert not survey_on_volume(tmp_path, lineage, silent, Reading()).sound
@@ -138,20 +138,20 @@ def test_what_was_verified_long_ago_is_read_again(tmp_path: Path) -> None:
     """A disk may have lost bits since, of which a node that starts from a snapshot would notice nothing."""
     put_ledger(tmp_path, 0, "damaged/intact")
     lineage = read_lineage([tmp_path / "gen-0" / "ledger"])
-    survey_and_remember(tmp_path, lineage, silent, Reading())
+    survey_and_checkpoint(tmp_path, lineage, silent, Reading())
     soon, late = Reading(), Reading()
     now = time.time()
-    survey_on_volume(tmp_path, lineage, silent, soon, lambda: now + GOOD_FOR / 2)
-    survey_on_volume(tmp_path, lineage, silent, late, lambda: now + GOOD_FOR)
+    survey_on_volume(tmp_path, lineage, silent, soon, lambda: now + CHECKPOINT_MAX_AGE / 2)
+    survey_on_volume(tmp_path, lineage, silent, late, lambda: now + CHECKPOINT_MAX_AGE)
     assert soon.done < late.done == size(tmp_path)
 
 
 def test_going_on_from_a_checkpoint_makes_the_first_files_no_younger(tmp_path: Path) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
     lineage = read_lineage([tmp_path / "gen-0" / "ledger"])
-    survey_and_remember(tmp_path, lineage, silent, Reading())
+    survey_and_checkpoint(tmp_path, lineage, silent, Reading())
     first = read_verified(tmp_path).read_at
-    survey_and_remember(tmp_path, lineage, silent, Reading())
+    survey_and_checkpoint(tmp_path, lineage, silent, Reading())
     assert read_verified(tmp_path).read_at == first > 0
 
 
@@ -159,4 +159,4 @@ def test_a_volume_that_cannot_be_written_is_surveyed_all_the_same(tmp_path: Path
     put_ledger(tmp_path, 0, "damaged/intact")
     (tmp_path / VERIFIED).write_text("in the way")
     lineage = read_lineage([tmp_path / "gen-0" / "ledger"])
-    assert survey_and_remember(tmp_path, lineage, silent, Reading()).sound
+    assert survey_and_checkpoint(tmp_path, lineage, silent, Reading()).sound

@@ -106,7 +106,7 @@ def digest_of(key: ec.EllipticCurvePublicKey) -> hashes.HashAlgorithm:
     return _curve(key)[1]
 
 
-def side_by_side(signature: bytes, key: ec.EllipticCurvePublicKey) -> bytes:
+def to_raw_signature(signature: bytes, key: ec.EllipticCurvePublicKey) -> bytes:
     """Convert a signature to COSE's raw form. The input is raw, or DER as OpenSSL writes it. Raises ValueError."""
     size = _coordinate_size(key)
     if len(signature) == 2 * size:

@@ -178,7 +178,7 @@ class GovernanceError(Exception):
         return next((one for one in Refusal if one in f"{self.code} {self.message}"), None)
 
     @property
-    def may_have_been_done(self) -> bool:
+    def may_have_been_applied(self) -> bool:
         """Whether CCF may have applied the request despite the error.
 
         This is the case if there was no response, or if a backup forwarded the request and the primary did not reply

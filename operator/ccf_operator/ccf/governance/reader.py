@@ -16,7 +16,7 @@ from ccf_operator.ccf.governance import parsing
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.ccf.governance.state import GovernanceState, MemberState, ProposalRow, ProposalState
 from ccf_operator.ccf.http import CONNECTION_FAILURES, NodeConnection, Response, why
-from ccf_operator.ccf.pinned_tls import NotTheNode, PeerIdentity
+from ccf_operator.ccf.pinned_tls import PeerIdentity, UnexpectedNodeId
 from ccf_operator.ccf.states import MemberStatus, ServiceState, VotingState
 from ccf_operator.ccf.unknown_values import first_unknown
 from ccf_operator.ccf.unusable_answer import RequestFailed, UnusableAnswer
@@ -90,7 +90,7 @@ async def ask_governance(
             async with asyncio.timeout(timeout):
                 async for partial in _read_incrementally(node):
                     state = partial
-    except (RequestFailed, response_parsing.Unreadable, TimeoutError, NotTheNode, *CONNECTION_FAILURES) as error:
+    except (RequestFailed, response_parsing.Unreadable, TimeoutError, UnexpectedNodeId, *CONNECTION_FAILURES) as error:
         failure = node.failure(error, timeout)
         return replace(state, problem=str(failure), unusable=(failure, *state.unusable))
     return state

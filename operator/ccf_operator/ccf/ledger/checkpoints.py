@@ -102,13 +102,13 @@ class VerifiedLedger:
 
         At least one file of the ledger must follow a checkpoint. Raises OSError.
         """
-        alike = self.outwardly_part_of(ledger)
+        alike = self.matching_metadata(ledger)
         for number, known in enumerate(self.files[: alike.skipped]):
             if known.samples != digest_samples(ledger[number].path, known.size):
                 return alike.first(number)
         return alike
 
-    def outwardly_part_of(self, ledger: Sequence[LedgerFile]) -> VerifiedLedger:
+    def matching_metadata(self, ledger: Sequence[LedgerFile]) -> VerifiedLedger:
         """Like `part_of`, but compare only names, sizes and times. The caller compares the bytes. Raises OSError."""
         same = 0
         for known, file in zip(self.files, ledger[:-1], strict=False):

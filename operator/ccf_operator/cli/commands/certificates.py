@@ -16,7 +16,7 @@ from ccf_operator.cli.network import load
 from ccf_operator.cli.options import Format, NetworkName, Output, on_cluster
 from ccf_operator.cli.output import Commands, Rows, print_sections, titled, write
 from ccf_operator.cli.terminal import console
-from ccf_operator.domain.governance.certificates import operator_renews, renewal_provisos
+from ccf_operator.domain.governance.certificates import describe_renewal_delays, operator_renews
 from ccf_operator.domain.presentation.conditions import ConditionType
 from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.identity import BadCertificate, expires_at
@@ -65,7 +65,7 @@ def certificate_ends(status: NetworkStatus) -> Iterator[CertificateEnd]:
 def _describe_renewal(status: NetworkStatus, name: str) -> list[Text | Commands]:
     if operator_renews(status):
         words = "The operator proposes a renewal after two thirds of a certificate's lifetime."
-        return [Text(f"{words} {renewal_provisos(status)}".rstrip(), style="dim")]
+        return [Text(f"{words} {describe_renewal_delays(status)}".rstrip(), style="dim")]
     expiring = next((one for one in status.conditions if one.type == ConditionType.CERTIFICATES_EXPIRING), None)
     due = expiring is not None and expiring.status == "True"
     words = "The members must renew the certificates now." if due else "The members renew the certificates."

@@ -17,7 +17,7 @@ from ccf_operator.domain.cluster.pod_release import outlives_its_claim
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.restore.from_backup import LedgerOrigin, continues_ledger
 from ccf_operator.domain.service_identity import IdentityView
-from ccf_operator.kube.errors import Conflict, MadeOtherwise, Newer
+from ccf_operator.kube.errors import Conflict, Newer, SpecMismatch
 from ccf_operator.kube.gateway import Confirm, Gateway, Raw
 from ccf_operator.kube.ownership import config_digest
 from ccf_operator.kube.parsing import identity_view, persistent_volume_view
@@ -35,10 +35,10 @@ class VolumeWouldBeDeleted(Exception):
 
 
 async def check_config_digest(gateway: Gateway, namespace: str, pod: str, config_map: Mapping[str, Any]) -> None:
-    """Raise MadeOtherwise if the pod was rendered with different ConfigMap content. A pod mounts by name only."""
+    """Raise SpecMismatch if the pod was rendered with different ConfigMap content. A pod mounts by name only."""
     found = await gateway.get_pod(namespace, pod)
     if found is not None and config_digest(found) not in (None, config_digest(config_map)):
-        raise MadeOtherwise(f"Pod {pod} already exists with a different configuration.")
+        raise SpecMismatch(f"Pod {pod} already exists with a different configuration.")
 
 
 async def check_volume_survives(gateway: Gateway, observation: Observation, pod: str) -> None:

@@ -37,7 +37,7 @@ from ccf_operator.model import labels, logs, names, tracing
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render import helper_pods
 from ccf_operator.render.backup_pods import restored_claim, restorer_pod
-from ccf_operator.render.claim import claim, claim_again
+from ccf_operator.render.claim import claim, recreated_claim
 from ccf_operator.render.disruption_budgets import recovery_budget, trusted_budget
 from ccf_operator.render.network_policy import OperatorPods, network_policy
 from ccf_operator.render.node_objects import node_objects
@@ -119,12 +119,12 @@ class Executor:
             await self.objects.find_all_taken(observation, status)
         return failures
 
-    async def is_shown_done(self, effect: Effect, observation: Observation, cached: CachedReads) -> bool:
+    async def is_cached_as_done(self, effect: Effect, observation: Observation, cached: CachedReads) -> bool:
         """Return whether the watch cache shows that an effect would change nothing. Raises KubeError."""
         if not isinstance(effect, fx.RoutineEffect):
             return False
         network = NetworkRef(observation.name, observation.namespace, observation.uid)
-        applied, removed = self.objects.is_shown_applied, self.objects.is_shown_removed
+        applied, removed = self.objects.is_cached_as_applied, self.objects.is_cached_as_removed
         match effect:
             case fx.ApplyServices():
                 return all([await applied(manifest, cached) for manifest in services(network)])
@@ -203,7 +203,7 @@ class Executor:
             case fx.CreateClaim(volume):
                 return await objects.create(claim(spec, network, volume, _last_node_on(status, volume)))
             case fx.RecreateClaim(volume):
-                return await objects.create(claim_again(spec, network, effect, _last_node_on(status, volume)))
+                return await objects.create(recreated_claim(spec, network, effect, _last_node_on(status, volume)))
             case fx.AnnotateClaim(volume, uid, annotation):
                 observed_claim = observation.claims.get(volume)
                 version = observed_claim.version if observed_claim is not None else None

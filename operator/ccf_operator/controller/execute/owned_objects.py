@@ -81,7 +81,7 @@ class OwnedObjects:
         del self._applied[key]
         return True
 
-    async def is_shown_applied(self, manifest: Mapping[str, Any], cached: CachedReads) -> bool:
+    async def is_cached_as_applied(self, manifest: Mapping[str, Any], cached: CachedReads) -> bool:
         """Return whether the watch cache shows the object as already applied, and record it as applied if so.
 
         Raises KubeError.
@@ -93,7 +93,7 @@ class OwnedObjects:
         self._applied[key] = _Applied(time.monotonic(), manifest, _content_digest(found, manifest))
         return True
 
-    async def is_shown_removed(self, manifest: Mapping[str, Any], cached: CachedReads) -> bool:
+    async def is_cached_as_removed(self, manifest: Mapping[str, Any], cached: CachedReads) -> bool:
         """Return whether the watch cache lacks the object, and record it as removed if so. Raises KubeError."""
         key = (str(manifest["kind"]), str(manifest["metadata"]["name"]))
         if await cached.shown(key[0], manifest["metadata"]["namespace"], key[1]) is not None:

@@ -15,7 +15,7 @@ from ccf_operator.ccf.node_client import RemoveRefused, SnapshotRefused
 from ccf_operator.ccf.unusable_answer import RequestFailed
 from ccf_operator.domain.effects import Effect, NodeRequest, NodeRequestEffect
 from ccf_operator.domain.observation import Observation, RefusedEffect, RequestFailure
-from ccf_operator.kube.errors import KubeError, MadeOtherwise
+from ccf_operator.kube.errors import KubeError, SpecMismatch
 from ccf_operator.kube.refusal_reasons import reason_of
 from ccf_operator.model.backoff import Backoff
 
@@ -126,7 +126,7 @@ def refusal(effect: Effect, error: Exception, observation: Observation, *, passi
         str(error),
         observation.now,
         passing,
-        made_otherwise=isinstance(error, MadeOtherwise),
+        has_different_inputs=isinstance(error, SpecMismatch),
     )
 
 

@@ -13,11 +13,11 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from typing import Any
 
-from ccf_operator.api.served_fields import not_kept
+from ccf_operator.api.served_fields import differing_paths
 
 Status = dict[str, Any]
 
-MEANT_AFTER = 5.0
+INTENTIONAL_AFTER = 5.0
 """Seconds after which missing status fields count as an intentional edit, if no problem with the CRD is known. The
 delay is needed because the API server enforces a changed CRD shortly before it publishes the new schema."""
 _MAX_LISTED_FIELDS = 5
@@ -58,14 +58,14 @@ class StatusPersistence:
                 self._known[0] == version or (lacks_only(status, known) and not self._is_loss_intentional())
             ):
                 self._lost = known
-                raise StatusNotPersisted(not_kept(known, status, ".status"))
+                raise StatusNotPersisted(differing_paths(known, status, ".status"))
         self._known, self._incomplete_since = (version, json.dumps(status)), None
 
     def written(self, version: str, wrote: Status, kept: Status) -> None:
         """Compare the written status with the one that was stored. Raises StatusNotPersisted if they differ."""
         if kept != wrote:
             self._lost = wrote
-            raise StatusNotPersisted(not_kept(wrote, kept, ".status"))
+            raise StatusNotPersisted(differing_paths(wrote, kept, ".status"))
         self._known, self._lost, self._incomplete_since = (version, json.dumps(wrote)), None, None
 
     def withheld(self) -> None:
@@ -82,7 +82,7 @@ class StatusPersistence:
     def _is_loss_intentional(self) -> bool:
         if self._incomplete_since is None:
             self._incomplete_since = self.clock()
-        return self.clock() - self._incomplete_since >= MEANT_AFTER
+        return self.clock() - self._incomplete_since >= INTENTIONAL_AFTER
 
 
 def lacks_only(partial: Any, complete: Any) -> bool:

@@ -63,7 +63,7 @@ async def confirm_idle(reconciler: Reconciler, cached: CachedReads) -> Result | 
     if steady is None or to_wire(plan.status) != to_wire(observation.status):
         return None
     for effect in plan.effects:
-        if not await reconciler.executor.is_shown_done(effect, observation, cached):
+        if not await reconciler.executor.is_cached_as_done(effect, observation, cached):
             return None
     if reconciler.watched_version != version:
         return None

@@ -17,7 +17,7 @@ from datetime import timedelta
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.ccf import response_parsing
 from ccf_operator.ccf.http import CONNECTION_FAILURES, NodeConnection, refusal
-from ccf_operator.ccf.pinned_tls import NotTheNode, PeerIdentity
+from ccf_operator.ccf.pinned_tls import PeerIdentity, UnexpectedNodeId
 from ccf_operator.controller.observe.observer import Clock, now
 from ccf_operator.domain.steady_state import SteadyNetwork, SteadyNode, opinion
 from ccf_operator.model import names
@@ -33,7 +33,7 @@ Connecting gets more time, because an operator that has just started may be open
 MARK_AGE = timedelta(seconds=60)
 """The maximum age of the high-water mark in the status while the service commits transactions."""
 
-_UNUSABLE = (*CONNECTION_FAILURES, NotTheNode, response_parsing.Unreadable)
+_UNUSABLE = (*CONNECTION_FAILURES, UnexpectedNodeId, response_parsing.Unreadable)
 
 
 @dataclass

@@ -19,7 +19,7 @@ ASK_SECONDS = 2.0
 """How long a reconcile waits for a node."""
 FRESH_SECONDS = 2.0
 """The greatest age of an answer that a reconcile still uses."""
-CHANCE_SECONDS = 10.0
+NODE_POLL_TIMEOUT = 10.0
 """The timeout of a poll. A node gets this much time to answer before anything is destroyed. CCF has needed 5.4 s for
 `/node/state` while it was sending data to a joiner."""
 SILENT_SECONDS = 0.2
@@ -89,7 +89,7 @@ class NodePoller:
             node.host,
             names.OPERATOR_PORT,
             expected_node_id=node.node_id,
-            timeout=CHANCE_SECONDS,
+            timeout=NODE_POLL_TIMEOUT,
             so_far=reading.update,
         )
         reading.update(answers)

@@ -14,7 +14,7 @@ from ccf_operator.contract.layout import CCF
 from ccf_operator.controller.object_tasks import ObjectKey
 from ccf_operator.controller.observe.background_reader import BackgroundReader, Reading
 from ccf_operator.domain.helper_pods.policy import Kind, kind_of
-from ccf_operator.domain.observation import PodView, ProbeOutput, is_refused_for_its_code
+from ccf_operator.domain.observation import PodView, ProbeOutput, is_attestation_refused
 from ccf_operator.kube.errors import KubeError
 
 AGAIN = 5.0
@@ -39,7 +39,7 @@ class ProbeReader:
         terminated = [
             ObjectKey(namespace, pod.name, pod.uid)
             for pod in pods
-            if (kind_of(pod) is Kind.IMAGE_PROBE or is_refused_for_its_code(pod))
+            if (kind_of(pod) is Kind.IMAGE_PROBE or is_attestation_refused(pod))
             and pod.owner_uid == owner
             and pod.ccf.terminated is not None
         ]

@@ -62,7 +62,7 @@ def _belongs_to_network(network_uid: str, claim: ClaimView) -> bool:
     )
 
 
-def has_begun(status: NetworkStatus) -> bool:
+def has_started_network(status: NetworkStatus) -> bool:
     """Return whether this network has planned its first node or has adopted the volumes of an earlier network."""
     return bool(status.volumes) or status.service.public_key is not None
 
@@ -98,7 +98,7 @@ def scans_of_orphaned_volumes(context: ReadOnlyContext) -> Iterator[Effect]:
 
 def _needs_decision(status: NetworkStatus) -> bool:
     """Return whether orphaned volumes need a decision: the network has not started, or its status is out of date."""
-    return not has_begun(status) or status.outdated is not None
+    return not has_started_network(status) or status.outdated is not None
 
 
 def updated_orphaned_volumes(context: ReadOnlyContext) -> OrphanedVolumes | None:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ccf_operator.api.node_status import EndEvidence, NodeRecord
+from ccf_operator.api.node_status import NodeRecord, TerminationEvidence
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.contract.volume_annotation import VolumeAnnotation, write_annotation
@@ -82,7 +82,7 @@ def annotation_of(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeAnnot
 
 def _disk_kept(record: NodeRecord) -> bool:
     ended = record.ended
-    return ended is not None and ended.evidence is EndEvidence.CONTAINER_TERMINATED and ended.disk_kept
+    return ended is not None and ended.evidence is TerminationEvidence.CONTAINER_TERMINATED and ended.disk_kept
 
 
 def _current_annotation(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeAnnotation | None:

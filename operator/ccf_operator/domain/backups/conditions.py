@@ -27,7 +27,7 @@ def is_finished(status: CCFBackupStatus) -> bool:
     return complete is not None and (complete.status == "True" or complete.reason in _FINAL)
 
 
-def may_try(status: CCFBackupStatus, now: datetime) -> bool:
+def is_backoff_over(status: CCFBackupStatus, now: datetime) -> bool:
     """Return whether the backoff after the last failure has elapsed."""
     return status.failed_at is None or now - status.failed_at >= BACKUP_BACKOFF.delay(status.failures)
 

@@ -15,7 +15,7 @@ from ccf_operator.domain.backups.conditions import (
 )
 from ccf_operator.domain.backups.plan import BackupPlan, BackupView, StartCopier, plan_backup_pod
 from ccf_operator.domain.backups.pod_reports import report_of
-from ccf_operator.domain.backups.sources import begin_try, find_obstacle, is_known_as_damaged
+from ccf_operator.domain.backups.sources import begin_backup_attempt, find_obstacle, is_known_as_damaged
 from ccf_operator.domain.helper_pods.lifecycle import WantedPod
 from ccf_operator.domain.helper_pods.policy import Kind
 from ccf_operator.domain.nodes.termination import MACHINE_EVIDENCE
@@ -32,7 +32,7 @@ def decide_copy(view: BackupView) -> BackupPlan:
     wanted: WantedPod[StartCopier] | None = None
     if (pod := next((one for one in view.pods if not one.deleting), None)) is not None:
         wanted = WantedPod(pod.name) if _record_progress(status, view, pod) else None
-    elif (node := begin_try(status, view)) is not None:
+    elif (node := begin_backup_attempt(status, view)) is not None:
         wanted = WantedPod(names.copier(view.uid, status.attempts), StartCopier(node))
     return plan_backup_pod(view, status, wanted)
 

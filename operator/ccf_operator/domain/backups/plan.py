@@ -28,7 +28,7 @@ class BackupView:
     volume_snapshot: VolumeSnapshotView | None = None
     verify_request: str | None = None
     """The value of the annotation that requests a verification."""
-    another_is_verified: bool = False
+    another_is_being_verified: bool = False
     """Whether a pod is currently verifying another backup of the same network."""
 
 

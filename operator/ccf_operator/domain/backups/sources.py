@@ -7,18 +7,18 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.service_status import Participation
 from ccf_operator.api.spec import AccessMode
 from ccf_operator.api.status import NetworkStatus, Phase
-from ccf_operator.domain.backups.conditions import may_try, set_incomplete
+from ccf_operator.domain.backups.conditions import is_backoff_over, set_incomplete
 from ccf_operator.domain.backups.plan import BackupView
 
 SERVING = (Phase.RUNNING, Phase.DEGRADED)
 
 
-def begin_try(status: CCFBackupStatus, view: BackupView) -> NodeRecord | None:
+def begin_backup_attempt(status: CCFBackupStatus, view: BackupView) -> NodeRecord | None:
     """Start the next attempt if possible, and return its node. Record that node, or the reason to wait, in `status`."""
     if (obstacle := find_obstacle(view)) is not None:
         set_incomplete(status, *obstacle, view.now)
         return None
-    if view.network is None or not may_try(status, view.now):
+    if view.network is None or not is_backoff_over(status, view.now):
         return None
     node = choose_node(view.network, status.node if status.failures else None)
     if node is None:
@@ -69,7 +69,7 @@ def choose_node(network: NetworkStatus, failed: str | None = None) -> NodeRecord
         return is_known_as_damaged(network, record.volume), record.name == failed, record is primary, record.name
 
     live = (it for it in network.nodes if it.stop is None and it.ended is None and it.machine)
-    return min((it for it in live if it.serves_whole_ledger), key=rank, default=None)
+    return min((it for it in live if it.serves_complete_ledger), key=rank, default=None)
 
 
 def recovery_seqno(network: NetworkStatus) -> int | None:

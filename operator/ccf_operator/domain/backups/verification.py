@@ -73,7 +73,7 @@ def _is_postponed(view: BackupView) -> bool:
     """Return whether a periodic verification must wait for a recovery, a restore or another verification."""
     if is_verification_pending(view.spec, view.status, view.verify_request):
         return False
-    return view.another_is_verified or (view.network is not None and view.network.phase not in SERVING)
+    return view.another_is_being_verified or (view.network is not None and view.network.phase not in SERVING)
 
 
 def _damage(status: CCFBackupStatus, report: BackupReport) -> str | None:

@@ -7,7 +7,7 @@ from datetime import timedelta
 from ccf_operator.api.backup import BackupReason, SnapshotSource
 from ccf_operator.domain.backups.conditions import set_complete, set_incomplete
 from ccf_operator.domain.backups.plan import BackupPlan, BackupView, TakeSnapshot
-from ccf_operator.domain.backups.sources import begin_try, find_obstacle
+from ccf_operator.domain.backups.sources import begin_backup_attempt, find_obstacle
 
 CREATED_WITHIN = timedelta(minutes=1)
 """How long the operator retries creating a VolumeSnapshot of the same volume before it chooses a volume again."""
@@ -26,7 +26,7 @@ def decide_volume_snapshot(view: BackupView) -> BackupPlan:
         if source is not None and view.now - source.requested_at < CREATED_WITHIN and find_obstacle(view) is None:
             return BackupPlan(status, create=TakeSnapshot(source.volume))
         status.snapshot_source = None
-        if (node := begin_try(status, view)) is None:
+        if (node := begin_backup_attempt(status, view)) is None:
             return BackupPlan(status)
         status.snapshot_source = SnapshotSource(
             network_uid=view.network_uid, volume=node.volume, generation=node.generation, requested_at=view.now

@@ -23,7 +23,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions.rulings import (
     Abort,
     Approve,
-    CallOff,
+    CancelStart,
     Exclude,
     GiveUpOldService,
     GiveUpRecoveredService,
@@ -34,7 +34,7 @@ from ccf_operator.domain.decisions.rulings import (
 from ccf_operator.domain.observation import DecisionView
 from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.domain.recovery.recovered_network import may_have_been_accepted, were_members_asked
-from ccf_operator.domain.recovery.tokens import attempt_token, names_attempt, pause_token
+from ccf_operator.domain.recovery.tokens import attempt_token, pause_token, token_belongs_to_attempt
 from ccf_operator.domain.recovery.two_services import may_choose
 from ccf_operator.domain.sentences import join_sentences
 
@@ -149,7 +149,7 @@ def _cancel_start(start: Start, decision: DecisionView) -> tuple[Ruling, str]:
             f"The pods are already being deleted, and Kubernetes cannot undo that. Attempt {start.attempt} begins "
             "when the nodes have terminated. You can abort it then."
         )
-    ruling = CallOff(start, f"Decision {decision.name} cancelled this recovery. No node was stopped.")
+    ruling = CancelStart(start, f"Decision {decision.name} cancelled this recovery. No node was stopped.")
     return ruling, f"The recovery that decision {start.decision} started is cancelled. No node was stopped."
 
 
@@ -169,7 +169,7 @@ def _attempt(context: ReadOnlyContext, decision: DecisionView) -> Attempt:
     attempt = context.status.attempt
     if attempt is None:
         raise RefusedDecision("No recovery attempt is in progress.")
-    if not names_attempt(decision.spec.token, attempt, context.uid):
+    if not token_belongs_to_attempt(decision.spec.token, attempt, context.uid):
         raise RefusedDecision(
             f"The token does not match attempt {attempt.number}. The current token is {attempt.token}."
         )

@@ -70,7 +70,7 @@ class StartRecovery:
 
 
 @dataclass(frozen=True)
-class CallOff:
+class CancelStart:
     """Cancel a manually started recovery before any node is stopped."""
 
     start: Start
@@ -86,7 +86,7 @@ Ruling = (
     | Abort
     | Resume
     | StartRecovery
-    | CallOff
+    | CancelStart
     | AdoptVolumes
     | IgnoreVolumes
 )

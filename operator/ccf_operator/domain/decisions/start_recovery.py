@@ -124,7 +124,7 @@ def _token(status: NetworkStatus, network_uid: str) -> str | None:
     return recovery_token(network_uid, status.counters.next_attempt, service.public_key)
 
 
-def may_end_nodes(context: ReadOnlyContext) -> bool:
+def may_stop_service(context: ReadOnlyContext) -> bool:
     """Return whether the manual start was stored before this reconcile, and no node receives new clients."""
     pods = (context.pod(record) for record in context.status.service_nodes() if record.ended is None)
     have_clients = any(pod is not None and is_selected_by_service(pod) for pod in pods)

@@ -85,7 +85,7 @@ def describe_expiry(context: ReadOnlyContext, found: tuple[Expiring, ...]) -> st
     proposal = json.dumps({"actions": renewals(context)})
     how = f"The members must submit and vote for this proposal: {proposal}"
     if operator_renews(context.status):
-        how = f"The operator proposes the renewal automatically. {renewal_provisos(context.status)}".rstrip()
+        how = f"The operator proposes the renewal automatically. {describe_renewal_delays(context.status)}".rstrip()
     return f"{expiries} Nodes cannot join while a certificate is expired. {how}"
 
 
@@ -105,7 +105,7 @@ def operator_renews(status: NetworkStatus) -> bool:
     return own is not None and own.usable and may_propose
 
 
-def renewal_provisos(status: NetworkStatus) -> str:
+def describe_renewal_delays(status: NetworkStatus) -> str:
     """Return sentences about what can delay the operator's renewal during a recovery, or "" if there is no recovery."""
     if status.attempt is None:
         return ""

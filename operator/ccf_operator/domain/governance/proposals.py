@@ -93,7 +93,7 @@ class _WantedProposal:
     """Actions for a separate proposal after `actions`, so that neither proposal waits for the votes on the other."""
 
 
-def sign_what_is_due(
+def plan_member_signature(
     context: ReadOnlyContext, observed: ServiceView, recovering: ServiceView | None, asked: MembershipChanges
 ) -> tuple[OperatorMemberStatus | None, list[Effect | Event]]:
     """Return the operator member's new status and the message to sign now. `asked` has the pending node changes."""

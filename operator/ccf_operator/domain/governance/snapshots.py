@@ -92,10 +92,10 @@ def snapshot_request(context: ReadOnlyContext, service: ServiceView) -> CreateSn
         return None
     if not _is_due(context, primary.name, status.requested_snapshot):
         return None
-    return CreateSnapshot(through=primary.name) if can_be_asked_for_snapshot(primary) else None
+    return CreateSnapshot(through=primary.name) if supports_snapshot_requests(primary) else None
 
 
-def can_be_asked_for_snapshot(record: NodeRecord) -> bool:
+def supports_snapshot_requests(record: NodeRecord) -> bool:
     """Return whether the node's CCF version can create a snapshot on request, without a proposal."""
     version = version_or_none(record.ccf_version)
     return version is not None and supports(version, Capability.SNAPSHOT_CREATION)

@@ -129,7 +129,7 @@ def source_in_turn(
 def _sources(context: ReadOnlyContext) -> list[NodeRecord]:
     """Return the serving nodes whose ledgers are complete and not known to be damaged."""
     damaged = damaged_volumes(context.status)
-    serving = (it for it in context.status.live_nodes() if it.serves_whole_ledger and it.stop is None and it.machine)
+    serving = (it for it in context.status.live_nodes() if it.serves_complete_ledger and it.stop is None and it.machine)
     mountable = (it for it in serving if (claim := context.claim(it.volume)) is not None and not claim.deleting)
     return [it for it in mountable if it.volume not in damaged]
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from ccf_operator.api.node_status import Command, EndEvidence, NeverRan, NodeRecord, PodState
+from ccf_operator.api.node_status import Command, NeverRan, NodeRecord, PodState, TerminationEvidence
 from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.contract.stage_report import ExitCode
@@ -47,7 +47,7 @@ def may_have_served(first: NodeRecord) -> bool:
     """Return whether a first node may have run until it was stopped externally. One that failed created no service."""
     if first.ended is None:
         return False
-    if first.ended.evidence is EndEvidence.NEVER_STARTED:
+    if first.ended.evidence is TerminationEvidence.NEVER_STARTED:
         return may_have_run_unseen(first.ended)
     return describe_ccf_failure(first.ended) is None
 
@@ -96,7 +96,7 @@ def is_tried_again(first: NodeRecord) -> bool:
 
     `stage` refuses a volume that holds data unknown to the status. The operator must not create a new service then.
     """
-    if first.ended is None or first.ended.evidence is not EndEvidence.NEVER_STARTED:
+    if first.ended is None or first.ended.evidence is not TerminationEvidence.NEVER_STARTED:
         return False
     return first.ended.never_ran is not NeverRan.STAGE_FAILED or first.ended.exit_code in STAGE_BROKE
 
@@ -117,7 +117,7 @@ def _has_lost_its_volume(context: ReadOnlyContext, first: NodeRecord) -> bool:
 def reusable_volume(context: ReadOnlyContext, last: NodeRecord) -> VolumeRecord | None:
     """Return the volume of a node that is proven never to have started, if the next first node can use it."""
     volume, claim, ended = context.status.volume(last.volume), context.claim(last.volume), last.ended
-    if volume is None or ended is None or ended.evidence is not EndEvidence.NEVER_STARTED:
+    if volume is None or ended is None or ended.evidence is not TerminationEvidence.NEVER_STARTED:
         return None
     is_power_of_two = (last.tries + 1).bit_count() == 1  # Switch volumes rarely: the cause may be elsewhere.
     may_keep_it_unplaced = ended.never_ran is NeverRan.NEVER_BOUND and not is_claim_unbound(context, volume.name)

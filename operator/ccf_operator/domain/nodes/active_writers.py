@@ -6,7 +6,7 @@ found the writer, and the quorum loss no longer counts as proven.
 
 from __future__ import annotations
 
-from ccf_operator.api.node_status import Ended, EndEvidence, NeverRan, NodeRecord
+from ccf_operator.api.node_status import Ended, NeverRan, NodeRecord, TerminationEvidence
 from ccf_operator.contract.stage_report import ExitCode, Report, parse_report
 
 
@@ -30,7 +30,7 @@ def active_writers(nodes: list[NodeRecord], candidate: NodeRecord) -> list[NodeR
         if record is not candidate
         and (record.name in names or (not names and record.volume == candidate.volume))
         and record.ended is not None
-        and record.ended.evidence is not EndEvidence.CONTAINER_TERMINATED
+        and record.ended.evidence is not TerminationEvidence.CONTAINER_TERMINATED
     ]
 
 

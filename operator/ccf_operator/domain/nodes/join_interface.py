@@ -6,7 +6,7 @@ client interface and the operator interface instead.
 
 from __future__ import annotations
 
-from ccf_operator.api.node_status import EndEvidence, NodeRecord
+from ccf_operator.api.node_status import NodeRecord, TerminationEvidence
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.effects import ApplyNetworkPolicy
 from ccf_operator.model import names
@@ -51,7 +51,7 @@ def wanted_network_policy(nodes: list[NodeRecord]) -> ApplyNetworkPolicy:
     return ApplyNetworkPolicy(
         peers_use_operator_interface=any(
             record.join_port is None
-            and (record.ended is None or record.ended.evidence is not EndEvidence.CONTAINER_TERMINATED)
+            and (record.ended is None or record.ended.evidence is not TerminationEvidence.CONTAINER_TERMINATED)
             for record in nodes
         )
     )

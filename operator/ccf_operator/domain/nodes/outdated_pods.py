@@ -21,7 +21,7 @@ def has_outdated_spec(context: ReadOnlyContext, record: NodeRecord) -> bool:
     if record.ended is not None or record.stop is not None or may_have_started(record, context.pod(record)):
         return False
     refused = context.observation.refusal(CreateNode, of=record.name)
-    if refused is not None and refused.made_otherwise:  # For example, another operator release created it.
+    if refused is not None and refused.has_different_inputs:  # For example, another operator release created it.
         return True
     return _differs_from_spec(context, record) or _has_outdated_stage_image(context, record)
 

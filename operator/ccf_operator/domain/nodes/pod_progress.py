@@ -84,7 +84,7 @@ def pod_state(pod: PodView | None) -> PodState:
         return PodState.STAGING
     if pod.stage.terminated is not None:
         return _waiting(pod.ccf) or PodState.STAGED
-    if pod.is_held_by_others:
+    if pod.is_blocked_by_injected_container:
         return PodState.CREATING
     # The IP address belongs to the sandbox, which the kubelet creates after it has mounted the volumes.
     return _waiting(pod.stage) or (PodState.ATTACHING if pod.ip is None else PodState.PULLING)

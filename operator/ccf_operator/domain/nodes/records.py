@@ -14,11 +14,11 @@ from ccf_operator.api.attempt_status import Attempt
 from ccf_operator.api.node_status import (
     Command,
     Ended,
-    EndEvidence,
     NeverRan,
     NodeRecord,
     PodState,
     StopReason,
+    TerminationEvidence,
 )
 from ccf_operator.api.service_status import Configuration
 from ccf_operator.api.status import NetworkStatus
@@ -43,7 +43,7 @@ from ccf_operator.domain.nodes.termination import (
     may_have_run_unseen,
     prove_pod_termination,
 )
-from ccf_operator.domain.observation import MachineView, Observation, PodView, is_refused_for_its_code
+from ccf_operator.domain.observation import MachineView, Observation, PodView, is_attestation_refused
 from ccf_operator.domain.spec_digests import spec_of_node
 from ccf_operator.model import labels, names
 
@@ -81,7 +81,7 @@ def end_of_never_created(record: NodeRecord, pod: PodView | None, now: datetime)
     ended = record.ended
     if ended is None:
         if record.stop is not None and record.pod_uid is None:
-            return Ended(evidence=EndEvidence.NEVER_STARTED, at=now, never_ran=NeverRan.NEVER_CREATED)
+            return Ended(evidence=TerminationEvidence.NEVER_STARTED, at=now, never_ran=NeverRan.NEVER_CREATED)
         return None
     return None if ended.never_ran is NeverRan.NEVER_CREATED and pod is not None else ended
 
@@ -186,7 +186,7 @@ def _has_lost_its_spec(context: ReadOnlyContext, record: NodeRecord) -> bool:
 def _may_be_released(observation: Observation, record: NodeRecord, pod: PodView) -> bool:
     """Return whether the pod of a terminated node is no longer needed and can be removed without losing a ledger."""
     wanted = record.stop is not None or pod.deleting or hinders_recreation(observation, pod)
-    unread = is_refused_for_its_code(pod) and pod.uid not in observation.probes
+    unread = is_attestation_refused(pod) and pod.uid not in observation.probes
     if unread and record.ended is not None and observation.now - record.ended.at < LOG_AWAITED:
         return False
     return wanted and claim_held_by(observation, pod) is None
@@ -235,7 +235,7 @@ def label_changes(context: ReadOnlyContext) -> Iterator[LabelPod]:
             continue
         wanted: dict[str, str | None] = {
             **_permanent_labels(context.observation, record, pod),
-            labels.TRAFFIC: "true" if record.serves_whole_ledger and record.stop is None else None,
+            labels.TRAFFIC: "true" if record.serves_complete_ledger and record.stop is None else None,
             labels.BACKFILL: "true" if record.backfill is not None else None,
         }
         # This label is never removed. See `quorum.disruption_budgets`.
@@ -336,7 +336,7 @@ def _may_be_trusted(attempt: Attempt | None, record: NodeRecord, *, led: bool) -
     If so, its termination still counts when the operator evaluates the quorum.
     """
     ended = record.ended
-    ran = ended is not None and (ended.evidence is not EndEvidence.NEVER_STARTED or may_have_run_unseen(ended))
+    ran = ended is not None and (ended.evidence is not TerminationEvidence.NEVER_STARTED or may_have_run_unseen(ended))
     if record.command is not Command.JOIN or not ran:
         return False
     if record.attempt is None:

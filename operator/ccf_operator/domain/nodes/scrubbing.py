@@ -16,7 +16,7 @@ from ccf_operator.api.spec import AccessMode, CCFNetworkSpec, Retention, Storage
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.api.volume_status import LedgerCheck, ScrubFailure, VolumeRecord
 from ccf_operator.contract import backup_report
-from ccf_operator.contract.scrub_report import MOST_REMOVED, ScrubReport, parse_report
+from ccf_operator.contract.scrub_report import MAX_REMOVED, ScrubReport, parse_report
 from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import Effect, ScrubSpareVolume, ScrubVolume
@@ -96,7 +96,7 @@ def removed_generations(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord
         report = parse_report(ended.message) if ended is not None else None
         if volume is None or report is None:
             continue
-        removed = sorted({*volume.removed, *report.removed})[-MOST_REMOVED:]
+        removed = sorted({*volume.removed, *report.removed})[-MAX_REMOVED:]
         if gone := ", ".join(f"gen-{number}" for number in removed if number not in volume.removed):
             message = f"The scrubber removed generations that the ledger on volume {volume.name} does not need: {gone}."
             event = Event(EventReason.GENERATIONS_REMOVED, message)
@@ -213,7 +213,7 @@ def _has_settled(status: NetworkStatus) -> bool:
     rollout = status.rollout
     if not is_at_rest(status) or (rollout is not None and rollout.is_progressing):
         return False
-    return all(record.serves_whole_ledger and record.stop is None for record in status.live_nodes())
+    return all(record.serves_complete_ledger and record.stop is None for record in status.live_nodes())
 
 
 def _is_spare_due(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
@@ -264,7 +264,7 @@ def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
     committed = mark.tx_id.seqno
     for record in context.status.live_nodes():
         claim, there = context.claim(record.volume), names.scrubber(record.name) in context.observation.pods
-        if not record.serves_whole_ledger or record.stop is not None or record.machine is None or there:
+        if not record.serves_complete_ledger or record.stop is not None or record.machine is None or there:
             continue
         if claim is None or claim.deleting:
             continue  # Kubernetes does not schedule pods that use a missing or terminating PVC.

@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from datetime import datetime
 
-from ccf_operator.api.node_status import Ended, EndEvidence, Machine, NeverRan, NodeRecord, StopReason
+from ccf_operator.api.node_status import Ended, Machine, NeverRan, NodeRecord, StopReason, TerminationEvidence
 from ccf_operator.ccf.failure_log import failure_in
 from ccf_operator.contract.stage_report import ExitCode, parse_report
 from ccf_operator.domain.nodes.pod_progress import UNTIL_IT_RUNS
@@ -20,7 +20,7 @@ from ccf_operator.domain.observation import FINAL_PHASES, MachineView, PodView, 
 
 MESSAGE_LIMIT = 500
 
-MACHINE_EVIDENCE = frozenset({EndEvidence.OUT_OF_SERVICE, EndEvidence.MACHINE_DELETED})
+MACHINE_EVIDENCE = frozenset({TerminationEvidence.OUT_OF_SERVICE, TerminationEvidence.MACHINE_DELETED})
 """The evidence that rests on a declaration about a Kubernetes node, used when the kubelet cannot report."""
 
 OUT_OF_MEMORY = "OOMKilled"
@@ -79,11 +79,11 @@ def prove_node_termination(
     """
     machine_proof = _machine_is_gone(_where(record.machine, pod), machines, now)
     ended = _reported(record.machine, pod, machines, now)
-    if ended is not None and ended.evidence is EndEvidence.NEVER_STARTED and has_run(record):
+    if ended is not None and ended.evidence is TerminationEvidence.NEVER_STARTED and has_run(record):
         # It has run before, and the container runtime failed to start it again.
-        ended = ended.model_copy(update={"evidence": EndEvidence.CONTAINER_TERMINATED})
+        ended = ended.model_copy(update={"evidence": TerminationEvidence.CONTAINER_TERMINATED})
     if pod is None and _was_removed_unscheduled(record):
-        return Ended(evidence=EndEvidence.NEVER_STARTED, at=now, never_ran=NeverRan.NEVER_BOUND, unseen=True)
+        return Ended(evidence=TerminationEvidence.NEVER_STARTED, at=now, never_ran=NeverRan.NEVER_BOUND, unseen=True)
     if ended is not None or pod is None or has_run(record):
         return ended or machine_proof
     ended = _staging_failed(pod, now) or _never_bound(pod, now) or _rejected(pod, now)
@@ -110,7 +110,7 @@ def may_have_run_unseen(ended: Ended) -> bool:
     Its data stays on its volume. If it is part of a service, the primary's node list reveals its ID and the operator
     corrects the record.
     """
-    return ended.evidence is EndEvidence.NEVER_STARTED and ended.unseen
+    return ended.evidence is TerminationEvidence.NEVER_STARTED and ended.unseen
 
 
 def may_be_running(record: NodeRecord) -> bool:
@@ -121,7 +121,11 @@ def may_be_running(record: NodeRecord) -> bool:
 def is_disproved(record: NodeRecord) -> bool:
     """Return whether a node that is recorded as never started has since turned out to have run."""
     ended = record.ended
-    if ended is None or ended.evidence is not EndEvidence.NEVER_STARTED or ended.never_ran is NeverRan.NEVER_CREATED:
+    if (
+        ended is None
+        or ended.evidence is not TerminationEvidence.NEVER_STARTED
+        or ended.never_ran is NeverRan.NEVER_CREATED
+    ):
         return False  # `end_of_never_created` handles a pod that appears after all.
     return has_run(record)
 
@@ -171,21 +175,21 @@ def _reported(
     if pod is None or (ended := pod.ccf.terminated) is None:
         return None
     if ended.reason in _COULD_NOT_START:
-        return _by_report(EndEvidence.NEVER_STARTED, ended, now)
+        return _by_report(TerminationEvidence.NEVER_STARTED, ended, now)
     kept = ended.reason not in _NOT_SEEN_BY_THE_RUNTIME and has_run_on(machine, machines)
     report = replace(ended, message=failure_in(ended.message))
-    return _by_report(EndEvidence.CONTAINER_TERMINATED, report, now, disk_kept=kept)
+    return _by_report(TerminationEvidence.CONTAINER_TERMINATED, report, now, disk_kept=kept)
 
 
 def _staging_failed(pod: PodView, now: datetime) -> Ended | None:
     staged = pod.stage.terminated
     if staged is None or staged.exit_code == 0:
         return None
-    return _by_report(EndEvidence.NEVER_STARTED, staged, now, never_ran=NeverRan.STAGE_FAILED)
+    return _by_report(TerminationEvidence.NEVER_STARTED, staged, now, never_ran=NeverRan.STAGE_FAILED)
 
 
 def _by_report(
-    evidence: EndEvidence,
+    evidence: TerminationEvidence,
     report: Terminated,
     now: datetime,
     *,
@@ -208,7 +212,7 @@ def _never_bound(pod: PodView, now: datetime) -> Ended | None:
     """Return proof for a pod that is being deleted before it was scheduled. The scheduler ignores such a pod."""
     if not pod.deleting or pod.machine is not None or _may_be_running(pod):
         return None
-    return Ended(evidence=EndEvidence.NEVER_STARTED, at=now, never_ran=NeverRan.NEVER_BOUND)
+    return Ended(evidence=TerminationEvidence.NEVER_STARTED, at=now, never_ran=NeverRan.NEVER_BOUND)
 
 
 def _rejected(pod: PodView, now: datetime) -> Ended | None:
@@ -216,7 +220,7 @@ def _rejected(pod: PodView, now: datetime) -> Ended | None:
     if pod.phase not in FINAL_PHASES or _may_be_running(pod):
         return None
     return Ended(
-        evidence=EndEvidence.NEVER_STARTED,
+        evidence=TerminationEvidence.NEVER_STARTED,
         at=now,
         reason=pod.reason or pod.phase,
         message=(pod.message or _failure_of_others(pod))[-MESSAGE_LIMIT:] or None,
@@ -276,9 +280,11 @@ def _machine_is_gone(
         return None
     current = machines.get(machine.name)
     if current is None or (machine.uid is not None and current.uid != machine.uid):
-        return Ended(evidence=EndEvidence.MACHINE_DELETED, at=now, reason=f"Node {machine.name} is gone")
+        return Ended(evidence=TerminationEvidence.MACHINE_DELETED, at=now, reason=f"Node {machine.name} is gone")
     if current.out_of_service:
-        return Ended(evidence=EndEvidence.OUT_OF_SERVICE, at=now, reason=f"Node {machine.name} is out of service")
+        return Ended(
+            evidence=TerminationEvidence.OUT_OF_SERVICE, at=now, reason=f"Node {machine.name} is out of service"
+        )
     return None
 
 
@@ -302,7 +308,7 @@ def describe_ccf_failure(ended: Ended) -> str | None:
 
     Return None if the process was stopped externally, or if its exit code is unknown.
     """
-    seen = ended.evidence is EndEvidence.CONTAINER_TERMINATED and ended.exit_code is not None
+    seen = ended.evidence is TerminationEvidence.CONTAINER_TERMINATED and ended.exit_code is not None
     if not seen or ended.exit_code in _EXTERNAL_STOP_EXIT_CODES:
         return None
     return f"CCF exited with code {ended.exit_code}{describe_last_message(ended.message) or '.'}"

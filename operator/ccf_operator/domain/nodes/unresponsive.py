@@ -78,18 +78,13 @@ def unresponsive_nodes(records: Iterable[NodeRecord], now: datetime) -> list[Nod
     return [record for record in records if is_unresponsive(record, now)]
 
 
-def describe_silence(record: NodeRecord) -> str:
+def describe_unresponsive(record: NodeRecord) -> str:
     """Describe where and why a node does not respond. Return an empty string if it responds."""
     silence = record.silence
     if silence is None:
         return ""
     why = f" ({silence.words})" if silence.words else ""
     return f"Node {record.name} is running but does not respond at {silence.address}{why}."
-
-
-def describe_unresponsive(record: NodeRecord) -> str:
-    """Return the note for an unresponsive node."""
-    return describe_silence(record)
 
 
 def describe_all_unresponsive(records: Iterable[NodeRecord]) -> str:

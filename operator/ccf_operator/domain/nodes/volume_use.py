@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from ccf_operator.api.ccf_settings import Snapshots
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.api.volume_status import LedgerCheck, StagedRoom, VolumeRecord
+from ccf_operator.api.volume_status import LedgerCheck, StagedDiskSpace, VolumeRecord
 from ccf_operator.contract.stage_report import parse_report
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.model.quantities import readable_size
@@ -82,12 +82,12 @@ def capacity_of(context: ReadOnlyContext, volume: VolumeRecord) -> str | None:
     return (claim.capacity or None) if claim is not None else None
 
 
-def has_grown_since(context: ReadOnlyContext, volume: VolumeRecord, check: LedgerCheck | StagedRoom) -> bool:
+def has_grown_since(context: ReadOnlyContext, volume: VolumeRecord, check: LedgerCheck | StagedDiskSpace) -> bool:
     """Return whether the capacity of a volume's PVC has changed since the measurement."""
     return check.capacity is not None and capacity_of(context, volume) not in (None, check.capacity)
 
 
-def updated_room(context: ReadOnlyContext, volume: VolumeRecord) -> StagedRoom | None:
+def updated_room(context: ReadOnlyContext, volume: VolumeRecord) -> StagedDiskSpace | None:
     """Return the disk space that the latest successful `stage` container measured on a volume."""
     known = volume.room
     for record in context.status.nodes_on_volume(volume.name):
@@ -96,7 +96,7 @@ def updated_room(context: ReadOnlyContext, volume: VolumeRecord) -> StagedRoom |
             continue
         report = parse_report(pod.stage.terminated.message)
         if report is not None and report.room is not None:
-            known = StagedRoom(
+            known = StagedDiskSpace(
                 at=context.now,
                 generation=record.generation,
                 ledger_bytes=report.room.ledger_bytes,
@@ -106,7 +106,7 @@ def updated_room(context: ReadOnlyContext, volume: VolumeRecord) -> StagedRoom |
     return known
 
 
-def last_measurement(volume: VolumeRecord) -> LedgerCheck | StagedRoom | None:
+def last_measurement(volume: VolumeRecord) -> LedgerCheck | StagedDiskSpace | None:
     """Return the latest measurement of free space and ledger size.
 
     Within a generation, a scrub is newer than staging.

@@ -139,7 +139,7 @@ def _waiting_containers(context: ReadOnlyContext) -> Iterator[Obstacle]:
 def _injected_containers(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Yield the injected containers that keep the node's containers from starting."""
     for pod in _wanted_pods(context):
-        for name, container in pod.others.items() if pod.is_held_by_others else ():
+        for name, container in pod.others.items() if pod.is_blocked_by_injected_container else ():
             waits = container.running and not container.ready
             if waits and context.now - (container.started_at or pod.created_at) >= REPORTED_AFTER:
                 message = f"The injected container {name} runs before {STAGE} and has neither exited nor become ready."
@@ -222,7 +222,11 @@ def _unresponsive_nodes(context: ReadOnlyContext) -> Iterator[Obstacle]:
         if record.stop is None and record.silence is not None and record.silence.cause is not None:
             reason = record.silence.cause.value
             yield _obstacle(
-                context.now, ObstacleSource.NETWORK, f"Pod {record.name}", reason, unresponsive.describe_silence(record)
+                context.now,
+                ObstacleSource.NETWORK,
+                f"Pod {record.name}",
+                reason,
+                unresponsive.describe_unresponsive(record),
             )
     for record in unregistered_joiners(context.status.live_nodes(), context.now):
         message = describe_unregistered(context.observation, record)

@@ -72,7 +72,7 @@ def measure(context: ReadOnlyContext) -> Iterator[Sample]:
     asked = status.required_action.actor if status.required_action is not None else None
     yield from _states("ccf_network_required_action", "actor", Actor, asked)
     yield Sample("ccf_network_nodes_wanted", context.spec.nodes)
-    yield Sample("ccf_network_nodes_serving", sum(it.serves_whole_ledger for it in status.nodes))
+    yield Sample("ccf_network_nodes_serving", sum(it.serves_complete_ledger for it in status.nodes))
     yield Sample("ccf_network_recoveries", status.recoveries)
     if (tolerated := tolerated_volume_losses(context)) is not None:
         yield Sample("ccf_network_tolerated_volume_losses", tolerated)

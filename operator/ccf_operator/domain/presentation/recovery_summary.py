@@ -39,7 +39,7 @@ from ccf_operator.domain.quorum.quorum_loss import Deadlock
 from ccf_operator.domain.quorum.survivors import judge_deadlock
 from ccf_operator.domain.recovery.fencing import STOPPING
 from ccf_operator.domain.recovery.replay import replay_limit, unmeasured_replay_time
-from ccf_operator.domain.recovery.two_services import has_given_up_the_old
+from ccf_operator.domain.recovery.two_services import is_old_service_discarded
 from ccf_operator.domain.recovery.volume_snapshots import awaited_volume_snapshots
 
 
@@ -138,7 +138,7 @@ def _why_blocked(attempt: Attempt) -> str:
 def advise_on_doubt(context: ReadOnlyContext) -> Message:
     """Advise on an attempt that waits because new observations contradict the proof of quorum loss."""
     nodes = context.status.service_nodes()
-    if has_given_up_the_old(context.attempt, context.uid):
+    if is_old_service_discarded(context.attempt, context.uid):
         return release_machines(context, nodes).preceded_by(Step("If the attempt stays in this state, continue below."))
     fenced = [r for r in nodes if r.stop is not None and r.ended is None]
     if fenced and context.attempt.winner is None and judge_deadlock(context) is Deadlock.CONFIRMED:

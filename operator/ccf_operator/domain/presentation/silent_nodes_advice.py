@@ -34,7 +34,7 @@ from ccf_operator.domain.presentation.network_advice import (
     check_node_network,
     check_operator_network,
 )
-from ccf_operator.domain.quorum.quorum_loss import Deadlock, cannot_form_again
+from ccf_operator.domain.quorum.quorum_loss import Deadlock, has_lost_majority
 from ccf_operator.domain.quorum.service import ServiceView, terminated_nodes
 from ccf_operator.domain.quorum.survivors import SETTLE_TIME, judge_deadlock, nodes_without_answer, read_survivor
 from ccf_operator.domain.quorum.unheard_by_primary import (
@@ -154,7 +154,7 @@ def _blocked_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[str]
     return [
         name
         for name, survivor in survivors.items()
-        if any(config.seqno >= committed and cannot_form_again(config.nodes, ended) for config in survivor.configs)
+        if any(config.seqno >= committed and has_lost_majority(config.nodes, ended) for config in survivor.configs)
     ]
 
 

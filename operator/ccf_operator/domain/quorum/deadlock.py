@@ -23,7 +23,7 @@ from dataclasses import dataclass
 
 from ccf_operator.ccf.node_responses import ConsensusConfig, ConsensusDetails
 from ccf_operator.ccf.states import LeadershipState
-from ccf_operator.domain.quorum.quorum_loss import NodeIds, cannot_form_again
+from ccf_operator.domain.quorum.quorum_loss import NodeIds, has_lost_majority
 
 _NOT_PRIMARY = frozenset(LeadershipState) - {LeadershipState.LEADER}
 """Known states only: a node in a state that this operator does not know may be the primary."""
@@ -51,7 +51,7 @@ def find_blocking_configuration(
     `recorded` is the newest configuration that the operator has seen committed.
     """
     for config in (*newest_committed(recorded, survivors), *signed_by_all(survivors)):
-        blocks = cannot_form_again(config.nodes, ended) and not has_unknown_members(config, survivors, ended)
+        blocks = has_lost_majority(config.nodes, ended) and not has_unknown_members(config, survivors, ended)
         if blocks and not any(may_commit_past(survivor, config, ended) for survivor in survivors):
             return config.nodes
     return None
@@ -97,4 +97,4 @@ def may_commit_past(survivor: Survivor, config: ConsensusConfig, ended: Set[str]
     if consensus is None or consensus.leadership in _NOT_PRIMARY or following is None:
         return False
     behind = {node for node, ack in consensus.acks.items() if ack.seqno < following.seqno}
-    return not cannot_form_again(config.nodes, behind & ended)
+    return not has_lost_majority(config.nodes, behind & ended)

@@ -23,7 +23,7 @@ def deciding_minority(size: int) -> int:
     return size - majority(size) + 1
 
 
-def cannot_form_again(configuration: Set[str], ended: Set[str]) -> bool:
+def has_lost_majority(configuration: Set[str], ended: Set[str]) -> bool:
     """Return whether so many nodes of a configuration have terminated that it can never form a majority again."""
     return len(configuration & ended) >= deciding_minority(len(configuration))
 
@@ -89,7 +89,7 @@ def judge_loss(possible: Iterable[NodeIds], ended: Set[str], testimonies: Iterab
     if not configurations or not all(configurations):
         return QuorumLoss(False, "The operator knows of no committed configuration.")
     for configuration in configurations:
-        if not cannot_form_again(configuration, ended):
+        if not has_lost_majority(configuration, ended):
             gone = len(configuration & ended)
             need = deciding_minority(len(configuration))
             return QuorumLoss(
@@ -99,7 +99,7 @@ def judge_loss(possible: Iterable[NodeIds], ended: Set[str], testimonies: Iterab
             )
     for testimony in testimonies:
         for configuration in testimony.configurations:
-            if configuration and not cannot_form_again(configuration, ended):
+            if configuration and not has_lost_majority(configuration, ended):
                 return QuorumLoss(
                     False, f"Node {testimony.node_id[:8]} reports a configuration that can still form a majority."
                 )

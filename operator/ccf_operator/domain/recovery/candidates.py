@@ -17,7 +17,7 @@ from ccf_operator.domain.effects import CreateNode, DeletePod, ReleasePod
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.nodes.unresponsive import describe_unresponsive, is_unresponsive
 from ccf_operator.domain.observation import RefusedEffect
-from ccf_operator.domain.recovery.fencing import TRIES, is_spent
+from ccf_operator.domain.recovery.fencing import TRIES, has_exhausted_tries
 from ccf_operator.domain.recovery.results import Judgement
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.spec_digests import pod_spec_digest
@@ -26,7 +26,7 @@ from ccf_operator.model.backoff import Backoff
 RETRY_AFTER = timedelta(seconds=15)
 """The delay before a candidate's second try. The third waits twice as long, and so on."""
 
-SPENT_BACKOFF = Backoff(timedelta(minutes=5), timedelta(hours=1))
+EXHAUSTED_BACKOFF = Backoff(timedelta(minutes=5), timedelta(hours=1))
 """The delay between the tries that follow the first `TRIES`. The other candidates do not wait for these tries."""
 
 REFUSED_FOR = timedelta(seconds=10)
@@ -49,7 +49,7 @@ def running_candidates(status: NetworkStatus, attempt: Attempt) -> list[tuple[Ca
     ]
 
 
-def with_silence(record: NodeRecord, found: Judgement | None, now: datetime) -> Judgement | None:
+def with_connection_failure(record: NodeRecord, found: Judgement | None, now: datetime) -> Judgement | None:
     """Add the connection failure to the timeout of a node that runs but does not respond."""
     if found is None or found.result is not CandidateResult.TIMED_OUT or not is_unresponsive(record, now):
         return found
@@ -73,7 +73,7 @@ def lasting_refusal(context: ReadOnlyContext, candidate: Candidate, record: Node
     return refused if refused is not None and context.now - refused.since >= REFUSED_FOR else None
 
 
-def why_never_placed(context: ReadOnlyContext, candidate: Candidate, record: NodeRecord) -> str | None:
+def why_never_schedulable(context: ReadOnlyContext, candidate: Candidate, record: NodeRecord) -> str | None:
     """Return why an unscheduled candidate can no longer be scheduled: its PVC or volume is gone or being deleted.
 
     Its pod must not keep waiting, because it would mount any later PVC with the same name.
@@ -89,8 +89,8 @@ def retry_delay(candidate: Candidate, *, immediately: bool) -> timedelta:
     After `TRIES` tries, retries continue at long intervals, because the cause may be fixed. Before that, `immediately`
     skips the delay, so that the volume is measured soon after an abort.
     """
-    if is_spent(candidate):
-        return SPENT_BACKOFF.delay(candidate.tries - TRIES + 1)
+    if has_exhausted_tries(candidate):
+        return EXHAUSTED_BACKOFF.delay(candidate.tries - TRIES + 1)
     return timedelta() if immediately else candidate.tries * RETRY_AFTER
 
 

@@ -49,7 +49,7 @@ def candidates_to_fence(attempt: Attempt, now: datetime) -> list[Candidate]:
 
 def why_unusable(context: ReadOnlyContext, candidate: Candidate) -> str | None:
     """Return why a candidate's volume cannot be read, even if it is fenced."""
-    return not_its_claim(context, candidate) or why_not_readable(context, candidate.volume)
+    return why_claim_differs(context, candidate) or why_not_readable(context, candidate.volume)
 
 
 def nodes_to_fence(context: ReadOnlyContext, candidate: Candidate, loss: QuorumLoss) -> list[NodeRecord]:
@@ -81,7 +81,7 @@ def why_fencing_failed(context: ReadOnlyContext, candidate: Candidate, loss: Quo
     if foreign and _waited(context.attempt, context.now) > context.spec.recovery.quorum_loss_window + STOPPING:
         return f"Pods that are not in the status may be writing to the volume: {', '.join(foreign)}."
     running = _running_nodes(context.status, candidate)
-    if loss.proven and (hopeless := [r for r in running if is_hopeless(context, candidate, r)]):
+    if loss.proven and (hopeless := [r for r in running if is_termination_overdue(context, candidate, r)]):
         state = unreported_state(hopeless[0], context.pod(hopeless[0])) or "There is no proof that it has terminated."
         return join_sentences(f"Node {hopeless[0].name} may still be running.", state)
     return None
@@ -99,13 +99,13 @@ def revocably_fenced(context: ReadOnlyContext) -> Iterator[NodeRecord]:
             yield record
 
 
-def why_never_free(context: ReadOnlyContext, candidate: Candidate) -> str | None:
+def why_volume_stays_in_use(context: ReadOnlyContext, candidate: Candidate) -> str | None:
     """Return why waiting cannot free the volume of a candidate that has no node and no result yet."""
     waited = _waited(context.attempt, context.now)
     if waited < REPORTED_WITHIN or candidate.result is not None or candidate.node is not None:
         return None
     running = _running_nodes(context.status, candidate)
-    if not running or any(may_yet_testify(context.observation, record) for record in running):
+    if not running or any(may_still_answer(context.observation, record) for record in running):
         return None
     if all(record.stop is None for record in running):
         return f"Node {running[0].name} is unresponsive."
@@ -113,16 +113,16 @@ def why_never_free(context: ReadOnlyContext, candidate: Candidate) -> str | None
     return f"Node {running[0].name} cannot be stopped." if stuck else None
 
 
-def may_yet_testify(observation: Observation, record: NodeRecord) -> bool:
+def may_still_answer(observation: Observation, record: NodeRecord) -> bool:
     """Return whether a query to a node is still in progress and its answer could disprove the quorum loss.
 
     The operator waits for a slow node. It does not wait for a node that has terminated or whose query has timed out.
     """
     answers = observation.answers.get(record.name)
-    return record.ended is None and answers is not None and answers.may_yet_testify
+    return record.ended is None and answers is not None and answers.may_still_answer
 
 
-def is_spent(candidate: Candidate) -> bool:
+def has_exhausted_tries(candidate: Candidate) -> bool:
     """Return whether a candidate has failed so often that the attempt no longer waits for its next try."""
     return candidate.tries >= TRIES
 
@@ -132,10 +132,10 @@ def is_next_node_awaited(candidate: Candidate) -> bool:
 
     They do not wait if one of its nodes never started, or if it has used up its tries.
     """
-    return candidate.unstarted == 0 and not is_spent(candidate)
+    return candidate.unstarted == 0 and not has_exhausted_tries(candidate)
 
 
-def not_its_claim(context: ReadOnlyContext, candidate: Candidate) -> str | None:
+def why_claim_differs(context: ReadOnlyContext, candidate: Candidate) -> str | None:
     """Return why the PVC that holds a candidate's ledger is missing or was replaced, or None if it exists."""
     claim = context.observation.claims.get(candidate.volume)
     if claim is None:
@@ -184,7 +184,7 @@ def _time_to_compare(spec: CCFNetworkSpec, candidate: Candidate) -> int | None:
     return milliseconds(spec.recovery.compare_before_start)
 
 
-def is_hopeless(context: ReadOnlyContext, candidate: Candidate, record: NodeRecord) -> bool:
+def is_termination_overdue(context: ReadOnlyContext, candidate: Candidate, record: NodeRecord) -> bool:
     """Return whether the attempt stops waiting for a node to terminate.
 
     If the node terminates later, its volume is still fenced. For a node of this attempt that is being replaced, the

@@ -25,7 +25,7 @@ from ccf_operator.domain.cluster.deletions import deletion_blocking_recovery
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.observation import annotation_on
 from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
-from ccf_operator.domain.recovery.fencing import may_yet_testify
+from ccf_operator.domain.recovery.fencing import may_still_answer
 from ccf_operator.domain.recovery.tokens import attempt_token
 from ccf_operator.model.backoff import Backoff
 
@@ -45,7 +45,7 @@ def may_begin_attempt(context: ReadOnlyContext, loss: QuorumLoss) -> bool:
         and status.attempt is None
         and status.service.opened_at is not None
         and status.service.certificate is not None
-        and not any(may_yet_testify(context.observation, record) for record in status.service_nodes())
+        and not any(may_still_answer(context.observation, record) for record in status.service_nodes())
         and (status.start is not None or _begins_automatically(context))
         and deletion_blocking_recovery(context, _volumes_with_a_ledger(status)) is None
     )
@@ -58,10 +58,10 @@ def _volumes_with_a_ledger(status: NetworkStatus) -> list[str]:
 
 def _begins_automatically(context: ReadOnlyContext) -> bool:
     wanted = context.spec.recovery.mode is not RecoveryMode.DISABLED or unfinished_start(context.status) is not None
-    return context.status.paused is None and wanted and context.now >= next_may_begin_at(context.status, context.now)
+    return context.status.paused is None and wanted and context.now >= next_attempt_time(context.status, context.now)
 
 
-def next_may_begin_at(status: NetworkStatus, now: datetime) -> datetime:
+def next_attempt_time(status: NetworkStatus, now: datetime) -> datetime:
     """Return the earliest start of the next attempt. There is a delay only after three consecutive failures."""
     failed = _superseded_attempts(status)
     if len(failed) < 3:
@@ -159,7 +159,7 @@ def volumes_of(context: ReadOnlyContext, node_ids: Set[str]) -> dict[str, str]:
         for record in context.status.nodes
         if record.node_id is not None
         and record.node_id in node_ids
-        and wrote_last(context.status, record.volume, record.generation)
+        and is_latest_generation(context.status, record.volume, record.generation)
     }
     for volume in context.status.volumes:
         claim = context.claim(volume.name)
@@ -171,7 +171,7 @@ def volumes_of(context: ReadOnlyContext, node_ids: Set[str]) -> dict[str, str]:
     return found
 
 
-def wrote_last(status: NetworkStatus, volume: str, generation: int) -> bool:
+def is_latest_generation(status: NetworkStatus, volume: str, generation: int) -> bool:
     """Return whether the ledger on a volume ends in this generation."""
     record = status.volume(volume)
     return record is not None and bool(record.lineage) and record.lineage[-1] == generation

@@ -18,7 +18,7 @@ from ccf_operator.ccf.states import ServiceState, StartupState
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.pod_progress import may_have_started
 from ccf_operator.domain.nodes.termination import has_run
-from ccf_operator.domain.quorum.quorum_loss import cannot_form_again
+from ccf_operator.domain.quorum.quorum_loss import has_lost_majority
 from ccf_operator.domain.quorum.service import id_or_name, terminated_nodes
 
 _BEFORE_OPENING = frozenset({ServiceState.RECOVERING, ServiceState.WAITING_FOR_RECOVERY_SHARES})
@@ -96,7 +96,7 @@ def _can_never_lead(context: ReadOnlyContext, answers: NodeAnswers) -> bool:
         network is not None
         and network.service_key == context.winner.public_key
         and not _has_opened(context.winner, network)
-        and any(cannot_form_again(nodes, terminated_nodes(context.status.nodes)) for nodes in configurations)
+        and any(has_lost_majority(nodes, terminated_nodes(context.status.nodes)) for nodes in configurations)
     )
 
 

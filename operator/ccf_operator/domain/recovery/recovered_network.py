@@ -20,7 +20,7 @@ from ccf_operator.ccf.states import ServiceState
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import WantedJoiners
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
-from ccf_operator.domain.quorum.quorum_loss import QuorumLoss, cannot_form_again, judge_loss, possible_configurations
+from ccf_operator.domain.quorum.quorum_loss import QuorumLoss, has_lost_majority, judge_loss, possible_configurations
 from ccf_operator.domain.quorum.service import (
     ServiceView,
     id_or_name,
@@ -31,14 +31,14 @@ from ccf_operator.domain.quorum.service import (
 from ccf_operator.domain.recovery.awaited_steps import AwaitedStep, awaited_step
 from ccf_operator.domain.recovery.orphaned_joiners import are_joiners_orphaned, committed_nodes, was_never_open
 from ccf_operator.domain.recovery.transitions import AttemptState
-from ccf_operator.domain.recovery.two_services import ask_which_goes_on, has_given_up_the_old
+from ccf_operator.domain.recovery.two_services import is_old_service_discarded, request_service_choice
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model.txid import TxID
 
-JOINER_PATIENCE = timedelta(seconds=60)
+JOINER_WAIT_LIMIT = timedelta(seconds=60)
 """How long the attempt waits for a joiner with no running container before it asks the members to vote."""
 
-DEAD_END_PATIENCE = timedelta(seconds=10)
+DEAD_END_CONFIRMATION_TIME = timedelta(seconds=10)
 """How long a dead end must last to be confirmed. A node shows the same state briefly while it opens the service."""
 
 
@@ -108,7 +108,7 @@ def may_have_been_accepted(context: ReadOnlyContext) -> bool:
 
 
 @dataclass(frozen=True)
-class Hopeless:
+class UnopenableNetwork:
     """The reason why a recovering network can no longer be opened.
 
     If the members may have opened it earlier, `opening` states how likely that is.
@@ -118,20 +118,20 @@ class Hopeless:
     opening: Opening | None = None
 
 
-def find_hopeless(context: ReadOnlyContext, observed: ServiceView) -> Hopeless | None:
+def find_unopenable_network(context: ReadOnlyContext, observed: ServiceView) -> UnopenableNetwork | None:
     """Return why the recovering network can no longer be opened, if this reconcile alone proves that."""
     loss, network = judge_recovering_loss(context, observed), list(_network(context))
     if loss.proven:
         possible = context.attempt.network is not None and _may_have_been_opened(context.attempt, context.now)
-        return Hopeless(
+        return UnopenableNetwork(
             join_sentences("The recovered service has lost its quorum.", loss.why, *_ccf_failures(context)),
             Opening.POSSIBLE if possible else Opening.DOUBTFUL,
         )
     if _needs_terminated_nodes(context, observed):
-        return Hopeless("A joiner terminated after it was trusted, and no quorum can form without it.")
+        return UnopenableNetwork("A joiner terminated after it was trusted, and no quorum can form without it.")
     if observed.primary is None and are_joiners_orphaned(context, network):
         never_open = was_never_open(context, network)
-        return Hopeless(
+        return UnopenableNetwork(
             join_sentences(
                 "Too many nodes of the recovered service terminated before the joiners received the ledger, so no "
                 "joiner can become primary.",
@@ -165,7 +165,7 @@ def _may_have_been_opened(attempt: Attempt, now: datetime) -> bool:
     They may have been asked to. They may also have acted on their own while the operator was not running.
     """
     asked = were_members_asked(attempt) or attempt.timeline.accepted_at is not None
-    return asked or now - (attempt.timeline.chosen_at or now) > JOINER_PATIENCE
+    return asked or now - (attempt.timeline.chosen_at or now) > JOINER_WAIT_LIMIT
 
 
 def judge_recovering_loss(context: ReadOnlyContext, observed: ServiceView) -> QuorumLoss:
@@ -194,7 +194,7 @@ def _needs_terminated_nodes(context: ReadOnlyContext, observed: ServiceView) -> 
     would then know of an opening.
     """
     ended = terminated_nodes(context.status.nodes)
-    if cannot_form_again(committed_nodes(context, list(_network(context))), ended):
+    if has_lost_majority(committed_nodes(context, list(_network(context))), ended):
         return False
     living = [r for r in _network(context) if r.ended is None and r.stop is None]
     named, first = named_nodes(context.attempt), context.winner.node
@@ -204,7 +204,7 @@ def _needs_terminated_nodes(context: ReadOnlyContext, observed: ServiceView) -> 
         and answers.network is not None
         and answers.network.service_status == ServiceState.RECOVERING
         and answers.consensus is not None
-        and any(cannot_form_again(config.nodes, ended) for config in answers.consensus.configs)
+        and any(has_lost_majority(config.nodes, ended) for config in answers.consensus.configs)
         for answers in reported
     )
 
@@ -223,15 +223,15 @@ def commit_at_dead_end(observed: ServiceView) -> TxID | None:
     return leader.commit if leader is not None and awaited_step(observed) is AwaitedStep.DEAD_END else None
 
 
-def confirm_dead_end(attempt: Attempt, observed: ServiceView, now: datetime) -> Hopeless | None:
+def confirm_dead_end(attempt: Attempt, observed: ServiceView, now: datetime) -> UnopenableNetwork | None:
     """Return the proof of a dead end, once the network has stayed in one for long enough.
 
     One reconcile proves nothing, because a node shows this state briefly while it opens the service. Every reconcile
-    during `DEAD_END_PATIENCE` must see this state, with the same primary in the same view.
+    during `DEAD_END_CONFIRMATION_TIME` must see this state, with the same primary in the same view.
     """
-    if attempt.stuck_since is None or now - attempt.stuck_since <= DEAD_END_PATIENCE:
+    if attempt.stuck_since is None or now - attempt.stuck_since <= DEAD_END_CONFIRMATION_TIME:
         return None
-    return Hopeless(
+    return UnopenableNetwork(
         "The recovery shares were submitted, but the primary terminated before the opening was committed. No other "
         "node can open the service (CCF facts §8.8). The service was never open, although it has since committed "
         f"transactions {attempt.stuck_at} to {observed.commit()}."
@@ -241,11 +241,11 @@ def confirm_dead_end(attempt: Attempt, observed: ServiceView, now: datetime) -> 
 def state_while_loss_is_unproven(context: ReadOnlyContext, base: ServiceView, loss: QuorumLoss) -> AttemptState:
     """Return what an attempt with a winner waits for while the old service's quorum loss is not proven."""
     phase = context.attempt.phase
-    if has_given_up_the_old(context.attempt, context.uid):
+    if is_old_service_discarded(context.attempt, context.uid):
         message = f"The operator is stopping the remaining nodes of the old service. {loss.why}"
         return AttemptState(phase, Reason.LOSS_DOUBTED, message)
     if may_have_been_accepted(context):
-        return ask_which_goes_on(context, base, loss)
+        return request_service_choice(context, base, loss)
     return AttemptState(phase, Reason.LOSS_DOUBTED, f"The recovery waits until the quorum loss is proven. {loss.why}")
 
 
@@ -289,7 +289,7 @@ def are_joiners_settled(context: ReadOnlyContext) -> bool:
     living = [r for r in _network(context) if r.ended is None and r.stop is None]
     short = len(living) < context.spec.nodes
     chosen = context.attempt.timeline.chosen_at or context.now
-    return not awaited_joiners(context) and (not short or context.now - chosen > JOINER_PATIENCE)
+    return not awaited_joiners(context) and (not short or context.now - chosen > JOINER_WAIT_LIMIT)
 
 
 def awaited_joiners(context: ReadOnlyContext) -> list[NodeRecord]:
@@ -301,7 +301,7 @@ def awaited_joiners(context: ReadOnlyContext) -> list[NodeRecord]:
         if r.ended is None
         and r.stop is None
         and r.joined_at is None
-        and context.now - r.planned_at <= (deadline if _has_running_container(context, r) else JOINER_PATIENCE)
+        and context.now - r.planned_at <= (deadline if _has_running_container(context, r) else JOINER_WAIT_LIMIT)
     ]
 
 

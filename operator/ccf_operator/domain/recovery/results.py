@@ -16,7 +16,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult, CandidateStage, Survey
-from ccf_operator.api.node_status import Ended, EndEvidence, NeverRan, NodeRecord, PodState
+from ccf_operator.api.node_status import Ended, NeverRan, NodeRecord, PodState, TerminationEvidence
 from ccf_operator.ccf.node_responses import NodeAnswers, NodeState
 from ccf_operator.ccf.states import IN_A_SERVICE
 from ccf_operator.contract.stage_report import ExitCode, Report, SurveyReport, parse_report
@@ -202,9 +202,9 @@ def judge_recovered_since(
 def _judge_termination(ended: Ended) -> Judgement:
     last_message = describe_last_message(ended.message)
     if ended.out_of_memory:
-        which = "The stage init container" if ended.evidence is EndEvidence.NEVER_STARTED else "CCF"
+        which = "The stage init container" if ended.evidence is TerminationEvidence.NEVER_STARTED else "CCF"
         return replace(_retryable(f"{which} exceeded its memory limit ({OUT_OF_MEMORY})."), out_of_memory=True)
-    if ended.evidence is EndEvidence.NEVER_STARTED and ended.never_ran is NeverRan.STAGE_FAILED:
+    if ended.evidence is TerminationEvidence.NEVER_STARTED and ended.never_ran is NeverRan.STAGE_FAILED:
         if ended.exit_code == ExitCode.EMPTY:
             return Judgement(CandidateResult.EMPTY, "The volume holds no ledger.")
         if found_no_room(ended):
@@ -216,7 +216,7 @@ def _judge_termination(ended: Ended) -> Judgement:
                 CandidateResult.DAMAGED, join_sentences(f"A generation of the ledger is missing{last_message}")
             )
         return _retryable(f"The stage init container failed with exit code {ended.exit_code}{last_message}")
-    if ended.evidence is EndEvidence.CONTAINER_TERMINATED:
+    if ended.evidence is TerminationEvidence.CONTAINER_TERMINATED:
         if (why := describe_ccf_failure(ended)) is not None:
             return Judgement(CandidateResult.DAMAGED, why)
         return _retryable(f"CCF was killed or stopped externally (exit code {ended.exit_code}).")

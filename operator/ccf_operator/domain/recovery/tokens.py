@@ -55,7 +55,7 @@ def pause_token(uid: str, attempt: int) -> str:
     return f"paused-{_digest(uid, attempt)}"
 
 
-def names_attempt(token: str, attempt: Attempt, uid: str) -> bool:
+def token_belongs_to_attempt(token: str, attempt: Attempt, uid: str) -> bool:
     """Return whether this attempt issued the token, in any of its phases."""
     own = attempt_token(uid, attempt)
     return token == own or token.startswith(f"{own}-")

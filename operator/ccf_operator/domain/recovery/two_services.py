@@ -18,7 +18,7 @@ from ccf_operator.domain.recovery.tokens import two_services_token
 from ccf_operator.domain.recovery.transitions import AttemptState
 
 
-def ask_which_goes_on(context: ReadOnlyContext, base: ServiceView, loss: QuorumLoss) -> AttemptState:
+def request_service_choice(context: ReadOnlyContext, base: ServiceView, loss: QuorumLoss) -> AttemptState:
     """Return the state that asks an administrator to choose a service, and shows what is lost with the old one."""
     attempt = context.attempt
     old_service = (
@@ -40,7 +40,7 @@ def may_choose(attempt: Attempt, token: str) -> bool:
     return attempt.reason is Reason.TWO_SERVICES and token == attempt.token
 
 
-def has_given_up_the_old(attempt: Attempt, network_uid: str) -> bool:
+def is_old_service_discarded(attempt: Attempt, network_uid: str) -> bool:
     """Return whether an administrator chose the recovered service, so that the old service's nodes must stop."""
     if attempt.winner is None or attempt.approval is None:
         return False

@@ -62,7 +62,7 @@ def is_awaiting_results(context: ReadOnlyContext) -> bool:
     return attempt.base_attempt is not None or approval.may_be_required(context)
 
 
-def the_others_suffice(status: NetworkStatus, attempt: Attempt, recovery_spec: Recovery) -> bool:
+def other_candidates_suffice(status: NetworkStatus, attempt: Attempt, recovery_spec: Recovery) -> bool:
     """Return whether the attempt can skip the remaining candidates without risking data loss.
 
     It can skip only candidates whose volumes are not fenced or whose pods are refused.

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.contract.scan_report import ScanReport, parse_report
 from ccf_operator.contract.volume_annotation import write_annotation
-from ccf_operator.domain.adoption.orphaned_volumes import has_begun, orphaned_claims
+from ccf_operator.domain.adoption.orphaned_volumes import has_started_network, orphaned_claims
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import Effect, FillVolume, ShowVolume
 from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_changes, own_pod
@@ -29,7 +29,7 @@ def awaits_backup(context: ReadOnlyContext) -> bool:
     Orphaned volumes take priority. If an administrator ignores them, the backup is restored. If an administrator
     ignores the restored volume, a new service starts.
     """
-    if context.spec.restore is None or has_begun(context.status) or orphaned_claims(context):
+    if context.spec.restore is None or has_started_network(context.status) or orphaned_claims(context):
         return False
     restored = context.observation.claims.get(names.restored_volume(context.name, context.uid))
     return restored is None or restored.uid not in context.status.ignored

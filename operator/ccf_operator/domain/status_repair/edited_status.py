@@ -125,7 +125,7 @@ def why_not_to_start(status: NetworkStatus, network_uid: str, start: Start) -> s
     return None
 
 
-def sign_of_life(context: ReadOnlyContext, record: NodeRecord, ended: Ended) -> str | None:
+def evidence_of_running(context: ReadOnlyContext, record: NodeRecord, ended: Ended) -> str | None:
     """Return the evidence that a node with a recorded termination is still running.
 
     Its kubelet may report that the same pod runs, or the node may answer. A terminated container never runs again. If

@@ -21,7 +21,7 @@ from ccf_operator.contract.volume_annotation import VolumeAnnotation
 from ccf_operator.domain.adoption.orphaned_volumes import (
     annotated_first_key,
     annotated_high_water_mark,
-    has_begun,
+    has_started_network,
     orphaned_claims,
 )
 from ccf_operator.domain.cluster.used_numbers import GAP, counters_above_all_seen
@@ -63,7 +63,7 @@ def records_from_pods(pods: Iterable[PodView], owner_uid: str) -> list[NodeRecor
 def runs_without_status(context: ReadOnlyContext) -> bool:
     """Return whether this network has running pods although its status is empty."""
     own = (pod for pod in context.observation.pods.values() if pod.owner_uid == context.uid and not only_reads(pod))
-    return not has_begun(context.status) and any(pod.ccf.running for pod in own)
+    return not has_started_network(context.status) and any(pod.ccf.running for pod in own)
 
 
 @dataclass(frozen=True)
@@ -86,7 +86,7 @@ def rebuild_status(context: ReadOnlyContext) -> RebuiltStatus | None:
     A rebuild is needed if the status is completely or partly lost, or if it is older than the running network.
     """
     if (
-        (has_begun(context.status) and context.status.outdated is None)
+        (has_started_network(context.status) and context.status.outdated is None)
         or context.observation.name_taken
         or not orphaned_claims(context)
     ):
@@ -240,7 +240,7 @@ def _rebuilt(
     records: list[NodeRecord],
     annotated: dict[str, VolumeAnnotation],
 ) -> RebuiltStatus:
-    status, was_lost = context.status, not has_begun(context.status)
+    status, was_lost = context.status, not has_started_network(context.status)
     without_pod = [
         record.model_copy(update={"attempt": None})
         for record in status.nodes

@@ -21,7 +21,7 @@ from ccf_operator.api.volume_status import ClaimedGeneration, VolumeRecord
 from ccf_operator.ccf.states import ServiceState, StartupState
 from ccf_operator.contract.stage_report import ExitCode, GenerationClaim, parse_report
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
-from ccf_operator.domain.adoption.orphaned_volumes import has_begun
+from ccf_operator.domain.adoption.orphaned_volumes import has_started_network
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.records import relevant_node_ids
 from ccf_operator.domain.nodes.termination import prove_pod_termination
@@ -88,7 +88,7 @@ def describe_evidence(found: list[Evidence] | list[OutdatedEvidence]) -> str:
 
 def find_evidence(context: ReadOnlyContext) -> list[Evidence]:
     """Return all evidence that the status is out of date. An empty status cannot be out of date."""
-    known = has_begun(context.status) or context.status.nodes
+    known = has_started_network(context.status) or context.status.nodes
     return list(dict.fromkeys(_evidence(context, view_recorded_service(context)))) if known else []
 
 
@@ -117,7 +117,7 @@ def _check_pods(context: ReadOnlyContext) -> Iterator[Evidence]:
     for name, pod in sorted(context.observation.pods.items()):
         if pod.owner_uid != context.uid or only_reads(pod):
             continue
-        if is_on_record(context.status, pod):
+        if is_pod_recorded(context.status, pod):
             yield from _check_winner(context.status, pod)
             continue
         number = names.node_counter(name, context.name, context.uid)
@@ -133,7 +133,7 @@ def _never_planned(next_node: int) -> str:
     return f"The status never planned a node with this number. Its next node number is {next_node}."
 
 
-def is_on_record(status: NetworkStatus, pod: PodView) -> bool:
+def is_pod_recorded(status: NetworkStatus, pod: PodView) -> bool:
     """Return whether the status has a node for this pod, with the same name and no different UID."""
     record = status.node(pod.name)
     return record is not None and record.pod_uid in (None, pod.uid)

@@ -33,7 +33,7 @@ from ccf_operator.domain.recovery.recovered_network import (
     are_joiners_settled,
     commit_at_dead_end,
     confirm_dead_end,
-    find_hopeless,
+    find_unopenable_network,
     joiners,
     losers,
     may_have_been_accepted,
@@ -48,13 +48,13 @@ from ccf_operator.domain.recovery.recovered_network import (
 from ccf_operator.domain.recovery.results import Judgement
 from ccf_operator.domain.recovery.tokens import attempt_token
 from ccf_operator.domain.recovery.transitions import AttemptState
-from ccf_operator.domain.recovery.two_services import has_given_up_the_old
+from ccf_operator.domain.recovery.two_services import is_old_service_discarded
 from ccf_operator.domain.recovery.winner import (
     ForgetPriorNetwork,
     RecoverInstead,
     choose,
     is_awaiting_results,
-    the_others_suffice,
+    other_candidates_suffice,
 )
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.steps import attempt_lifecycle
@@ -65,7 +65,7 @@ from ccf_operator.domain.steps.candidates import (
     retry_corrected_candidates,
     skip_if_refused,
 )
-from ccf_operator.domain.steps.fencing import fence_volumes, skip_if_silent
+from ccf_operator.domain.steps.fencing import fence_volumes, skip_if_unresponsive
 from ccf_operator.domain.steps.joiners import plan_joiners, stop_failed_joiners, update_joined, update_unknown_joiner
 
 
@@ -76,7 +76,7 @@ def reconcile_attempt(draft: Draft, observed: ServiceView, loss: QuorumLoss) -> 
     """
     attempt = draft.attempt
     attempt.token = attempt_token(draft.uid, attempt)
-    if not loss.permits_fencing and not has_given_up_the_old(draft.attempt, draft.uid):
+    if not loss.permits_fencing and not is_old_service_discarded(draft.attempt, draft.uid):
         for record in revocably_fenced(draft):
             record.stop = None
     if attempt.winner is not None:
@@ -98,9 +98,9 @@ def reconcile_attempt(draft: Draft, observed: ServiceView, loss: QuorumLoss) -> 
 def _reconcile_candidates(draft: Draft, loss: QuorumLoss) -> None:
     """Move to the next phase when every volume is fenced, and again when every candidate has a result."""
     attempt = draft.attempt
-    if loss.proven and the_others_suffice(draft.status, draft.attempt, draft.spec.recovery):
+    if loss.proven and other_candidates_suffice(draft.status, draft.attempt, draft.spec.recovery):
         for candidate in attempt.candidates:
-            skip_if_silent(draft, candidate)
+            skip_if_unresponsive(draft, candidate)
         for candidate in attempt.candidates:
             skip_if_refused(draft, candidate)
     expected = loss.proven or (
@@ -200,7 +200,11 @@ def reconcile_recovered_network(draft: Draft, base: ServiceView, loss: QuorumLos
     status.service.status = service_status(observed) or status.service.status
     if shows_acceptance(observed):
         attempt.timeline.accepted_at = attempt.timeline.accepted_at or draft.now
-    if base.primary is not None and not has_given_up_the_old(attempt, draft.uid) and not may_have_been_accepted(draft):
+    if (
+        base.primary is not None
+        and not is_old_service_discarded(attempt, draft.uid)
+        and not may_have_been_accepted(draft)
+    ):
         attempt_lifecycle.abandon_attempt(
             draft, f"The old service has regained its quorum. Node {base.primary} is the primary."
         )
@@ -215,7 +219,7 @@ def reconcile_recovered_network(draft: Draft, base: ServiceView, loss: QuorumLos
 
 def end_if_lost(draft: Draft, observed: ServiceView) -> bool:
     """End the attempt if its network can no longer be opened, and return whether it ended."""
-    found = find_hopeless(draft, observed)
+    found = find_unopenable_network(draft, observed)
     if found is None:
         _track_dead_end(draft, observed)
         found = confirm_dead_end(draft.attempt, observed, draft.now)
@@ -251,7 +255,7 @@ def reconcile_joiners(draft: Draft, observed: ServiceView, base: ServiceView, lo
         attempt.timeline.losers_gone_at = None
     if not loss.proven:
         enter(attempt, state_while_loss_is_unproven(draft, base, loss))
-        if has_given_up_the_old(attempt, draft.uid):
+        if is_old_service_discarded(attempt, draft.uid):
             _stop_old_nodes(draft)
         return
     for record in losers(status, attempt, draft.winner):

@@ -20,7 +20,7 @@ from ccf_operator.api.attempt_status import (
 )
 from ccf_operator.api.decision import Action, DecisionState
 from ccf_operator.api.event_reasons import EventReason
-from ccf_operator.api.node_status import Command, EndEvidence, NodeRecord, StopReason
+from ccf_operator.api.node_status import Command, NodeRecord, StopReason, TerminationEvidence
 from ccf_operator.api.service_status import Configuration, QuorumStatus, ServiceStatus
 from ccf_operator.ccf.states import ServiceState
 from ccf_operator.domain.context import ReadOnlyContext
@@ -85,7 +85,9 @@ def record_prior_network(draft: Draft, opening: Opening) -> None:
 def _may_have_written(record: NodeRecord) -> bool:
     """Return whether a node had a pod and nothing proves that it never started."""
     ended = record.ended
-    never_started = ended is not None and ended.evidence is EndEvidence.NEVER_STARTED and not may_have_run_unseen(ended)
+    never_started = (
+        ended is not None and ended.evidence is TerminationEvidence.NEVER_STARTED and not may_have_run_unseen(ended)
+    )
     return record.pod_uid is not None and not never_started
 
 
@@ -101,7 +103,7 @@ def _lost_network(context: ReadOnlyContext, opening: Opening) -> PriorNetwork:
         record
         for record in context.status.nodes
         if record.attempt == attempt.number
-        and (record.ended is None or record.ended.evidence is not EndEvidence.NEVER_STARTED)
+        and (record.ended is None or record.ended.evidence is not TerminationEvidence.NEVER_STARTED)
     ]
     joiners = [record for record in started if record.command is Command.JOIN]
     part = [record for record in started if record.command is Command.JOIN or record.name == winner.node]

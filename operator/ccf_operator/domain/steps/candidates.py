@@ -22,7 +22,7 @@ from ccf_operator.domain.observation import PodView, RefusedEffect
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.recovery import candidates, replay, results
 from ccf_operator.domain.recovery.comparison import observe_comparison
-from ccf_operator.domain.recovery.fencing import not_its_claim
+from ccf_operator.domain.recovery.fencing import why_claim_differs
 from ccf_operator.domain.recovery.results import Deadlines, Judgement
 from ccf_operator.domain.sentences import join_sentences
 
@@ -94,12 +94,12 @@ def _yield_to_writers(draft: Draft, candidate: Candidate, record: NodeRecord) ->
 
 def gather_result(draft: Draft, candidate: Candidate, record: NodeRecord) -> None:
     """Record what a candidate's node shows, and stop the node if it cannot produce a result."""
-    if (why := candidates.why_never_placed(draft, candidate, record)) is not None:
+    if (why := candidates.why_never_schedulable(draft, candidate, record)) is not None:
         record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, why))
         _detach_node(candidate)
         draft.stop_node(record, StopReason.ENDED)
         return
-    found = candidates.with_silence(record, _update_and_judge(draft, candidate, record), draft.now)
+    found = candidates.with_connection_failure(record, _update_and_judge(draft, candidate, record), draft.now)
     if found is not None and (found.again or found.result is not candidate.result):
         record_result(draft, candidate, found)
         if found.again:
@@ -117,7 +117,7 @@ def gather_result(draft: Draft, candidate: Candidate, record: NodeRecord) -> Non
 
 def _update_and_judge(draft: Draft, candidate: Candidate, record: NodeRecord) -> Judgement | None:
     """Record a candidate's progress, and return its result if it has one."""
-    if (why := not_its_claim(draft, candidate)) is not None:
+    if (why := why_claim_differs(draft, candidate)) is not None:
         return Judgement(CandidateResult.UNREACHABLE, why)  # A pod mounts whichever PVC has the name at that time.
     if (why := unreported_end(record, draft.answers(record), draft.pod(record))) is not None:
         return Judgement(CandidateResult.UNREACHABLE, why, again=True)

@@ -72,7 +72,7 @@ def correct_terminations(draft: Draft) -> None:
     """Revoke the recorded termination of each node that is still running."""
     for record in draft.status.nodes:
         ended = record.ended
-        if ended is not None and (how := edited_status.sign_of_life(draft, record, ended)) is not None:
+        if ended is not None and (how := edited_status.evidence_of_running(draft, record, ended)) is not None:
             record.ended, record.released = None, False
             draft.add(
                 Event(

@@ -87,7 +87,7 @@ def _carry_out(draft: Draft, ruling: rulings.Ruling) -> None:
             status.paused = None
         case rulings.StartRecovery(start):
             status.start, status.counters.next_attempt = start, start.attempt + 1
-        case rulings.CallOff(start, why):
+        case rulings.CancelStart(start, why):
             attempt_lifecycle.forget_start(draft, start, DecisionState.APPLIED, why)
         case AdoptVolumes():
             write_adoption(draft, ruling)

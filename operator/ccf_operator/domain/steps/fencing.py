@@ -71,9 +71,9 @@ def _start_candidate(draft: Draft, candidate: Candidate) -> None:
     draft.add_node(record, volume)
 
 
-def skip_if_silent(draft: Draft, candidate: Candidate) -> None:
+def skip_if_unresponsive(draft: Draft, candidate: Candidate) -> None:
     """Skip a volume that waiting cannot free. Call this only if the other candidates hold all committed data."""
-    if (why := fencing.why_never_free(draft, candidate)) is not None:
+    if (why := fencing.why_volume_stays_in_use(draft, candidate)) is not None:
         _give_up(draft, candidate, f"{why} The other volumes hold all committed data.")
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import Command, StopReason
 from ccf_operator.api.volume_status import VolumeRecord
-from ccf_operator.domain.adoption.orphaned_volumes import has_begun
+from ccf_operator.domain.adoption.orphaned_volumes import has_started_network
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership import first_node
 from ccf_operator.domain.nodes.image_refusals import may_start_first_node
@@ -23,7 +23,7 @@ def ensure_first_node(draft: Draft) -> None:
     observation = draft.observation
     if observation.name_taken:
         return
-    if has_begun(draft.status):
+    if has_started_network(draft.status):
         retry_first_node(draft)
         return
     blocked = observation.inputs.problems or observation.namespace_terminating

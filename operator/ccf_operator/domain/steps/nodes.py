@@ -67,7 +67,7 @@ def _stop_service(draft: Draft, start: Start, service: ServiceView) -> None:
     for record in draft.status.service_nodes():
         record.serving = False
     if start.ending_since is None:
-        if not start_recovery.may_end_nodes(draft):
+        if not start_recovery.may_stop_service(draft):
             return
         if (problem := start_recovery.obstacle(draft)) is not None:
             why = f"The recovery was not started. {problem} No node was stopped."

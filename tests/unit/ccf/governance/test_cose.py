@@ -8,7 +8,15 @@ from pycose.keys.curves import P256, P384, P521
 from pycose.keys.ec2 import EC2Key
 from pycose.messages.sign1message import Sign1Message
 
-from ccf_operator.ccf.governance.cose import Value, assemble, digest_of, is_signed_by, read_sign1, side_by_side, to_sign
+from ccf_operator.ccf.governance.cose import (
+    Value,
+    assemble,
+    digest_of,
+    is_signed_by,
+    read_sign1,
+    to_raw_signature,
+    to_sign,
+)
 from ccf_operator.ccf.governance.signing import sign1
 
 HEADER: dict[str, Value] = {"text": "väl", "bytes": b"\x00", "small": 3, "negative": -70000, "big": 1_800_000_000}
@@ -54,9 +62,9 @@ def test_a_signature_made_elsewhere_makes_the_same_kind_of_message(curve: ec.Ell
     key = ec.generate_private_key(curve)
     message = to_sign(b"payload", key.public_key(), b"key id", HEADER)
     der = key.sign(message.sig_structure, ec.ECDSA(digest_of(key.public_key())))
-    signature = side_by_side(der, key.public_key())
+    signature = to_raw_signature(der, key.public_key())
     assert is_signed_by(key.public_key(), message, signature)
-    assert side_by_side(signature, key.public_key()) == signature
+    assert to_raw_signature(signature, key.public_key()) == signature
     decoded = Sign1Message.decode(assemble(message, signature))
     assert (decoded.payload, decoded.signature) == (b"payload", signature)
     at_once = sign1(b"payload", key, b"key id", HEADER)
@@ -67,9 +75,9 @@ def test_signatures_of_another_key_another_message_or_another_length_are_not_one
     key, other = ec.generate_private_key(ec.SECP384R1()), ec.generate_private_key(ec.SECP384R1())
     message = to_sign(b"payload", key.public_key(), b"key id", HEADER)
     der = other.sign(message.sig_structure, ec.ECDSA(digest_of(key.public_key())))
-    theirs = side_by_side(der, key.public_key())
+    theirs = to_raw_signature(der, key.public_key())
     assert not is_signed_by(key.public_key(), message, theirs)
     assert not is_signed_by(other.public_key(), to_sign(b"else", key.public_key(), b"key id", HEADER), theirs)
     assert not is_signed_by(other.public_key(), message, theirs[:-1])
     with pytest.raises(ValueError, match="96"):
-        side_by_side(b"no signature", key.public_key())
+        to_raw_signature(b"no signature", key.public_key())

@@ -11,7 +11,7 @@ import ccf.cose
 import pytest
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from ccf_operator.ccf.governance.cose import ToSign, digest_of, side_by_side
+from ccf_operator.ccf.governance.cose import ToSign, digest_of, to_raw_signature
 from ccf_operator.ccf.ledger.receipts import BadReceipt, verify_receipt
 from ccf_operator.model.identity import key_fingerprint
 from unit.ccf.written_service import certificate
@@ -38,7 +38,7 @@ def receipt(change: Change = lambda _parts: None) -> bytes:
         "leaf": [write_set, evidence, CLAIMS],
         "path": path,
         "payload": None,
-        "signature": side_by_side(signature, KEY.public_key()),
+        "signature": to_raw_signature(signature, KEY.public_key()),
         "after": b"",
     }
     change(parts)

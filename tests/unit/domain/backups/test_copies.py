@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from ccf_operator.api.backup import BackupCondition, CCFBackupStatus
-from ccf_operator.api.node_status import Ended, EndEvidence
+from ccf_operator.api.node_status import Ended, TerminationEvidence
 from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.api.status import Phase
 from ccf_operator.api.volume_status import LedgerCheck
@@ -156,9 +156,9 @@ def test_a_pod_that_has_found_damage_stays_until_the_network_knows_of_it(wording
 
 
 @pytest.mark.parametrize(
-    ("evidence", "failures"), [(EndEvidence.OUT_OF_SERVICE, 1), (EndEvidence.CONTAINER_TERMINATED, 0)]
+    ("evidence", "failures"), [(TerminationEvidence.OUT_OF_SERVICE, 1), (TerminationEvidence.CONTAINER_TERMINATED, 0)]
 )
-def test_a_copy_outlives_its_node_and_not_its_machine(evidence: EndEvidence, failures: int) -> None:
+def test_a_copy_outlives_its_node_and_not_its_machine(evidence: TerminationEvidence, failures: int) -> None:
     status = network()
     status.nodes[1].ended = Ended(evidence=evidence, at=START)
     plan = decide(CCFBackupStatus(attempts=1, node="n1"), backup_pod(), network=status)

@@ -92,7 +92,7 @@ def test_why_no_pod_can_read_it_is_told_and_it_stays_complete(wording) -> None:
         assert status.conditions == made().conditions
 
 
-@pytest.mark.parametrize("busy", [{"another_is_verified": True}, {"network": network(phase=Phase.RECOVERING)}])
+@pytest.mark.parametrize("busy", [{"another_is_being_verified": True}, {"network": network(phase=Phase.RECOVERING)}])
 def test_a_reading_that_nobody_has_asked_for_gives_way(busy: dict[str, Any]) -> None:
     assert decide(made(), now=WEEK, **busy).create is None
     assert decide(made(), now=WEEK, verify_request="now", **busy).create is not None

@@ -25,7 +25,7 @@ from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import AcknowledgeState, Propose, SignAsMember, Withdraw
 from ccf_operator.domain.governance.operator_member import member_standing
-from ccf_operator.domain.governance.proposals import member_with_refusal, sign_what_is_due, updated_operator_member
+from ccf_operator.domain.governance.proposals import member_with_refusal, plan_member_signature, updated_operator_member
 from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.observation import OperatorMemberView
 from ccf_operator.domain.quorum.service import ServiceView
@@ -65,7 +65,7 @@ TRUSTED = transition_node_to_trusted(node_id("j"), "251231000000Z")
 def sign(ctx: Draft, recovering: ServiceView | None, asked: MembershipChanges) -> None:
     ctx.status.operator_member = member_with_refusal(ctx)
     ctx.status.operator_member = updated_operator_member(ctx)
-    ctx.status.operator_member, signed = sign_what_is_due(ctx, view(ctx), recovering, asked)
+    ctx.status.operator_member, signed = plan_member_signature(ctx, view(ctx), recovering, asked)
     ctx.add(*signed)
 
 

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 from pydantic import Field
 
-from ccf_operator.api.node_status import Command, Ended, EndEvidence, NeverRan, NodeRecord, PodState
+from ccf_operator.api.node_status import Command, Ended, NeverRan, NodeRecord, PodState, TerminationEvidence
 from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.api.spec import CCFNetworkSpec, Storage
 from ccf_operator.api.status import NetworkStatus
@@ -90,11 +90,11 @@ def test_a_first_node_that_ended_is_tried_again_when_what_it_is_made_of_changes(
     ("ended", "tried"),
     [
         (GAVE_UP, 2),
-        (end(EndEvidence.NEVER_STARTED), 2),
-        (end(EndEvidence.NEVER_STARTED).model_copy(update={"unseen": True}), 1),
+        (end(TerminationEvidence.NEVER_STARTED), 2),
+        (end(TerminationEvidence.NEVER_STARTED).model_copy(update={"unseen": True}), 1),
         (end(), 1),
-        (end(EndEvidence.MACHINE_DELETED), 1),
-        (end(EndEvidence.OUT_OF_SERVICE), 1),
+        (end(TerminationEvidence.MACHINE_DELETED), 1),
+        (end(TerminationEvidence.OUT_OF_SERVICE), 1),
     ],
     ids=[
         "it gave up",
@@ -132,7 +132,7 @@ def test_one_that_cannot_start_is_replaced_too() -> None:
     assert len(tries(starting(), pods={stuck.name: stuck}, **CORRECTED)) == 2
 
 
-NEVER = end(EndEvidence.NEVER_STARTED)
+NEVER = end(TerminationEvidence.NEVER_STARTED)
 
 
 def test_one_that_never_started_is_tried_again_by_itself_each_time_later_and_on_the_same_volume() -> None:

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from ccf_operator.api.node_status import Command, Ended, EndEvidence, NeverRan, NodeRecord, PodState
+from ccf_operator.api.node_status import Command, Ended, NeverRan, NodeRecord, PodState, TerminationEvidence
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.rollout_status import Revision, RolloutPhase, RolloutStatus
 from ccf_operator.api.service_status import Configuration, Verdict
@@ -143,7 +143,7 @@ def test_of_one_that_ended_it_is_told_how_and_the_next_waits_since_then() -> Non
 def test_of_a_volume_without_room_it_is_told_how_much_is_missing() -> None:
     said = json.dumps({"outcome": "NoRoom", "error": "9 bytes are to be received, and 5 are free", "missingBytes": 4})
     full = Ended(
-        evidence=EndEvidence.NEVER_STARTED, at=START, never_ran=NeverRan.STAGE_FAILED, exit_code=8, message=said
+        evidence=TerminationEvidence.NEVER_STARTED, at=START, never_ran=NeverRan.STAGE_FAILED, exit_code=8, message=said
     )
     failures = stopped(joiner(ended=full)).status.join_failures
     assert failures is not None

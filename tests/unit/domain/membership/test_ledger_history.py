@@ -8,7 +8,7 @@ import pytest
 from ccf_operator.api.node_status import Backfill, LedgerHistory, StopReason
 from ccf_operator.api.service_status import HighWaterMark, LedgerVersions
 from ccf_operator.api.status import JoinFailures
-from ccf_operator.api.volume_status import LedgerCheck, StagedRoom
+from ccf_operator.api.volume_status import LedgerCheck, StagedDiskSpace
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.effects import DeletePod, Effect, SendHistory
 from ccf_operator.domain.membership.ledger_history import (
@@ -342,7 +342,7 @@ def test_joiners_that_will_find_a_snapshot_start_side_by_side(known: dict[str, A
 
 @pytest.mark.parametrize(("size", "expected"), [(LARGE_LEDGER - 1, False), (LARGE_LEDGER, True)])
 def test_a_ledger_of_few_large_entries_is_long_too(size: int, expected: bool) -> None:
-    measured = volume("v-a", room=StagedRoom(at=START, generation=0, ledger_bytes=size))
+    measured = volume("v-a", room=StagedDiskSpace(at=START, generation=0, ledger_bytes=size))
     ctx = context(status(LEADER, record("j", join_target="a"), volumes=[measured]), answers=led(9), spec=SMALL)
     assert is_copying_long_ledger(ctx, LEADER) is expected
 

@@ -7,8 +7,8 @@ import pytest
 from ccf_operator.api.node_status import NeverRan, StopReason
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.status import JoinFailures
-from ccf_operator.api.volume_status import LedgerCheck, StagedRoom
-from ccf_operator.contract.stage_report import ExitCode, Outcome, Report, RoomReport, termination_message
+from ccf_operator.api.volume_status import LedgerCheck, StagedDiskSpace
+from ccf_operator.contract.stage_report import DiskSpaceReport, ExitCode, Outcome, Report, termination_message
 from ccf_operator.domain.membership.joiner_planning import WantedJoiners, free_volumes
 from ccf_operator.domain.membership.volume_room import missing_room
 from ccf_operator.domain.nodes.volume_use import known_ledger_bytes
@@ -41,8 +41,8 @@ def scrubbed(free: int, ledger: int = GIGABYTE, **fields: Any) -> LedgerCheck:
     return LedgerCheck(at=START, generation=0, ledger_bytes=ledger, free_bytes=free, **fields)
 
 
-def staged(free: int, ledger: int = 0, generation: int = 0) -> StagedRoom:
-    return StagedRoom(at=START, generation=generation, ledger_bytes=ledger, free_bytes=free)
+def staged(free: int, ledger: int = 0, generation: int = 0) -> StagedDiskSpace:
+    return StagedDiskSpace(at=START, generation=generation, ledger_bytes=ledger, free_bytes=free)
 
 
 def mark(committed: int) -> HighWaterMark:
@@ -110,7 +110,7 @@ def test_a_joiner_goes_where_there_is_room() -> None:
 
 
 def test_the_room_that_a_node_has_found_is_on_record_from_when_it_was_first_seen() -> None:
-    said = termination_message(Report(Outcome.STAGED, 1, room=RoomReport(free_bytes=5, ledger_bytes=9)))
+    said = termination_message(Report(Outcome.STAGED, 1, room=DiskSpaceReport(free_bytes=5, ledger_bytes=9)))
     of = status(record("a", generation=1), volumes=[volume("v-a", room=staged(GIGABYTE))])
     observed = {
         "pods": {"a": pod("a", stage=ended_container(0, message=said))},
@@ -119,7 +119,7 @@ def test_the_room_that_a_node_has_found_is_on_record_from_when_it_was_first_seen
     for after in (3, 60):
         update_records(ctx := context(of, after=after, **observed))
         of = ctx.status
-    assert of.volumes[0].room == StagedRoom(at=at(3), generation=1, ledger_bytes=9, free_bytes=5, capacity="1Gi")
+    assert of.volumes[0].room == StagedDiskSpace(at=at(3), generation=1, ledger_bytes=9, free_bytes=5, capacity="1Gi")
 
 
 @pytest.mark.parametrize(

@@ -4,7 +4,7 @@ import json
 from typing import Any
 
 from ccf_operator.api.attempt_status import CandidateResult
-from ccf_operator.api.node_status import Command, Ended, EndEvidence, NeverRan, NodeRecord
+from ccf_operator.api.node_status import Command, Ended, NeverRan, NodeRecord, TerminationEvidence
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.contract.stage_report import ExitCode
@@ -31,7 +31,7 @@ WORD = {"m1": machine(out_of_service=True), "m2": machine("m2")}
 
 def refused(message: str = FOUND) -> Ended:
     return Ended(
-        evidence=EndEvidence.NEVER_STARTED,
+        evidence=TerminationEvidence.NEVER_STARTED,
         at=at(5),
         never_ran=NeverRan.STAGE_FAILED,
         exit_code=ExitCode.WRITTEN,
@@ -39,7 +39,7 @@ def refused(message: str = FOUND) -> Ended:
     )
 
 
-def network(former: EndEvidence = EndEvidence.OUT_OF_SERVICE, **fields: Any) -> NetworkStatus:
+def network(former: TerminationEvidence = TerminationEvidence.OUT_OF_SERVICE, **fields: Any) -> NetworkStatus:
     """a and b have ended, a as `former` says; the candidate on a's volume has found a writer there."""
     tried = record(
         "r-a", volume="v-a", generation=1, command=Command.RECOVER, attempt=1, node_id=None, ended=refused(**fields)
@@ -88,7 +88,7 @@ def test_word_that_is_given_anew_counts_and_so_does_a_report() -> None:
     assert node(taken_back, "a").alive_evidence is None
     given_anew = node(reconcile(taken_back.status), "a").ended
     assert given_anew is not None
-    assert given_anew.evidence is EndEvidence.OUT_OF_SERVICE
+    assert given_anew.evidence is TerminationEvidence.OUT_OF_SERVICE
     pods = {"a": pod("a", ccf=ended_container(), machine="m1"), "c": pod("c", machine="m2")}
     reported = reconcile(reconcile(network()).status, pods=pods)
     assert node(reported, "a").ended is not None
@@ -98,7 +98,7 @@ def test_word_that_is_given_anew_counts_and_so_does_a_report() -> None:
 
 def test_where_the_end_was_reported_it_stands_and_the_volume_is_tried_again() -> None:
     pods = {"a": pod("a", machine="m1", ccf=ended_container()), "c": pod("c", machine="m2")}
-    plan = reconcile(network(EndEvidence.CONTAINER_TERMINATED), pods=pods)
+    plan = reconcile(network(TerminationEvidence.CONTAINER_TERMINATED), pods=pods)
     assert node(plan, "a").ended is not None
     assert plan.status.attempt is not None
     [left] = plan.status.attempt.candidates

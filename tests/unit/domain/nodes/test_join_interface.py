@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from ccf_operator.api.node_status import EndEvidence, NodeRecord
+from ccf_operator.api.node_status import NodeRecord, TerminationEvidence
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import ApplyNetworkPolicy
 from ccf_operator.domain.nodes.join_interface import endpoints_to_close, port_to_join_through, wanted_network_policy
@@ -53,7 +53,7 @@ def test_new_nodes_take_no_joins_at_the_clients_port_unless_a_joiner_may_ask_the
         (NEW, False),
         (record("old"), True),
         (record("old", ended=end()), False),
-        (record("old", ended=end(EndEvidence.OUT_OF_SERVICE)), True),
+        (record("old", ended=end(TerminationEvidence.OUT_OF_SERVICE)), True),
     ],
 )
 def test_the_operators_interface_is_its_own_once_no_older_node_can_run(other: NodeRecord, peers_too: bool) -> None:

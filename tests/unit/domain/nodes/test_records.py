@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.attempt_status import Opening, PriorNetwork
-from ccf_operator.api.node_status import Command, Ended, EndEvidence, NodeRecord
+from ccf_operator.api.node_status import Command, Ended, NodeRecord, TerminationEvidence
 from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
@@ -168,7 +168,7 @@ def test_a_persons_word_about_a_machine_does_not_end_a_node_that_answers() -> No
 
 
 def test_a_node_that_was_ended_by_word_and_answers_has_not_ended() -> None:
-    gone = record("a", ended=end(EndEvidence.OUT_OF_SERVICE))
+    gone = record("a", ended=end(TerminationEvidence.OUT_OF_SERVICE))
     ctx = after_pass(status(gone), pods={"a": pod("a")}, answers=quorum("a"))
     assert only(ctx).ended is None
     assert [r.reason for r in ctx.effects if isinstance(r, PublishEvent)] == ["NodeReturned"]
@@ -200,7 +200,7 @@ NOTHING = ContainerView()
 
 
 def test_what_was_taken_for_never_started_and_has_run_has_not_ended() -> None:
-    taken = record("a", node_id=None, ended=end(EndEvidence.NEVER_STARTED))
+    taken = record("a", node_id=None, ended=end(TerminationEvidence.NEVER_STARTED))
     learned = taken.model_copy(update={"node_id": node_id("a")})
     assert only(after_pass(status(taken), pods={"a": rejected()})).ended is not None
     assert only(after_pass(status(learned), pods={"a": rejected()})).ended is None
@@ -215,7 +215,10 @@ def test_what_may_have_run_unseen_is_ended_by_more_when_that_comes() -> None:
     word = only(after_pass(first.status, pods={"a": rejected()}, machines={"m1": machine(out_of_service=True)})).ended
     assert report is not None
     assert word is not None
-    assert (report.evidence, word.evidence) == (EndEvidence.CONTAINER_TERMINATED, EndEvidence.OUT_OF_SERVICE)
+    assert (report.evidence, word.evidence) == (
+        TerminationEvidence.CONTAINER_TERMINATED,
+        TerminationEvidence.OUT_OF_SERVICE,
+    )
     assert not report.unseen
 
 
@@ -488,7 +491,7 @@ def test_not_before_its_pod_and_configuration_are_gone() -> None:
 def test_a_joiner_that_ran_is_kept_until_a_primary_has_told_that_it_is_in_no_configuration() -> None:
     of = status(A, gone("b"), configuration=configuration("a"))
     assert kept(of, led=False) == {"a", "b"}
-    never = record("b", ended=end(EndEvidence.NEVER_STARTED), released=True, stop="NotNeeded")
+    never = record("b", ended=end(TerminationEvidence.NEVER_STARTED), released=True, stop="NotNeeded")
     assert kept(status(A, never, configuration=configuration("a")), led=False) == {"a"}
 
 

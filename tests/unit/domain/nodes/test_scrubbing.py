@@ -11,7 +11,7 @@ from ccf_operator.api.service_status import LedgerVersions, QuorumStatus, Verdic
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.api.volume_status import ClaimedGeneration, LedgerCheck, ScrubFailure
 from ccf_operator.contract import backup_report
-from ccf_operator.contract.scrub_report import MOST_REMOVED, ScrubReport, dump_report
+from ccf_operator.contract.scrub_report import MAX_REMOVED, ScrubReport, dump_report
 from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.domain.effects import DeletePod, Effect, ScrubVolume
 from ccf_operator.domain.nodes.scrubbing import damaged_volumes, removed_generations, scrub_changes
@@ -430,7 +430,7 @@ def test_only_the_newest_removed_generations_are_told_and_each_once() -> None:
     ctx = context_with(network(committed=500), ended(many))
     ctx.status.volumes[0].removed = [0]
     update_ledger_checks(ctx)
-    assert ctx.status.volumes[0].removed == list(range(2000 - MOST_REMOVED, 2000))
+    assert ctx.status.volumes[0].removed == list(range(2000 - MAX_REMOVED, 2000))
     assert list(removed_generations(ctx)) == []
 
 

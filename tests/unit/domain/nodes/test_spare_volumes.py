@@ -8,7 +8,7 @@ import pytest
 
 from ccf_operator.api.service_status import QuorumStatus
 from ccf_operator.api.status import Condition, NetworkStatus, Phase
-from ccf_operator.api.volume_status import ScrubFailure, StagedRoom
+from ccf_operator.api.volume_status import ScrubFailure, StagedDiskSpace
 from ccf_operator.contract.scrub_report import dump_report
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import ScrubSpareVolume, ScrubVolume
@@ -48,7 +48,7 @@ def having_found(of: NetworkStatus, **found: Any) -> Draft:
         pytest.param({}, True, id="read whole an interval ago"),
         pytest.param({"check": check(whole_at=at(1))}, False, id="since"),
         pytest.param({"check": None}, True, id="never"),
-        pytest.param({"check": None, "room": StagedRoom(at=at(1), generation=0, ledger_bytes=0)}, False, id="new"),
+        pytest.param({"check": None, "room": StagedDiskSpace(at=at(1), generation=0, ledger_bytes=0)}, False, id="new"),
         pytest.param({"check": check(at=at(1), without_node=True, problem="…")}, False, id="tried since"),
         pytest.param({"check": check(damage="…")}, False, id="its node has gone for its damage"),
         pytest.param({"check": check(damage="…", without_node=True)}, True, id="it may have been mended"),

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from ccf_operator.api.node_status import Ended, EndEvidence, NodeRecord
+from ccf_operator.api.node_status import Ended, NodeRecord, TerminationEvidence
 from ccf_operator.domain.nodes.termination import (
     describe_termination,
     may_have_run_unseen,
@@ -23,7 +23,7 @@ def proof(view: PodView | None, *machines: MachineView, boot_id: str | None = "b
     return prove_pod_termination(on(boot_id=boot_id), view, {m.name: m for m in machines}, START)
 
 
-def evidence(view: PodView | None, *machines: MachineView) -> EndEvidence | None:
+def evidence(view: PodView | None, *machines: MachineView) -> TerminationEvidence | None:
     found = proof(view, *machines)
     return found.evidence if found is not None else None
 
@@ -32,7 +32,7 @@ def test_a_terminated_container_proves_the_end_whatever_the_phase() -> None:
     view = pod("n", phase="Running", ccf=ended_container(137, message="Killed"))
     found = proof(view, machine())
     assert found is not None
-    assert (found.evidence, found.exit_code, found.message) == (EndEvidence.CONTAINER_TERMINATED, 137, "Killed")
+    assert (found.evidence, found.exit_code, found.message) == (TerminationEvidence.CONTAINER_TERMINATED, 137, "Killed")
 
 
 @pytest.mark.parametrize("phase", ["Pending", "Running", "Succeeded", "Failed", "Unknown"])
@@ -46,16 +46,16 @@ def test_neither_absence_nor_an_unready_machine_proves_anything(silent: MachineV
 
 
 def test_a_machine_that_is_out_of_service_or_gone_is_a_persons_word() -> None:
-    assert evidence(None, machine(out_of_service=True)) is EndEvidence.OUT_OF_SERVICE
-    assert evidence(None, machine(uid="another")) is EndEvidence.MACHINE_DELETED
-    assert evidence(None) is EndEvidence.MACHINE_DELETED
+    assert evidence(None, machine(out_of_service=True)) is TerminationEvidence.OUT_OF_SERVICE
+    assert evidence(None, machine(uid="another")) is TerminationEvidence.MACHINE_DELETED
+    assert evidence(None) is TerminationEvidence.MACHINE_DELETED
 
 
 def test_a_machine_that_no_pass_has_shown_is_gone_too() -> None:
     view = pod("n", machine="m9")
     found = prove_pod_termination(None, view, {"m1": machine()}, START)
     assert found is not None
-    assert found.evidence is EndEvidence.MACHINE_DELETED
+    assert found.evidence is TerminationEvidence.MACHINE_DELETED
     assert prove_pod_termination(None, view, None, START) is None
 
 
@@ -67,13 +67,13 @@ def test_a_stage_that_failed_leaves_a_node_that_never_started() -> None:
     view = pod("n", stage=ContainerView(terminated=Terminated(3, message="claimed")), ccf=WAITING)
     found = proof(view, machine())
     assert found is not None
-    assert (found.evidence, found.exit_code) == (EndEvidence.NEVER_STARTED, 3)
+    assert (found.evidence, found.exit_code) == (TerminationEvidence.NEVER_STARTED, 3)
 
 
 def test_a_pod_deleted_before_it_had_a_machine_never_starts() -> None:
     assert evidence(pod("n", machine=None, ccf=ContainerView(), stage=ContainerView()), machine()) is None
     gone = pod("n", machine=None, deleting=True, ccf=ContainerView(), stage=ContainerView())
-    assert evidence(gone, machine()) is EndEvidence.NEVER_STARTED
+    assert evidence(gone, machine()) is TerminationEvidence.NEVER_STARTED
 
 
 REJECTIONS = ("NodeAffinity", "UnexpectedAdmissionError", "OutOfcpu", "Evicted", "Preempting", "NodeShutdown", "")
@@ -134,9 +134,9 @@ def test_a_report_and_a_word_about_its_machine_prove_the_end_of_one_that_was_rej
     report = ended(of, rejected(ccf=ended_container(137)))
     word = ended(of, rejected(), machine(out_of_service=True))
     assert report is not None
-    assert report.evidence is EndEvidence.CONTAINER_TERMINATED
+    assert report.evidence is TerminationEvidence.CONTAINER_TERMINATED
     assert word is not None
-    assert word.evidence is EndEvidence.OUT_OF_SERVICE
+    assert word.evidence is TerminationEvidence.OUT_OF_SERVICE
 
 
 @pytest.mark.parametrize("deleting", [True, False])
@@ -146,7 +146,7 @@ def test_one_that_was_never_seen_to_run_is_given_up_with_its_pod_and_it_is_said_
 ) -> None:
     found = ended(NEW, rejected(reason, deleting=deleting, message="node(s) didn't match"))
     assert found is not None
-    assert found.evidence is EndEvidence.NEVER_STARTED
+    assert found.evidence is TerminationEvidence.NEVER_STARTED
     assert (found.reason, found.message, found.disk_kept) == (reason or "Failed", "node(s) didn't match", False)
 
 
@@ -171,7 +171,7 @@ def test_it_may_have_run_where_nobody_looked_for_a_while_since_it_was_planned(
 
 def test_a_rejection_proves_nothing_of_a_pod_that_is_not_on_record() -> None:
     assert evidence(rejected(), machine()) is None
-    assert evidence(rejected(), machine(out_of_service=True)) is EndEvidence.OUT_OF_SERVICE
+    assert evidence(rejected(), machine(out_of_service=True)) is TerminationEvidence.OUT_OF_SERVICE
 
 
 def test_a_pod_that_is_still_staging_may_yet_start() -> None:
@@ -203,7 +203,7 @@ def test_an_end_that_the_runtime_did_not_see_tells_nothing_of_the_disk(reason: s
     # After a power cut the kubelet can report the end before the Kubernetes Node shows its new boot id.
     found = proof(pod("n", ccf=ended_container(255, reason=reason)), machine())
     assert found is not None
-    assert found.evidence is EndEvidence.CONTAINER_TERMINATED
+    assert found.evidence is TerminationEvidence.CONTAINER_TERMINATED
     assert not found.disk_kept
 
 
@@ -246,7 +246,7 @@ def test_the_words_of_whoever_kept_a_node_from_starting_are_told(wording) -> Non
     ):
         ended = prove_node_termination(NEW, pod("n", **{**none, **fields}), {"m1": machine()}, START, START)
         assert ended is not None
-        assert ended.evidence is EndEvidence.NEVER_STARTED
+        assert ended.evidence is TerminationEvidence.NEVER_STARTED
         assert all(part in describe_termination(ended) for part in data)
         assert describe_termination(ended) == wording
 

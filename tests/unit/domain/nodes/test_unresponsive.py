@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from ccf_operator.api.node_status import NodeRecord, SilenceCause
+from ccf_operator.api.node_status import NodeRecord, UnresponsiveCause
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import ConnectionFailure, NodeAnswers
 from ccf_operator.domain.draft import Draft
@@ -22,10 +22,10 @@ from ccf_operator.domain.steps.records import update_records
 from unit.domain.given import answers, at, context, ended_container, machine, pending, pod, record, status
 
 AGE = REPORTED_AFTER.total_seconds()
-TIMED_OUT = NodeAnswers(silence=ConnectionFailure(SilenceCause.TIMED_OUT, "connection timed out"))
+TIMED_OUT = NodeAnswers(silence=ConnectionFailure(UnresponsiveCause.TIMED_OUT, "connection timed out"))
 NOT_YET = NodeAnswers(problem="it has been asked, and has not answered yet")
 MUTE = NodeAnswers(
-    reached=True, node_id="ab" * 32, silence=ConnectionFailure(SilenceCause.NO_REPLY, "connected, then nothing")
+    reached=True, node_id="ab" * 32, silence=ConnectionFailure(UnresponsiveCause.NO_REPLY, "connected, then nothing")
 )
 
 
@@ -128,7 +128,7 @@ def test_a_cause_of_another_address_is_not_kept() -> None:
 
 def test_of_many_the_first_are_named_and_the_others_counted(wording) -> None:
     of = status(*(record(n) for n in "abcde"))
-    refused = NodeAnswers(silence=ConnectionFailure(SilenceCause.REFUSED, "connection refused"))
+    refused = NodeAnswers(silence=ConnectionFailure(UnresponsiveCause.REFUSED, "connection refused"))
     for after in (100, 100 + AGE):
         ctx = context(of, after=after, answers={**dict.fromkeys("acde", TIMED_OUT), "b": refused})
         update_records(ctx)

@@ -9,12 +9,12 @@ from ccf_operator.api.attempt_status import CandidateResult
 from ccf_operator.api.node_status import (
     Command,
     Ended,
-    EndEvidence,
     NeverRan,
     NodeRecord,
     Silence,
-    SilenceCause,
     StopReason,
+    TerminationEvidence,
+    UnresponsiveCause,
 )
 from ccf_operator.api.status import JoinFailures, NetworkStatus
 from ccf_operator.contract.stage_report import ExitCode
@@ -125,7 +125,7 @@ def test_what_events_alone_tell_is_in_the_way_of_pods_and_claims_that_are_wanted
 
 def silent(**fields: Any) -> NetworkStatus:
     words = "connection timed out"
-    known = Silence(since=given.at(0), cause=SilenceCause.TIMED_OUT, address="10.0.0.1:8443", words=words)
+    known = Silence(since=given.at(0), cause=UnresponsiveCause.TIMED_OUT, address="10.0.0.1:8443", words=words)
     return given.status(given.record("a", **{"silence": known, **fields}))
 
 
@@ -149,7 +149,7 @@ def test_of_a_node_that_is_given_up_nothing_is_in_the_way() -> None:
     assert said(given.status(given.record("a", stop="NotNeeded")), pods=pods(ccf=WAITS)) == []
 
 
-ABORTED = Ended(evidence=EndEvidence.CONTAINER_TERMINATED, at=given.START, exit_code=134, message="no such key")
+ABORTED = Ended(evidence=TerminationEvidence.CONTAINER_TERMINATED, at=given.START, exit_code=134, message="no such key")
 ABORT = "CCF/Pod a/Aborted"
 
 
@@ -252,7 +252,7 @@ def test_a_volume_that_had_no_room_for_a_joiner_is_told_until_one_has_joined(wor
 
 
 def test_a_candidate_that_lacked_room_is_told_once_with_the_bytes_where_it_says_them(wording) -> None:
-    ended = Ended(at=given.START, evidence=EndEvidence.CONTAINER_TERMINATED, exit_code=ExitCode.NO_ROOM)
+    ended = Ended(at=given.START, evidence=TerminationEvidence.CONTAINER_TERMINATED, exit_code=ExitCode.NO_ROOM)
     ended.never_ran = NeverRan.STAGE_FAILED
     recorded = given.record("a", command=Command.RECOVER, attempt=1, ended=ended)
 

@@ -7,7 +7,7 @@ import pytest
 
 from ccf_operator.api.attempt_status import Attempt, AttemptPhase, Candidate, Start
 from ccf_operator.api.governance_status import GovernanceStatus, MembersStatus, ProposalStatus, SharesStatus
-from ccf_operator.api.node_status import Command, EndEvidence, Silence, SilenceCause
+from ccf_operator.api.node_status import Command, Silence, TerminationEvidence, UnresponsiveCause
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleSource
 from ccf_operator.api.operator_member_status import AwaitedProposal, OperatorMemberStatus
 from ccf_operator.api.required_action import ActionKind, Actor
@@ -140,7 +140,7 @@ def test_a_first_node_that_failed_says_how_and_names_two_commands(wording) -> No
 
 
 def test_a_first_node_that_never_started_is_told_as_tried_again() -> None:
-    rejected = end(EndEvidence.NEVER_STARTED).model_copy(update={"reason": "NodeAffinity"})
+    rejected = end(TerminationEvidence.NEVER_STARTED).model_copy(update={"reason": "NodeAffinity"})
     summary = told(status(FIRST.model_copy(update={"ended": rejected}), service=ServiceStatus()))
     assert (summary.phase, summary.reason) == (Phase.CREATING, "StartFailed")
     assert health_of(summary.phase, summary.reason) is Health.WORKS
@@ -148,7 +148,7 @@ def test_a_first_node_that_never_started_is_told_as_tried_again() -> None:
 
 
 def test_a_first_node_that_may_have_run_unseen_is_not_said_to_be_tried_again() -> None:
-    evicted = end(EndEvidence.NEVER_STARTED).model_copy(
+    evicted = end(TerminationEvidence.NEVER_STARTED).model_copy(
         update={"reason": "Evicted", "message": "low on memory", "exit_code": None, "unseen": True}
     )
     summary = told(status(FIRST.model_copy(update={"ended": evicted}), service=ServiceStatus()))
@@ -187,7 +187,9 @@ def test_what_a_first_node_waits_for(wording) -> None:
 
 
 def test_a_first_node_or_a_joiner_that_runs_and_does_not_answer_is_not_told_as_starting(wording) -> None:
-    silence = Silence(since=at(0), cause=SilenceCause.TIMED_OUT, address="10.0.0.1:8443", words="connection timed out")
+    silence = Silence(
+        since=at(0), cause=UnresponsiveCause.TIMED_OUT, address="10.0.0.1:8443", words="connection timed out"
+    )
     first = FIRST.model_copy(update={"silence": silence, "node_id": None})
     of = status(first, service=ServiceStatus())
     assert silence.address not in told(of, after=29).message
@@ -449,9 +451,9 @@ def test_nodes_that_are_missing_from_a_recovered_service_are_named(wording) -> N
 
 
 def test_nodes_that_may_have_run_while_nobody_looked_are_named_where_ends_are_awaited(wording) -> None:
-    unseen = end(EndEvidence.NEVER_STARTED)
+    unseen = end(TerminationEvidence.NEVER_STARTED)
     unseen.unseen = True
-    known = record("b", ended=unseen), record("c", ended=end(EndEvidence.NEVER_STARTED))
+    known = record("b", ended=unseen), record("c", ended=end(TerminationEvidence.NEVER_STARTED))
     begun = Start(token="start-1", attempt=1, decision="drill", at=at(0), ending_since=at(0))
     summary = told(status(record("a", ended=end()), *known, start=begun), after=10**4)
     assert summary.message == wording

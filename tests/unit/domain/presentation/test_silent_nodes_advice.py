@@ -10,7 +10,7 @@ import pytest
 
 from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.decision import Action, CCFRecoveryDecisionSpec
-from ccf_operator.api.node_status import Command, Machine, NodeRecord, Silence, SilenceCause
+from ccf_operator.api.node_status import Command, Machine, NodeRecord, Silence, UnresponsiveCause
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.service_status import QuorumStatus, Verdict
 from ccf_operator.api.status import NetworkStatus
@@ -50,7 +50,7 @@ from unit.domain.given import (
 from unit.domain.presentation.summaries import Summary, summarize
 
 NAMES = "abc"
-TIMED_OUT = NodeAnswers(silence=ConnectionFailure(SilenceCause.TIMED_OUT, "connection timed out"))
+TIMED_OUT = NodeAnswers(silence=ConnectionFailure(UnresponsiveCause.TIMED_OUT, "connection timed out"))
 READY = {"m1": machine()}
 DARK = {"m1": machine(ready=False)}
 BEHIND = {labels.TRAFFIC: "true"}
@@ -59,7 +59,7 @@ ENDS = ("kubectl taint", "delete pod", "delete ccf", "delete its Node object", "
 
 
 def silence(ip: str = "10.0.0.1") -> Silence:
-    return Silence(since=at(0), cause=SilenceCause.TIMED_OUT, address=f"{ip}:8443", words="connection timed out")
+    return Silence(since=at(0), cause=UnresponsiveCause.TIMED_OUT, address=f"{ip}:8443", words="connection timed out")
 
 
 def silent_service(**fields: Any) -> NetworkStatus:

@@ -9,7 +9,7 @@ import pytest
 from ccf_operator.api.attempt_status import Timeline
 from ccf_operator.api.node_status import StopReason
 from ccf_operator.api.required_action import ActionKind
-from ccf_operator.controller.observe.node_poller import CHANCE_SECONDS, FRESH_SECONDS
+from ccf_operator.controller.observe.node_poller import FRESH_SECONDS, NODE_POLL_TIMEOUT
 from ccf_operator.domain.presentation.silent_nodes_advice import advise_on_suspected_loss
 from ccf_operator.domain.quorum.quorum_loss import Deadlock
 from ccf_operator.domain.quorum.survivors import SETTLE_TIME, judge_deadlock
@@ -110,7 +110,7 @@ def test_a_survivor_with_an_unknown_leadership_state_may_be_the_primary() -> Non
 
 
 def test_answers_count_only_if_they_are_newer_than_every_termination() -> None:
-    assert judge(after=CHANCE_SECONDS + FRESH_SECONDS) is Deadlock.EXPECTED
+    assert judge(after=NODE_POLL_TIMEOUT + FRESH_SECONDS) is Deadlock.EXPECTED
     assert judge(after=SETTLE_TIME.total_seconds()) is Deadlock.CONFIRMED
 
 

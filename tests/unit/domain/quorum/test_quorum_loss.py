@@ -7,8 +7,8 @@ from hypothesis import strategies as st
 from ccf_operator.domain.quorum.quorum_loss import Testimony as Witness
 from ccf_operator.domain.quorum.quorum_loss import (
     agreed_primary,
-    cannot_form_again,
     deciding_minority,
+    has_lost_majority,
     judge_loss,
     majority,
     possible_configurations,
@@ -31,7 +31,7 @@ def test_a_loss_leaves_fewer_than_a_majority(case: tuple[int, int]) -> None:
     size, gone = case
     nodes = frozenset(str(i) for i in range(size))
     ended = frozenset(str(i) for i in range(gone))
-    assert cannot_form_again(nodes, ended) == (size - gone < size // 2 + 1)
+    assert has_lost_majority(nodes, ended) == (size - gone < size // 2 + 1)
 
 
 def loss(

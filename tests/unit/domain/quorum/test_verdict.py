@@ -2,7 +2,7 @@ from __future__ import annotations
 
 import pytest
 
-from ccf_operator.api.node_status import Command, EndEvidence, Silence, SilenceCause
+from ccf_operator.api.node_status import Command, Silence, TerminationEvidence, UnresponsiveCause
 from ccf_operator.api.service_status import Participation, QuorumStatus, Verdict
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
@@ -13,7 +13,7 @@ from unit.domain.given import answers, at, config, configuration, context, end, 
 
 ABC = configuration("a", "b", "c")
 ALIVE = (record("a", command=Command.START), record("b"), record("c"))
-TWO_GONE = (record("a", ended=end()), record("b", ended=end(EndEvidence.OUT_OF_SERVICE)), record("c"))
+TWO_GONE = (record("a", ended=end()), record("b", ended=end(TerminationEvidence.OUT_OF_SERVICE)), record("c"))
 
 
 def after_pass(of: NetworkStatus, said: dict[str, NodeAnswers], after: float = 0) -> Draft:
@@ -114,7 +114,7 @@ MUTED = tuple(
     one.model_copy(
         update={
             "silence": Silence(
-                since=at(0), cause=SilenceCause.REFUSED, address="10.0.0.1:8443", words="connection refused"
+                since=at(0), cause=UnresponsiveCause.REFUSED, address="10.0.0.1:8443", words="connection refused"
             )
         }
     )

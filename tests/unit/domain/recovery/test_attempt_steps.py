@@ -12,7 +12,7 @@ from ccf_operator.domain.decide import decide
 from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.recovery.results import ABORTS
 from ccf_operator.domain.steps.attempt import reconcile_attempt
-from ccf_operator.domain.steps.fencing import skip_if_silent
+from ccf_operator.domain.steps.fencing import skip_if_unresponsive
 from unit.domain.given import (
     START,
     answers,
@@ -119,5 +119,5 @@ def test_a_volume_is_not_done_without_whose_node_may_yet_be_heard() -> None:
     for said, result in ((AWAITED, None), (replace(AWAITED, awaited=False), CandidateResult.UNREACHABLE)):
         ctx = context(status(running, attempt=of.model_copy(deep=True)), after=10, answers={"s": said})
         assert ctx.status.attempt is not None
-        skip_if_silent(ctx, ctx.status.attempt.candidates[0])
+        skip_if_unresponsive(ctx, ctx.status.attempt.candidates[0])
         assert ctx.status.attempt.candidates[0].result is result

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.attempt_status import Candidate, CandidateResult, CandidateStage
-from ccf_operator.api.node_status import EndEvidence, PodState
+from ccf_operator.api.node_status import PodState, TerminationEvidence
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.observation import ContainerView
 from ccf_operator.domain.spec_digests import pod_spec_digest
@@ -73,14 +73,14 @@ def test_a_candidate_whose_tries_are_over_is_tried_again_once_the_spec_is_correc
 @pytest.mark.parametrize(
     ("evidence", "code", "again"),
     [
-        (EndEvidence.CONTAINER_TERMINATED, 1, True),
-        (EndEvidence.CONTAINER_TERMINATED, 137, False),
-        (EndEvidence.NEVER_STARTED, 4, False),
+        (TerminationEvidence.CONTAINER_TERMINATED, 1, True),
+        (TerminationEvidence.CONTAINER_TERMINATED, 137, False),
+        (TerminationEvidence.NEVER_STARTED, 4, False),
     ],
     ids=["it gave up", "it was killed", "stage found damage"],
 )
 def test_a_process_that_gave_up_may_have_done_so_over_its_image_or_its_command(
-    evidence: EndEvidence, code: int, again: bool
+    evidence: TerminationEvidence, code: int, again: bool
 ) -> None:
     of = candidate("a", result=CandidateResult.DAMAGED, spec_digest=BEFORE)
     ended = end(evidence).model_copy(update={"exit_code": code})

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.attempt_status import Attempt, CandidateResult, Timeline
-from ccf_operator.api.node_status import Command, EndEvidence, NodeRecord, StopReason
+from ccf_operator.api.node_status import Command, NodeRecord, StopReason, TerminationEvidence
 from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.draft import Draft
@@ -239,7 +239,7 @@ def test_bystanders_of_the_lost_service_make_room() -> None:
     node = ctx.status.node("j")
     assert node is not None
     assert node.stop is not None
-    assert EndEvidence.NEVER_STARTED.value == "NeverStarted"
+    assert TerminationEvidence.NEVER_STARTED.value == "NeverStarted"
 
 
 def test_a_try_that_waits_for_its_time_is_given_up_when_the_claim_goes() -> None:

@@ -8,12 +8,12 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.attempt_status import AttemptPhase
-from ccf_operator.api.node_status import Command, EndEvidence, PodState, StopReason
+from ccf_operator.api.node_status import Command, PodState, StopReason, TerminationEvidence
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.observation import ContainerView
 from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.recovery.orphaned_joiners import are_joiners_orphaned, is_opening_excluded
-from ccf_operator.domain.recovery.recovered_network import find_hopeless, recovering_view
+from ccf_operator.domain.recovery.recovered_network import find_unopenable_network, recovering_view
 from ccf_operator.domain.steps.attempt import reconcile_recovered_network
 from unit.domain.given import (
     NEW,
@@ -110,19 +110,19 @@ def test_a_joiner_that_is_being_staged_does_not_hold_up_an_attempt_that_nobody_h
     assert ctx.status.attempt is not None
     assert [one.stop for one in ctx.status.nodes] == [None, None, StopReason.TARGET_GONE if has_ended else None]
     ctx.status.nodes[-1].ended = end()
-    assert (find_hopeless(ctx, recovering_view(ctx)) is not None) is has_ended
+    assert (find_unopenable_network(ctx, recovering_view(ctx)) is not None) is has_ended
 
 
 @pytest.mark.parametrize(
     ("evidence", "unseen", "doubted"),
     [
-        (EndEvidence.NEVER_STARTED, False, []),
-        (EndEvidence.NEVER_STARTED, True, [2]),
-        (EndEvidence.CONTAINER_TERMINATED, False, [2]),
+        (TerminationEvidence.NEVER_STARTED, False, []),
+        (TerminationEvidence.NEVER_STARTED, True, [2]),
+        (TerminationEvidence.CONTAINER_TERMINATED, False, [2]),
     ],
 )
 def test_only_a_joiner_that_may_have_run_may_have_written_an_opening(
-    evidence: EndEvidence, unseen: bool, doubted: list[int]
+    evidence: TerminationEvidence, unseen: bool, doubted: list[int]
 ) -> None:
     """Where a volume that may show one cannot be read, a person has to approve the next attempt."""
     ended = end().model_copy(update={"evidence": evidence, "unseen": unseen})

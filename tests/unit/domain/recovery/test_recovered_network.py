@@ -14,7 +14,7 @@ from ccf_operator.api.attempt_status import (
     PriorNetwork,
     Timeline,
 )
-from ccf_operator.api.node_status import Command, Ended, EndEvidence, NodeRecord
+from ccf_operator.api.node_status import Command, Ended, NodeRecord, TerminationEvidence
 from ccf_operator.api.status import JoinFailures
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.draft import Draft
@@ -557,6 +557,6 @@ def test_joiners_that_ended_before_they_were_met_are_no_survivors() -> None:
 
 
 def test_the_machine_of_the_winner_lost_is_its_end() -> None:
-    gone: Ended = end(EndEvidence.OUT_OF_SERVICE)
+    gone: Ended = end(TerminationEvidence.OUT_OF_SERVICE)
     assert past(after_pass(winner(ended=gone))) is AttemptResult.SUPERSEDED
     assert volume("v-a").lineage == [0]

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.attempt_status import Candidate, CandidateResult, CandidateStage, Survey
-from ccf_operator.api.node_status import Ended, EndEvidence, NeverRan
+from ccf_operator.api.node_status import Ended, NeverRan, TerminationEvidence
 from ccf_operator.api.spec import Recovery
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.observation import ContainerView, PodView, ReadProgress, Terminated
@@ -149,7 +149,9 @@ def test_a_service_made_from_nothing_is_no_recovery() -> None:
     assert result(judged(recovering("2.1"))) is CandidateResult.DAMAGED
 
 
-def ended_with(code: int, evidence: EndEvidence = EndEvidence.CONTAINER_TERMINATED, **fields: Any) -> Ended:
+def ended_with(
+    code: int, evidence: TerminationEvidence = TerminationEvidence.CONTAINER_TERMINATED, **fields: Any
+) -> Ended:
     return end(evidence).model_copy(update={"exit_code": code, **fields})
 
 
@@ -183,7 +185,9 @@ def test_the_log_does_not_decide_between_damage_and_a_retry(
         pytest.param(None, 2, id="running"),
         pytest.param(ended_with(134), 3, id="aborted"),
         pytest.param(ended_with(137), 2, id="killed"),
-        pytest.param(ended_with(8, EndEvidence.NEVER_STARTED, never_ran=NeverRan.STAGE_FAILED), None, id="full"),
+        pytest.param(
+            ended_with(8, TerminationEvidence.NEVER_STARTED, never_ran=NeverRan.STAGE_FAILED), None, id="full"
+        ),
     ],
 )
 def test_aborts_stop_counting_when_the_volume_is_found_full(ended: Ended | None, aborts: int | None) -> None:
@@ -194,7 +198,7 @@ def test_aborts_stop_counting_when_the_volume_is_found_full(ended: Ended | None,
 
 def test_of_the_report_of_stage_people_are_told_the_error_alone(wording) -> None:
     report = json.dumps({"version": 1, "outcome": "Missing", "error": "no directory gen-0/ledger", "survey": None})
-    ended = ended_with(4, EndEvidence.NEVER_STARTED, never_ran=NeverRan.STAGE_FAILED, message=report)
+    ended = ended_with(4, TerminationEvidence.NEVER_STARTED, never_ran=NeverRan.STAGE_FAILED, message=report)
     found = judged(ended=ended)
     assert found is not None
     assert "no directory gen-0/ledger" in found.detail
@@ -210,9 +214,10 @@ def test_a_node_that_was_ended_says_nothing_of_its_ledger_and_is_tried_again(cod
 
 
 @pytest.mark.parametrize(
-    "evidence", [EndEvidence.NEVER_STARTED, EndEvidence.MACHINE_DELETED, EndEvidence.OUT_OF_SERVICE]
+    "evidence",
+    [TerminationEvidence.NEVER_STARTED, TerminationEvidence.MACHINE_DELETED, TerminationEvidence.OUT_OF_SERVICE],
 )
-def test_so_is_one_that_never_started_or_lost_its_machine(evidence: EndEvidence) -> None:
+def test_so_is_one_that_never_started_or_lost_its_machine(evidence: TerminationEvidence) -> None:
     found = judged(ended=ended_with(0, evidence), view=None)
     assert found is not None
     assert (found.result, found.again) == (CandidateResult.UNREACHABLE, True)
@@ -229,7 +234,7 @@ def test_so_is_one_that_never_started_or_lost_its_machine(evidence: EndEvidence)
     ],
 )
 def test_what_stage_ended_with(code: int, expected: CandidateResult, again: bool) -> None:
-    found = judged(ended=ended_with(code, EndEvidence.NEVER_STARTED, never_ran=NeverRan.STAGE_FAILED))
+    found = judged(ended=ended_with(code, TerminationEvidence.NEVER_STARTED, never_ran=NeverRan.STAGE_FAILED))
     assert found is not None
     assert (found.result, found.again) == (expected, again)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from ccf_operator.api.node_status import Ended, EndEvidence, NodeRecord
+from ccf_operator.api.node_status import Ended, NodeRecord, TerminationEvidence
 from ccf_operator.domain.recovery.data_loss.assessment import tolerated_volume_losses
 from unit.domain.given import configuration, context, end, on, record, spec, status
 
@@ -26,8 +26,8 @@ def test_the_machines_with_most_volumes_are_taken_to_go_first(machines: str, exp
     [
         (end(), 1),
         (end(kept=False), 0),
-        (end(EndEvidence.OUT_OF_SERVICE, kept=False), 0),
-        (end(EndEvidence.MACHINE_DELETED, kept=False), 0),
+        (end(TerminationEvidence.OUT_OF_SERVICE, kept=False), 0),
+        (end(TerminationEvidence.MACHINE_DELETED, kept=False), 0),
     ],
 )
 def test_a_volume_that_may_lack_what_was_written_last_does_not_count(ended: Ended, expected: int) -> None:

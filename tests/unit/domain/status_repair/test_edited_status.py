@@ -9,7 +9,7 @@ import pytest
 
 from ccf_operator.api.attempt_status import AttemptResult, AttemptSummary, Start
 from ccf_operator.api.decision import Action, DecisionState
-from ccf_operator.api.node_status import Command, EndEvidence, NodeRecord
+from ccf_operator.api.node_status import Command, NodeRecord, TerminationEvidence
 from ccf_operator.api.restore_status import Adopted
 from ccf_operator.api.service_status import HighWaterMark, ServiceStatus
 from ccf_operator.api.status import Counters, DecisionRecord, NetworkStatus
@@ -76,9 +76,9 @@ def network(first: NodeRecord, after: float = 0, heard: bool = True, **fields: A
     return Draft.of(observation(of, after=after, **{**observed, **fields}))
 
 
-@pytest.mark.parametrize("evidence", [EndEvidence.CONTAINER_TERMINATED, EndEvidence.NEVER_STARTED])
+@pytest.mark.parametrize("evidence", [TerminationEvidence.CONTAINER_TERMINATED, TerminationEvidence.NEVER_STARTED])
 @pytest.mark.parametrize("heard", [True, False])
-def test_a_node_has_not_ended_that_runs(evidence: EndEvidence, heard: bool) -> None:
+def test_a_node_has_not_ended_that_runs(evidence: TerminationEvidence, heard: bool) -> None:
     ctx = network(record("a", ended=end(evidence)), heard=heard)
     correct_terminations(ctx)
     assert ctx.status.nodes[0].ended is None
@@ -106,7 +106,7 @@ def test_a_node_said_to_have_ended_that_serves_is_neither_released_nor_replaced(
     ids=["it reports", "it is silent", "the word stands", "it has booted", "it is another", "not known"],
 )
 def test_a_word_that_was_taken_back_does_not_stand_against_the_machine(there: Any, of: Any, taken_back: bool) -> None:
-    gone = record("a", machine=of, ended=end(EndEvidence.OUT_OF_SERVICE))
+    gone = record("a", machine=of, ended=end(TerminationEvidence.OUT_OF_SERVICE))
     ctx = network(gone, heard=False, machines={"m1": there})
     correct_terminations(ctx)
     assert (ctx.status.nodes[0].ended is None) is taken_back

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator, Sequence
 from itertools import accumulate
 
 from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult, Opening, Survey
-from ccf_operator.api.node_status import EndEvidence
+from ccf_operator.api.node_status import TerminationEvidence
 from ccf_operator.api.spec import Recovery
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
@@ -37,7 +37,7 @@ from ccf_operator.domain.recovery.data_loss.findings import (
     PriorNetworkOpened,
     TooFewLedgers,
 )
-from ccf_operator.domain.recovery.next_attempt import volumes_of, wrote_last
+from ccf_operator.domain.recovery.next_attempt import is_latest_generation, volumes_of
 from ccf_operator.domain.recovery.ranking import best_candidate, ledger_end, recovered_candidates, surpassed_candidates
 
 
@@ -46,7 +46,7 @@ def assess_data_loss(status: NetworkStatus, attempt: Attempt, recovery_spec: Rec
     doubtful = status.prior_network(Opening.DOUBTFUL)
     ledgers = assess_ledgers(
         attempt,
-        lambda node: doubt_about_disk(status, recovery_spec, node),
+        lambda node: why_writes_may_be_lost(status, recovery_spec, node),
         doubtful.public_key if doubtful is not None else None,
     )
     findings = list(ledgers.findings)
@@ -130,7 +130,7 @@ def _volumes_by_machine(context: ReadOnlyContext, nodes: Sequence[str]) -> list[
         # Without a node record, it is unknown how the node terminated, so relying on its volume requires approval.
         if record is None or context.claim(volume) is None or volume in incomplete:
             continue
-        if record.ended is None or doubt_about_disk(context.status, context.spec.recovery, node) is None:
+        if record.ended is None or why_writes_may_be_lost(context.status, context.spec.recovery, node) is None:
             found[record.machine.name if record.machine is not None else volume] += 1
     return list(found.values())
 
@@ -147,10 +147,10 @@ def _spare_machines(volumes: Sequence[int], need: int) -> int:
 def incomplete_volumes(status: NetworkStatus) -> set[str]:
     """Return the volumes that lack the start of the ledger, because their latest node is not backfilled yet."""
     lacking = (record for record in status.nodes if record.backfill is not None)
-    return {record.volume for record in lacking if wrote_last(status, record.volume, record.generation)}
+    return {record.volume for record in lacking if is_latest_generation(status, record.volume, record.generation)}
 
 
-def doubt_about_disk(status: NetworkStatus, recovery_spec: Recovery, node_id: str) -> DiskDoubt | None:
+def why_writes_may_be_lost(status: NetworkStatus, recovery_spec: Recovery, node_id: str) -> DiskDoubt | None:
     """Return why a node's last writes may be missing from its volume, or None if they are known to be there."""
     if recovery_spec.trust_machine_disks:
         return None
@@ -160,11 +160,11 @@ def doubt_about_disk(status: NetworkStatus, recovery_spec: Recovery, node_id: st
     if record is None or record.ended is None:
         return DiskDoubt.END_NOT_SEEN
     match record.ended.evidence:
-        case EndEvidence.CONTAINER_TERMINATED:
+        case TerminationEvidence.CONTAINER_TERMINATED:
             return None if record.ended.disk_kept else DiskDoubt.MACHINE_RESTARTED
-        case EndEvidence.OUT_OF_SERVICE:
+        case TerminationEvidence.OUT_OF_SERVICE:
             return DiskDoubt.OUT_OF_SERVICE
-        case EndEvidence.MACHINE_DELETED:
+        case TerminationEvidence.MACHINE_DELETED:
             return DiskDoubt.MACHINE_DELETED
         case _:
             return DiskDoubt.END_NOT_SEEN

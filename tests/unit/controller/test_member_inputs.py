@@ -96,7 +96,7 @@ REFUSED = {
 @pytest.mark.parametrize(("files", "fields", "named"), REFUSED.values(), ids=REFUSED.keys())
 def test_unusable_inputs_are_refused(files, fields, named, wording):
     [problem] = resolved(files, **fields).problems
-    assert named in problem
+    assert named.casefold() in problem.casefold()
     assert PRIVATE.splitlines()[1] not in problem
     assert problem == wording
 

@@ -1,7 +1,7 @@
 """What a copy of a ledger costs beside `rclone copy`: `python -m integration.backup_speed RCLONE [MEGABYTES [ROUNDS]]`.
 
 Both copy the same directory to the same S3 server on loopback, over TLS, each in a process of its own, in turn. Not a
-test: its numbers are for docs/performance.md.
+test: its numbers are for docs/reference/performance.md.
 """
 
 from __future__ import annotations

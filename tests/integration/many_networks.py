@@ -6,7 +6,7 @@ candidates are created when one network is lost, and a tenth of all. Then start 
 directory with its `operator` and `crds`. Each build has an API server of its own and opens its networks itself, for an
 old one does not understand the status of a new one.
 The API server, kubelets and CCF nodes are those of the integration tests. Networks that are not to be lost are copies
-of one, and share its nodes. Not a test: its numbers are for docs/performance.md.
+of one, and share its nodes. Not a test: its numbers are for docs/reference/performance.md.
 """
 
 from __future__ import annotations

@@ -4,7 +4,7 @@ One file of so many small entries is read by our reader, by that of the checkout
 that of PyPI's `ccf` 7: each in a process of its own on one core, in turn; as a committed file, and as one that is still
 written. What counts is the least processor time of the rounds, less that for a ledger of a few entries, which is the
 start of the program. Then a ledger of so many megabytes is surveyed twice, as by a candidate. Not a test: its numbers
-are for docs/performance.md.
+are for docs/reference/performance.md.
 """
 
 from __future__ import annotations

@@ -1562,7 +1562,8 @@ spec:
                       type: string
                       maxLength: 4096
                   runtimeClassName:
-                    description: RuntimeClass of the node pods, for example one for confidential containers.
+                    description: RuntimeClass of the node pods. Confidential runtimes are not supported. Kata Containers with
+                      `shared_fs=none` may never write to the volume, which would lose the ledger.
                     type: string
                     minLength: 1
                     maxLength: 253

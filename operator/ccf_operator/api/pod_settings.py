@@ -181,7 +181,9 @@ class Pods(ApiModel):
         'autoscaler: `karpenter.sh/do-not-disrupt: "true"`.',
     )
     runtime_class_name: ObjectName | None = Field(
-        default=None, description="RuntimeClass of the node pods, for example one for confidential containers."
+        default=None,
+        description="RuntimeClass of the node pods. Confidential runtimes are not supported. Kata Containers with "
+        "`shared_fs=none` may never write to the volume, which would lose the ledger.",
     )
     supplemental_groups: list[Annotated[int, Field(ge=1, le=2_147_483_647)]] = Field(
         default_factory=list,

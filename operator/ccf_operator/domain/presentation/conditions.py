@@ -137,7 +137,7 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
     ),
     ConditionMeaning(
         ConditionType.LEDGERS_INTACT,
-        "The [last verification](../explanation/ledgers-and-snapshots.md#what-rots) found no damaged ledger. Unknown "
+        "The [last verification](../concepts/storage.md#verification) found no damaged ledger. Unknown "
         "means that a node's ledger has not been verified yet or cannot be read, or that verification is off "
         "(`ReadWriteOncePod` or `scrubInterval: 0s`). If the condition is False, its message explains what to do.",
         _code_list("Verified", "Damaged", "SpareVolumeDamaged", "NotVerifiedYet", "NotReadable", "NotScrubbed"),

@@ -1,4 +1,4 @@
-"""docs/how-to/upgrade-the-operator.md, and the upgrade command of each release, run while a network serves."""
+"""docs/operate/upgrade-the-operator.md, and the upgrade command of each release, run while a network serves."""
 
 from __future__ import annotations
 
@@ -71,14 +71,14 @@ def terminal(environment: Environment, setting: Setting, tmp_path: Path) -> Iter
 def test_the_operator_is_upgraded_in_the_middle_of_a_recovery(
     network: NewNetwork, environment: Environment, terminal: Terminal, earlier: Path, earlier_spec
 ) -> None:
-    page = Reading("how-to/upgrade-the-operator.md", __file__)
+    page = Reading("operate/upgrade-the-operator.md", __file__)
     terminal.run(f"export TAG={environment.operator_image.rpartition(':')[2]}")
     try:
         install_checkout(environment, earlier)
         bank = network(spec=earlier_spec).busy()
         bank.kill(*bank.trusted()[:2])
         chosen = bank.wait_for_winner()
-        assert "bank" in terminal.follow(page.section("Upgrade the operator"), within=300)
+        assert "bank" in terminal.follow(page.section("Upgrade the release"), within=300)
         [only] = bank.let_members_recover()["history"]
     finally:
         install(environment)
@@ -98,7 +98,7 @@ def test_a_release_is_upgraded_by_its_own_documented_command(
         pytest.skip(f"the releases need the simulator's image of CCF {ITS_CCF}")
     checkout = unpack(release, tmp_path)
     page = (checkout / "docs" / UPGRADE_PAGES[release]).read_text()
-    [upgrade] = re.findall(r"(?m)^helm upgrade .*image\.tag=\$TAG.*$", page)
+    [upgrade] = re.findall(r"(?m)^ *helm upgrade .*image\.tag=\$TAG.*$", page)
     terminal.run(f"export TAG={environment.operator_image.rpartition(':')[2]}")
     spec = {**KNOWN_TO_EARLIER, "image": simulator_image(ITS_CCF)}
     try:

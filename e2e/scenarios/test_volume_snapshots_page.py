@@ -1,4 +1,4 @@
-"""docs/how-to/take-volume-snapshots.md, followed on a CSI driver; and the retention that it tells of."""
+"""Follows docs/operate/volume-snapshots.md with a CSI driver, and tests the retention of snapshots."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ pytestmark = pytest.mark.extended
 
 
 def test_snapshots_before_a_recovery_and_as_a_backup(network: NewNetwork, setting: Setting, tmp_path: Path) -> None:
-    page = Reading("how-to/take-volume-snapshots.md", __file__)
+    page = Reading("operate/volume-snapshots.md", __file__)
     storage_class, snapshot_class = setting.faults.csi_classes()
     bank = network(spec={"storage": {"storageClassName": storage_class}}).open()
     bank.write()
     with open_terminal(setting, tmp_path) as terminal:
         terminal.run(f"STORAGE_CLASS={storage_class} SNAPSHOT_CLASS={snapshot_class}")
-        terminal.follow(page.section("Before a recovery"))
+        terminal.follow(page.section("Take snapshots before each recovery"))
         volumes = bank.volumes()
         bank.kill(*bank.trusted()[:2])
         assert [one["volumeSnapshot"]["state"] for one in bank.wait_for_winner()["candidates"]] == ["Taken"] * 3
@@ -34,7 +34,7 @@ def test_snapshots_before_a_recovery_and_as_a_backup(network: NewNetwork, settin
         assert {one["spec"]["source"]["persistentVolumeClaimName"] for one in taken} == volumes
         bank.let_members_recover()
 
-        terminal.follow(page.section("As a backup"), within=330)
+        terminal.follow(page.section("Take a snapshot as a backup"), within=330)
         made = bank.kubectl.get("ccfbackup", "bank-monday")["status"]
         assert made["recoveryCount"] == 1
         eventually("the temporary volume is gone", lambda: bank.kubectl.names("pvc") == bank.volumes(), within=60)
@@ -42,7 +42,7 @@ def test_snapshots_before_a_recovery_and_as_a_backup(network: NewNetwork, settin
         again = network(name="again", nodes=1, consortium=bank.consortium, client=bank.client, spec=bank.spec)
         bank.kubectl.apply(*bank.consortium.config_maps(again.name))
         (tmp_path / "bank.yaml").write_text(json.dumps(again.manifest()))
-        terminal.follow(page.section("Restore"))
+        terminal.follow(page.section("Restore a snapshot"))
     page.finish()
     again.wait_for(
         "the restore is refused while the original network exists",

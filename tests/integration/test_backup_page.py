@@ -1,4 +1,4 @@
-"""What docs/how-to/back-up-and-restore.md tells people to do, done on a network that really runs, and an S3 server."""
+"""Follows docs/operate/back-up-and-restore.md with a running network and an S3 server."""
 
 from __future__ import annotations
 
@@ -14,23 +14,29 @@ from integration.backups import CHUNKS_OF_10
 from integration.bucket import KEY, KEYS, SECRET, serving_bucket
 from integration.control_plane import ControlPlane
 from integration.world.world import NETWORK, World, living
-from pages import Reading
+from pages import Block, Reading
 from terminal import Terminal
 
 
 @pytest.fixture
-def terminal(personal_environment: dict[str, str], tmp_path: Path) -> Iterator[Terminal]:
+def terminal(world: World, personal_environment: dict[str, str], tmp_path: Path) -> Iterator[Terminal]:
+    """Open a terminal with the bucket's credentials and the keys of the only member."""
+    [alice] = world.consortium.members
+    (tmp_path / "cert.pem").write_text(alice.certificate_pem)
+    (tmp_path / "key.pem").write_text(alice.key_pem)
+    (tmp_path / "enc.pem").write_text(alice.encryption_key_pem or "")
     with serving_bucket(tmp_path / "s3") as endpoint, Terminal(tmp_path, personal_environment) as opened:
         opened.run(f"export ENDPOINT={endpoint} KEY_ID={KEY} SECRET_KEY={SECRET}")
+        opened.run("export CCF_MEMBER_CERT=cert.pem CCF_MEMBER_KEY=key.pem CCF_MEMBER_ENC_KEY=enc.pem")
         yield opened
 
 
 async def test_the_page(world: World, terminal: Terminal, fresh_control_plane: ControlPlane, tmp_path: Path) -> None:
     """The network is restored on another cluster, in another namespace, with fewer nodes."""
-    page = Reading("how-to/back-up-and-restore.md", __file__)
+    page = Reading("operate/back-up-and-restore.md", __file__)
 
-    async def follow(section: str) -> str:
-        return await asyncio.to_thread(terminal.follow, page.section(section), within=120)
+    async def follow(*blocks: Block) -> str:
+        return await asyncio.to_thread(terminal.follow, blocks, within=120)
 
     async def names_a_backup(output: str) -> bool:
         """Return whether the output has the name and the TxID of a backup."""
@@ -41,17 +47,18 @@ async def test_the_page(world: World, terminal: Terminal, fresh_control_plane: C
     await world.open(snapshots=CHUNKS_OF_10)
     for _ in range(12):
         await world.write()
-    assert await names_a_backup(await follow("Make a backup"))
+    secret, backup, *scheduling = page.section("Set up nightly backups")
+    assert await names_a_backup(await follow(secret, backup))
     only_in_the_scheduled_one = await world.write()
     for _ in range(12):
         await world.write()
-    assert "bank-hourly" in await follow("Make backups on a schedule")
-    schedule = f"{world.path.rsplit('/', 2)[0]}/{labels.SCHEDULE_PLURAL}/bank-hourly"
+    assert "bank-nightly" in await follow(*scheduling)
+    schedule = f"{world.path.rsplit('/', 2)[0]}/{labels.SCHEDULE_PLURAL}/bank-nightly"
     await world.api.patch(f"{schedule}/status", {"status": {"lastScheduledAt": "2020-01-01T00:00:00Z"}})
-    await world.api.patch(schedule, {"spec": {"retention": {"keepLast": 25}}})  # its status wakes nobody
-    made = "kubectl wait --for=jsonpath='{.status.verified.name}' ccfbs/bank-hourly --timeout=1m"
+    await world.api.patch(schedule, {"spec": {"retention": {"keepLast": 25}}})  # triggers a reconcile
+    made = "kubectl wait --for=jsonpath='{.status.verified.name}' ccfbs/bank-nightly --timeout=1m"
     await asyncio.to_thread(terminal.run, made)
-    assert await names_a_backup(await follow("Verify it again"))
+    assert await names_a_backup(await follow(*page.section("Verify a backup")))
     spec = {**world.watch.versions[-1]["spec"], "nodes": 1}
     manifest = {
         "apiVersion": labels.API_VERSION,
@@ -61,7 +68,8 @@ async def test_the_page(world: World, terminal: Terminal, fresh_control_plane: C
     }
     (tmp_path / "bank.yaml").write_text(json.dumps(manifest))
 
-    await world.delete()
+    delete, restore, *recovery = page.section("Restore a backup")
+    await follow(delete)
     await world.watch.until("the end of the network", lambda s: s.gone)
     terminal.run(f"export KUBECONFIG={fresh_control_plane.kubeconfig}")
     terminal.run(
@@ -71,8 +79,10 @@ async def test_the_page(world: World, terminal: Terminal, fresh_control_plane: C
     async with living(fresh_control_plane, "default", tmp_path / "elsewhere", world.consortium.members) as elsewhere:
         await elsewhere.provide()
         await elsewhere.operator()
-        assert "-restored" in await follow("Restore")
-        await elsewhere.recovered(1)
+        assert "-restored" in await follow(restore)
+        await follow(*recovery)
+        await elsewhere.running(1)
+        assert (tmp_path / "service_cert.pem").read_text().strip() == elsewhere.certificate().strip()
         [node] = elsewhere.watch.nodes(serving=True)
         lost = await world.consortium.missing(elsewhere.node(node["name"]), elsewhere.certificate())
         assert only_in_the_scheduled_one not in lost

@@ -1,4 +1,4 @@
-"""The commands of docs/how-to/drain-machines.md, followed with the operator's member, and without."""
+"""Follows docs/operate/drain-nodes.md, with and without an operator member."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ pytestmark = pytest.mark.usefixtures("controllers")
 
 @pytest.fixture
 def terminal(world: World, personal_environment: dict[str, str], tmp_path: Path) -> Iterator[Terminal]:
-    """That of alice, the only member but for the operator's."""
+    """Open a terminal with the keys of the only voting member."""
     [alice] = world.consortium.members
     (tmp_path / "cert.pem").write_text(alice.certificate_pem)
     (tmp_path / "key.pem").write_text(alice.key_pem)
@@ -30,7 +30,7 @@ def terminal(world: World, personal_environment: dict[str, str], tmp_path: Path)
 
 
 async def test_the_page(governed: World, terminal: Terminal) -> None:
-    world, page = governed, Reading("how-to/drain-machines.md", __file__)
+    world, page = governed, Reading("operate/drain-nodes.md", __file__)
 
     async def run(text: str) -> str:
         return await asyncio.to_thread(terminal.run, text)
@@ -46,13 +46,13 @@ async def test_the_page(governed: World, terminal: Terminal) -> None:
     )
     await world.watch.until("the operator's member is active", usable)
 
-    [after_replacement] = page.section("Have no node evicted before it is replaced")
+    [after_replacement] = page.section("Block evictions until a node is replaced")
     assert "bank-trusted" in await run(after_replacement.text)
     await allowed(world, 0)
 
     machine = world.machine(backup())
-    await run(f"MACHINE={machine}")
-    drain, progress, over = page.section("Drain a machine")
+    await run(f"K8S_NODE={machine}")
+    drain, progress, over = page.section("Drain with an operator member")
     await run(drain.text)
     assert machine in await run(progress.text)
     await world.watch.until("that it is complete", complete)
@@ -60,8 +60,8 @@ async def test_the_page(governed: World, terminal: Terminal) -> None:
 
     await world.api.patch(world.path, {"spec": {"governance": None}})
     await world.running()
-    await run(f"MACHINE={world.machine(backup())}")
-    cordon, trust, drain = page.section("Let the members decide")
+    await run(f"K8S_NODE={world.machine(backup())}")
+    cordon, trust, drain = page.section("Drain without an operator member")
     await run(cordon.text)
     await run(trust.text)
     await run(drain.text)

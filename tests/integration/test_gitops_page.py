@@ -1,4 +1,4 @@
-"""The commands of docs/how-to/gitops.md, run as they are shown."""
+"""Runs the commands of docs/operate/gitops.md."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ from unit.domain.health_cases import CASES, object_of
 
 
 async def test_the_page(control_plane: ControlPlane, gateway: Gateway, namespace: str, terminal: Terminal) -> None:
-    page = Reading("how-to/gitops.md", __file__)
+    page = Reading("operate/gitops.md", __file__)
 
     terminal.run(
         "kubectl create namespace argocd; kubectl -n argocd create configmap argocd-cm --from-literal=url=kept"
     )
-    terminal.follow(page.section("Argo CD"))
+    terminal.follow(page.section("Configure Argo CD"))
     data = json.loads(terminal.run("kubectl -n argocd get configmap argocd-cm -o json"))["data"]
     rule = (REPOSITORY / "charts/ccf-operator/argocd/ccf.dev/CCFNetwork/health.lua").read_text()
     assert data == {"url": "kept", "resource.customizations.health.ccf.dev_CCFNetwork": rule}
@@ -32,12 +32,12 @@ async def test_the_page(control_plane: ControlPlane, gateway: Gateway, namespace
     status = object_of(next(case for case in CASES if case.name == "running"))["status"]
     status["observedGeneration"] = created["metadata"]["generation"]
     await gateway.replace_status(namespace, "bank", created["metadata"]["resourceVersion"], status)
-    terminal.follow(page.section("Scripts"))
+    terminal.follow(page.section("Wait in scripts"))
     page.finish()
 
 
-def test_flux_is_told_of_the_kind_there_is() -> None:
-    documents = [yaml.safe_load(block.text) for block in blocks("how-to/gitops.md") if block.language == "yaml"]
+def test_the_flux_health_check_names_the_network_kind() -> None:
+    documents = [yaml.safe_load(block.text) for block in blocks("operate/gitops.md") if block.language == "yaml"]
     checks = [check for document in documents for check in document.get("spec", {}).get("healthChecks", [])]
     network = minimal()
     assert [(check["apiVersion"], check["kind"]) for check in checks] == [(network["apiVersion"], network["kind"])]

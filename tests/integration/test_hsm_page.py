@@ -1,4 +1,4 @@
-"""The commands of docs/how-to/keys-in-an-hsm.md, with keys that never leave a SoftHSM, on a network that runs."""
+"""Follows docs/operate/hsm-keys.md on a running network, with keys in SoftHSM."""
 
 from __future__ import annotations
 
@@ -71,8 +71,8 @@ async def test_the_page(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setenv("KUBECONFIG", str(operator_kubeconfig))
-    page = Reading("how-to/keys-in-an-hsm.md", __file__)
-    for heading in ("For members: keys in an HSM or a key vault", "Make the keys"):
+    page = Reading("operate/hsm-keys.md", __file__)
+    for heading in ("Prerequisites", "Create the keys"):
         for block in page.section(heading):
             await workstation.alice(block.text)
     made = (
@@ -89,7 +89,7 @@ async def test_the_page(
         await world.create(1, recoveryThreshold=1)
         await world.watch.until("members are asked to open", lambda s: s.status.get("phase") == "AwaitingOpen")
         await workstation.bob("kubectl ccf ack bank")
-        acknowledge, again, opening = page.section("Sign")
+        acknowledge, again, opening = page.section("Open a new network")
         assert "sha384" in await workstation.alice(acknowledge.text)
         await workstation.alice(again.text)
         await workstation.alice(opening.text)
@@ -102,7 +102,7 @@ async def test_the_page(
         world.kubelet.kill(*(one["name"] for one in world.watch.nodes(serving=True)))
         await world.members_asked()
         await workstation.bob("kubectl ccf open bank")
-        accept, share = page.section("After a recovery")
+        accept, share = page.section("Accept a recovered service")
         await workstation.alice(accept.text)
         await world.watch.until("shares are requested", lambda s: required(s.status) == "SubmitShares")
         await workstation.alice(share.text)

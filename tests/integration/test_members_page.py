@@ -1,4 +1,4 @@
-"""The commands of docs/how-to/members.md, given by two members who decide together, on a network that really runs."""
+"""Follows docs/operate/member-tasks.md and renew-certificates.md on a running network with two members."""
 
 from __future__ import annotations
 
@@ -92,24 +92,25 @@ def _write_keys(one: GeneratedMember, directory: Path) -> None:
 
 
 async def test_the_page(world: World, members: Members) -> None:
-    page = Reading("how-to/members.md", __file__)
+    page = Reading("operate/member-tasks.md", __file__)
 
-    [begin] = page.section("For members: opening, recovering and governing a network with your own keys")
+    [begin] = page.section("Prerequisites")
     assert "kubectl ccf ack bank" in await members.alice(begin.text)
 
-    [opening] = page.section("A new network")
+    opening = "".join(block.text for block in page.section("Open a new network"))
     await members.bob("kubectl ccf ack bank")
-    await members.both(opening.text)
+    await members.both(opening)
     await world.running()
 
     world.kubelet.kill(*world.majority())
     await world.members_asked()
-    accept, share = page.section("After a recovery")
+    accept, share, check = page.section("Accept a recovered service")
     assert world.watch.attempt["winner"]["txID"] in await members.both(accept.text)
     await members.both(share.text)
+    await members.alice(check.text)
     await world.running()
 
-    look, propose, trust, renew = page.section("Everyday governance")
+    look, propose, trust, renew = page.section("Vote on proposals")
     await members.bob("kubectl ccf propose bank proposal.json")
     his = await open_proposal(members)
     await members.alice(look.text.replace("3f2a91", his[:8]))
@@ -135,26 +136,24 @@ async def test_the_page(world: World, members: Members) -> None:
 
 async def test_the_page_about_certificates(world: World, members: Members) -> None:
     """The renewed certificate reaches clients, and nodes that join afterwards; others' labels stay."""
-    page = Reading("how-to/renew-certificates.md", __file__)
+    page = Reading("operate/renew-certificates.md", __file__)
     await members.alice("export CCF_MEMBER_CERT=alice_cert.pem CCF_MEMBER_KEY=alice_privk.pem")
     await members.both("kubectl ccf ack bank")
     await members.both("kubectl ccf open bank")
     await world.running()
 
-    [look] = page.section("See when they run out")
+    look, renew, fetch = page.section("Renew the certificates")
     shown = await members.alice(look.text)
     assert all(one["name"].removeprefix("bank") in shown for one in world.watch.nodes(serving=True))
 
-    [mark] = page.section("Let other tools follow the service's certificate")
+    [mark] = page.section("Use trust-manager")
     assert f"{expires_at(world.certificate()):%Y-%m-%dT%H:%M:%SZ}" in await members.alice(mark.text)
 
     before = world.certificate()
-    [renew] = page.section("Renew them as members")
     await members.both(renew.text)
     await world.watch.until("the certificate is another", lambda s: s.status["service"]["certificate"] != before)
     assert key_fingerprint(world.certificate()) == key_fingerprint(before)
 
-    [fetch] = page.section("Give clients the new certificate")
     await members.alice(fetch.text)
     assert (await members.alice("cat service_cert.pem")).strip().endswith(world.certificate().strip())
     await world.told()

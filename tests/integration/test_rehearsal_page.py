@@ -1,4 +1,4 @@
-"""What docs/how-to/rehearse-a-recovery.md tells people to do, done on a network that really runs."""
+"""Follows docs/operate/rehearse-a-recovery.md on a running network."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def terminal(personal_environment: dict[str, str], tmp_path: Path) -> Iterator[T
 
 
 async def test_the_page(world: World, terminal: Terminal) -> None:
-    page = Reading("how-to/rehearse-a-recovery.md", __file__)
+    page = Reading("operate/rehearse-a-recovery.md", __file__)
 
     async def follow(section: str) -> str:
         return await asyncio.to_thread(terminal.follow, page.section(section))
@@ -29,16 +29,16 @@ async def test_the_page(world: World, terminal: Terminal) -> None:
     await world.open()
     await world.write()
     nodes = [one["name"] for one in world.watch.nodes(serving=True)]
-    await follow("Before")
+    await follow("Prerequisites")
 
-    shown = await follow("Start")
+    shown = await follow("Run the drill")
     assert all(node in shown for node in nodes)
     assert shown.count("action: Start") == 2
     assert "members" in shown
     assert not any(world.kubelet.runs[node].running for node in nodes if node in world.kubelet.runs)
 
     await world.recovered()
-    told = await follow("Afterwards")
-    assert "drill of March" in told
+    told = await follow("Check the result")
+    assert "Quarterly drill" in told
     page.finish()
     await world.nothing_is_missing()

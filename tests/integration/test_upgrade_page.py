@@ -1,4 +1,4 @@
-"""The commands of docs/how-to/upgrade.md, followed on a network with one member, who decides alone."""
+"""Follows docs/operate/upgrade-ccf.md on a running network with one member."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from terminal import Terminal
 
 @pytest.fixture
 def terminal(world: World, personal_environment: dict[str, str], tmp_path: Path) -> Iterator[Terminal]:
-    """That of alice, the only member."""
+    """Open a terminal with the keys of the only member."""
     [alice] = world.consortium.members
     (tmp_path / "cert.pem").write_text(alice.certificate_pem)
     (tmp_path / "key.pem").write_text(alice.key_pem)
@@ -29,7 +29,7 @@ def terminal(world: World, personal_environment: dict[str, str], tmp_path: Path)
 
 
 async def test_the_page(world: World, terminal: Terminal) -> None:
-    page = Reading("how-to/upgrade.md", __file__)
+    page = Reading("operate/upgrade-ccf.md", __file__)
 
     async def run(text: str) -> str:
         return await asyncio.to_thread(terminal.run, text)
@@ -38,22 +38,19 @@ async def test_the_page(world: World, terminal: Terminal) -> None:
     await world.open(recovery={"quorumLossWindow": "30s"})
     await world.write()
 
-    [begin] = page.section("Name the new image")
+    begin, step, over = page.section("Roll out the new image")
     assert NEW_IMAGE in await run(begin.text)
     rollout = await world.watch.until("the rollout has begun", lambda s: s.status.get("rollout"))
     assert (rollout["done"], rollout["total"]) == (0, 3)
-    step, over = page.section("Let the members decide")
     await _follow_until_complete(world, terminal, step)
     assert (await run(over.text)).count(NEW_IMAGE) >= 3
     await world.running()
 
     old = next(one["name"] for one in world.watch.nodes(serving=True))
-    await run(f"NODE={old}")
-    [replace] = page.section("Replace one node")
-    await run(replace.text)
+    await run(f"kubectl ccf replace bank {old}")
     await world.watch.until("it is to be replaced", lambda s: not complete(s))
 
-    pause, *_ = page.section("Pause, go on, go back")
+    [pause] = page.section("Pause and resume")
     first, second = pause.text.splitlines()
     await run(first)
     await world.watch.until("it is paused", lambda s: s.status["rollout"]["phase"] == RolloutPhase.PAUSED)
@@ -65,7 +62,7 @@ async def test_the_page(world: World, terminal: Terminal) -> None:
 
 
 async def _follow_until_complete(world: World, terminal: Terminal, step: Block) -> None:
-    """Do what members are asked for, as often as they are."""
+    """Run the voting step whenever the status asks for it, until the rollout is complete."""
     asked: Any = None
 
     def is_asked(watch: NetworkWatch) -> bool:

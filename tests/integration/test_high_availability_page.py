@@ -1,4 +1,4 @@
-"""docs/how-to/run-the-operator.md, followed: networks change their operator twice, and nothing is lost."""
+"""Follows docs/operate/high-availability.md, and checks that resharding keeps the pods of every network."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ async def test_networks_are_split_between_two_operators(
     create_network: Callable[[dict[str, Any]], dict[str, Any]],
     tmp_path: Path,
 ) -> None:
-    page = Reading("how-to/run-the-operator.md", __file__)
+    page = Reading("operate/high-availability.md", __file__)
     terminal.run(
         f"helm install ccf-operator charts/ccf-operator --namespace {RELEASE} --create-namespace "
         f"--set crd.install=false,watchNamespaces={{{namespace}}}"
@@ -53,7 +53,7 @@ async def test_networks_are_split_between_two_operators(
         before, after = (names_in_each_shard(namespace, prefix) for prefix in ("bank", "later"))
         for name in before:
             create_network(minimal(name))
-        first_upgrade, then_look = page.section("Two replicas")
+        first_upgrade, then_look = page.section("Run two replicas")
         terminal.run(first_upgrade.text)
         [alone] = start_deployed()
         await until("a pod of each network", lambda: has_pods(*before))
@@ -61,7 +61,7 @@ async def test_networks_are_split_between_two_operators(
 
         assert "ccf-operator-pod" in terminal.run(then_look.text)
 
-        terminal.follow(page.section("More networks than one can look after"))
+        terminal.follow(page.section("Split networks into shards"))
         shards = start_deployed()
         assert len(shards) == 2
 

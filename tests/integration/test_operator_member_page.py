@@ -1,4 +1,4 @@
-"""The commands of docs/how-to/governance.md and the constitution it shows, on a network that really runs."""
+"""Follows docs/operate/operator-member.md on a running network that uses the page's constitution."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from terminal import Terminal
 
 @pytest.fixture
 def terminal(world: World, personal_environment: dict[str, str], tmp_path: Path) -> Iterator[Terminal]:
-    """That of alice, the only member."""
+    """Open a terminal with the keys of the only member."""
     keys = tmp_path / "keys"
     keys.mkdir()
     [alice] = world.consortium.members
@@ -31,26 +31,25 @@ def terminal(world: World, personal_environment: dict[str, str], tmp_path: Path)
 
 
 def is_member(certificate: Path) -> Callable[[NetworkWatch], bool]:
-    """Whether the operator has this one's key and can use it."""
+    """Return a check that the operator can sign as the member with this certificate."""
     wanted = member_id(certificate.read_text())
     return lambda s: usable(s) and (s.status.get("operatorMember") or {}).get("memberId") == wanted
 
 
 async def test_the_page(world: World, terminal: Terminal, grant: Callable[[], None], tmp_path: Path) -> None:
-    page = Reading("how-to/governance.md", __file__)
+    page = Reading("operate/operator-member.md", __file__)
 
     async def follow(section: str) -> list[str]:
         return [await asyncio.to_thread(terminal.run, block.text) for block in page.section(section)]
 
-    scripts = [block for block in blocks("how-to/governance.md") if block.language == "js"]
-    [resolve] = [block.text for block in scripts if block.section == "How the constitution must look"]
+    [resolve] = [block.text for block in blocks(page.page) if "export function resolve" in block.text]
     world.consortium.constitution = {**world.consortium.constitution, "resolve.js": resolve}
     await world.operator()
     await world.open()
     grant()
 
-    await follow("Make the member")
-    *_, shown = await follow("Give the key to the operator")
+    await follow("Create the member")
+    *_, shown = await follow("Enable the member")
     assert member_id((tmp_path / "keys/operator_cert.pem").read_text()) in shown
     assert '"lastSigned"' in shown
     await world.watch.until("the first key is used", is_member(tmp_path / "keys/operator_cert.pem"))
@@ -59,20 +58,20 @@ async def test_the_page(world: World, terminal: Terminal, grant: Callable[[], No
     await world.watch.until("it is no part of the service any more", gone(victim))
     await world.running()
 
-    await follow("One proposal for a whole rollout")
+    await follow("Approve a whole rollout with one proposal")
     await world.api.patch(world.path, {"spec": {"image": NEW_IMAGE}})
     await world.watch.until("all nodes are replaced", complete)
     await world.running()
     await lose_one(world)
     await world.watch.until("the permission has ended", lambda s: s.status["operatorMember"].get("proposal"))
 
-    renewed = [block.text for block in page.section("Another key, or none")]
-    await asyncio.to_thread(terminal.run, renewed[0])
+    add, switch, remove = page.section("Rotate the key")
+    await asyncio.to_thread(terminal.run, add.text + switch.text)
     await world.watch.until("the next key is used", is_member(tmp_path / "keys/next_cert.pem"))
-    await asyncio.to_thread(terminal.run, renewed[1])
+    await asyncio.to_thread(terminal.run, remove.text)
     assert len(await _members(terminal)) == 2
-    await asyncio.to_thread(terminal.run, renewed[2])
-    await world.watch.until("nothing is said of a member", lambda s: not condition(s.status))
+    await follow("Disable the member")
+    await world.watch.until("the condition is removed", lambda s: not condition(s.status))
     page.finish()
 
 

@@ -1,4 +1,4 @@
-"""What docs/how-to/grow-disks.md tells people to do, done on a network that really runs."""
+"""Follows docs/operate/expand-volumes.md on a running network."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ async def growing_volumes(world: World) -> AsyncIterator[None]:
 
 
 async def test_the_page(world: World, terminal: Terminal) -> None:
-    page = Reading("how-to/grow-disks.md", __file__)
+    page = Reading("operate/expand-volumes.md", __file__)
 
     async def follow(section: str) -> str:
         return await asyncio.to_thread(terminal.follow, page.section(section))
@@ -76,10 +76,10 @@ async def test_the_page(world: World, terminal: Terminal) -> None:
     await world.watch.until(
         "all volumes are measured", lambda s: condition(s, "VolumeFilling").get("status") in ("True", "False")
     )
-    await follow("See how full the volumes are")
+    await follow("Check the free space")
 
     async with growing_volumes(world):
-        shown = await follow("Give them more room")
+        shown = await follow("Increase the size")
     assert disks in shown
     assert shown.count("20Gi") >= 3
     await world.watch.until("they have grown", lambda s: condition(s, "VolumesExpanding")["status"] == "False")
@@ -93,7 +93,7 @@ def condition_of(status: dict[str, Any]) -> str | None:
     return next((str(one["reason"]) for one in found), None)
 
 
-async def test_a_storage_class_that_does_not_allow_it_is_told_and_harms_nothing(world: World) -> None:
+async def test_a_refused_expansion_is_reported_and_the_network_keeps_serving(world: World) -> None:
     disks = await storage_class(world, expands=False)
     await world.operator()
     await world.open(storage={"storageClassName": disks, "size": "10Gi"})

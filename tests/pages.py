@@ -39,7 +39,7 @@ class Block:
 
 
 def blocks(page: str) -> tuple[Block, ...]:
-    """All fenced blocks of a page, in order. `page` is a path below docs/, such as `how-to/gitops.md`."""
+    """All fenced blocks of a page, in order. `page` is a path below docs/, such as `operate/gitops.md`."""
     return tuple(_blocks(page, (ROOT / "docs" / page).read_text()))
 
 

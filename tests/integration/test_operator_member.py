@@ -172,7 +172,7 @@ OBSOLETE_NAMES = (
 """A constitution for which removing a node has another name, as in CCF's sample for operators (CCF facts §0.14)."""
 
 RENEWS_ALONE = ("const OPERATOR_MAY = [", 'const OPERATOR_MAY = ["set_service_certificate_validity",')
-"""What docs/how-to/governance.md has people add for renewals without a vote."""
+"""What docs/operate/operator-member.md has people add for renewals without a vote."""
 
 
 def change_constitution(world: World, change: tuple[str, str]) -> None:

@@ -43,9 +43,13 @@ def changed(before: str, after: str) -> str:
 
 def guarded() -> str:
     """Return the constitution with the guard that the governance page adds to `apply`."""
-    [guard] = [it.text for it in blocks("how-to/governance.md") if it.language == "js" and "insistOnWho" in it.text]
+    [guard] = [
+        it.text
+        for it in blocks("operate/operator-member.md")
+        if it.language == "js" and "checkRecoveryMembers" in it.text
+    ]
     called = "export function apply(proposal, proposalId) {\n"
-    return guard + changed(called, f"{called}  insistOnWhoRecovers(JSON.parse(proposal).actions);\n")
+    return guard + changed(called, f"{called}  checkRecoveryMembers(JSON.parse(proposal).actions);\n")
 
 
 def test_membership_changes_must_be_refused_during_recovery(sample: SampleService) -> None:

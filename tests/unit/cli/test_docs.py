@@ -33,8 +33,8 @@ def test_documented_commands_parse(file: str, monkeypatch: pytest.MonkeyPatch) -
 
 
 def test_the_members_pages_show_commands() -> None:
-    assert len(list(shown(ROOT / "docs/how-to/members.md"))) >= 12
-    assert len(list(shown(ROOT / "docs/how-to/keys-in-an-hsm.md"))) >= 12
+    assert len(list(shown(ROOT / "docs/operate/member-tasks.md"))) >= 12
+    assert len(list(shown(ROOT / "docs/operate/hsm-keys.md"))) >= 12
 
 
 @pytest.mark.parametrize("name", WORLDS)

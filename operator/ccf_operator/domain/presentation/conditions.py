@@ -154,7 +154,7 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
     ),
     ConditionMeaning(
         ConditionType.SERVICE_IDENTITY_CHANGED,
-        "The service was recovered, so clients need its [new certificate](../how-to/gitops.md).",
+        "The service was recovered, so clients need its [new certificate](../operate/gitops.md).",
         _code_list("Recovered", "Original"),
     ),
     ConditionMeaning(
@@ -166,7 +166,7 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
     ConditionMeaning(
         ConditionType.VOLUME_FILLING,
         "The volume of a serving node has less than 20% free space. The message explains how to "
-        "[expand the volumes](../how-to/grow-disks.md). Unknown means that a volume has not been measured yet. The "
+        "[expand the volumes](../operate/expand-volumes.md). Unknown means that a volume has not been measured yet. The "
         "operator measures a volume when it verifies its ledger.",
         _code_list(*FillingReason),
     ),

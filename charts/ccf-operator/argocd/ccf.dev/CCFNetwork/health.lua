@@ -1,4 +1,4 @@
--- Argo CD health check for CCFNetwork (ccf.dev). To install it, see docs/how-to/gitops.md.
+-- Argo CD health check for CCFNetwork (ccf.dev). To install it, see docs/operate/gitops.md.
 -- For the meaning of each result, see docs/reference/conditions.md.
 -- The script uses Lua 5.1 without the string and math libraries, which Argo CD disables by default.
 local health = { status = "Progressing", message = "The operator has not reconciled this network yet." }

@@ -1,4 +1,4 @@
-"""The scenario, live in the terminal: a network opens, loses its majority, and comes back with all it had committed.
+"""The demo opens a CCF network, stops a majority of its nodes, and shows that recovery keeps every committed entry.
 
-`python -m e2e.demo` runs it; `python -m e2e.demo clean` removes what it left.
+`python -m e2e.demo` runs it, and `python -m e2e.demo clean` removes what it created.
 """

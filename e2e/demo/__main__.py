@@ -1,4 +1,4 @@
-"""`python -m e2e.demo [clean]`. Exit codes: 0, 1 where the scenario stopped and said why, 130 after Ctrl-C."""
+"""Run `python -m e2e.demo [clean]`. The exit code is 0 on success, 1 after an error or refusal, and 130 on Ctrl-C."""
 
 from __future__ import annotations
 

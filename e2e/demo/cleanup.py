@@ -1,39 +1,37 @@
-"""Removing what the scenario leaves: its network, its namespace and with it the volumes."""
+"""This module deletes a namespace of the demo, including its networks and PVCs."""
 
 from __future__ import annotations
 
 import time
 
 from e2e.demo.screen import Screen
-from e2e.demo.status_watch import EVERY, Stuck
+from e2e.demo.status_watch import POLL_INTERVAL, Stuck
 from e2e.harness.kubectl import Kubectl, KubectlFailed
 
-PATIENCE = 180.0
-"""Seconds that a removal may take."""
+REMOVAL_TIMEOUT = 180.0
+"""Seconds to wait for a deletion."""
 
 
 def clean(kubectl: Kubectl, screen: Screen) -> None:
-    """Delete the networks of kubectl's namespace, then the namespace; nothing to do if it is not there.
-
-    Raises Stuck."""
+    """Delete kubectl's namespace and its networks, if it exists. Raises Stuck if the deletion does not finish."""
     namespace = kubectl.namespace
     if not kubectl.exists("namespace", namespace):
         return
-    screen.say("kubectl", f"delete namespace {namespace}: what an earlier run has left, its volumes too")
-    deadline = time.monotonic() + PATIENCE
-    with screen.waiting(f"removing namespace {namespace}") as wait:
+    screen.say("kubectl", f"Deleting namespace {namespace} and its contents, which the demo created earlier.")
+    deadline = time.monotonic() + REMOVAL_TIMEOUT
+    with screen.waiting(f"Waiting for the deletion of namespace {namespace}") as wait:
         if _has_networks(kubectl):
             kubectl.delete("ccfnetwork", kubectl.names("ccfnetwork"), "--wait=false")
         kubectl.delete("namespace", [namespace], "--wait=false")
         while kubectl.exists("namespace", namespace):
-            left = _left(kubectl)
-            wait.show(f"still there: {left}")
+            remaining = _remaining(kubectl)
+            wait.show(f"Remaining: {remaining}")
             if time.monotonic() > deadline:
                 raise Stuck(
-                    f"namespace {namespace} is still there after {PATIENCE:g} s ({left}). The operator takes its "
-                    "finalizer off a network: see whether it runs (kubectl -n ccf-operator get pods)"
+                    f"Namespace {namespace} still exists after {REMOVAL_TIMEOUT:g} s. Check that the operator is "
+                    f"running, because it must remove each network's finalizer. Remaining: {remaining}"
                 )
-            time.sleep(EVERY)
+            time.sleep(POLL_INTERVAL)
 
 
 def _has_networks(kubectl: Kubectl) -> bool:
@@ -43,7 +41,7 @@ def _has_networks(kubectl: Kubectl) -> bool:
         return False
 
 
-def _left(kubectl: Kubectl) -> str:
+def _remaining(kubectl: Kubectl) -> str:
     try:
         names = kubectl.run("get", "pods,pvc", "--output", "name").split()
     except KubectlFailed as problem:

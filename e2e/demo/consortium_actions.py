@@ -1,4 +1,4 @@
-"""What the members sign and send, one after the other, each in a line of its own."""
+"""The demo acts as the consortium members, and prints a line for each request that a member signs."""
 
 from __future__ import annotations
 
@@ -15,65 +15,67 @@ from e2e.harness.consortium import Consortium, NodeInterface, patiently
 
 T = TypeVar("T")
 
-REFUSED_FOR = 60.0
-"""Seconds during which a refusal that may pass (an election, say) is taken for one that passes."""
+RETRY_TIMEOUT = 60.0
+"""Seconds to retry a rejected request. CCF rejects requests temporarily, for example during an election."""
 
 
 class ConsortiumActions:
-    """The members' part of the scenario, shown as it is done."""
+    """Performs the members' steps of the scenario and prints them."""
 
     def __init__(self, consortium: Consortium, screen: Screen) -> None:
         self._consortium, self._screen = consortium, screen
 
     def activate(self, interface: NodeInterface) -> None:
-        """Every member acknowledges the state."""
+        """Activate every member by acknowledging the state of the service."""
         for member in self._consortium.members:
-            self._do("acknowledging the state", partial(interface.ask, partial(_activate, member)))
-            self._screen.say(member.name, "acknowledges the state and is an active member")
+            self._do("Activating a member", partial(interface.ask, partial(_activate, member)))
+            self._screen.say(member.name, "Acknowledged the state of the service and became an active member.")
 
     def open(self, interface: NodeInterface) -> None:
-        """Vote a new service open."""
+        """Propose and vote to open a new service."""
         self._pass(interface, [gov_api.transition_service_to_open(interface.service_certificate)])
 
     def install_app(self, interface: NodeInterface) -> None:
-        """Vote the client's application in."""
-        self._do("installing the client's application", lambda: self._consortium.install_app(interface))
-        self._screen.say("members", "install the application that the client uses, a journal (set_js_app)")
+        """Propose and vote to install the client's application."""
+        self._do("Installing the client's application", lambda: self._consortium.install_app(interface))
+        self._screen.say("members", "Installed the journal application that the client uses (set_js_app).")
 
     def accept_recovery(self, interface: NodeInterface) -> None:
-        """Vote the recovered service in: each signs for what the node itself says it is."""
-        network, previous = self._do("reading the two service identities", lambda: interface.ask(_identities))
+        """Propose and vote to accept the recovered service, with the identities that the node itself reports."""
+        network, previous = self._do(
+            "Reading the previous and the new service identity", lambda: interface.ask(_identities)
+        )
         self._pass(interface, [gov_api.transition_service_to_open(network, previous)])
 
     def submit_shares(self, interface: NodeInterface) -> None:
-        """Hand in recovery shares until they are enough. Raises RuntimeError if all together are not."""
+        """Submit recovery shares until the threshold is met. Raises RuntimeError if all shares are not enough."""
         for member in self._consortium.members:
-            receipt = self._do("handing in a recovery share", partial(interface.ask, partial(_submit_share, member)))
-            self._screen.say(member.name, f"hands in a recovery share: {receipt.submitted} of {receipt.threshold}")
+            receipt = self._do("Submitting a recovery share", partial(interface.ask, partial(_submit_share, member)))
+            self._screen.say(member.name, f"Submitted a recovery share ({receipt.submitted} of {receipt.threshold}).")
             if receipt.complete:
                 return
-        raise RuntimeError("all members handed in their shares and the service did not begin to decrypt its ledger")
+        raise RuntimeError("All members submitted their shares, but the service did not start to decrypt its ledger.")
 
     def _pass(self, interface: NodeInterface, actions: Sequence[Action]) -> None:
         first, *_ = members = self._consortium.members
         names = " and ".join(action["name"] for action in actions)
-        state = self._do(f"proposing {names}", lambda: interface.ask(lambda client: client.propose(first, actions)))
-        self._screen.say(first.name, f"proposes {names} ({state.proposal_id})")
+        state = self._do(f"Proposing {names}", lambda: interface.ask(lambda client: client.propose(first, actions)))
+        self._screen.say(first.name, f"Proposed {names} (proposal {state.proposal_id}).")
         for member in members:
             if state.state != VotingState.OPEN:
                 break
-            state = self._do("voting", partial(interface.ask, partial(_vote, member, state.proposal_id)))
-            outcome = "" if state.state == VotingState.OPEN else f": {state.state}"
-            self._screen.say(member.name, f"votes yes{outcome}")
+            state = self._do("Voting", partial(interface.ask, partial(_vote, member, state.proposal_id)))
+            outcome = "" if state.state == VotingState.OPEN else f" The proposal is {state.state}."
+            self._screen.say(member.name, f"Voted yes.{outcome}")
         if state.state != VotingState.ACCEPTED:
-            raise RuntimeError(f"the proposal {names} is {state.state} after every member voted yes")
+            raise RuntimeError(f"Every member voted yes, but the proposal {names} is {state.state}.")
         transaction = state.transaction_id
         if transaction is not None:
-            self._do("waiting for the commit", lambda: interface.ask(lambda c: c.wait_for_commit(transaction)))
+            self._do("Waiting for the commit", lambda: interface.ask(lambda c: c.wait_for_commit(transaction)))
 
     def _do(self, what: str, act: Callable[[], T]) -> T:
         with self._screen.waiting(what):
-            return patiently(what, act, within=REFUSED_FOR)
+            return patiently(what, act, within=RETRY_TIMEOUT)
 
 
 async def _activate(member: Member, client: GovernanceClient) -> None:

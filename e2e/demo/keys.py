@@ -1,4 +1,4 @@
-"""The members' keys in files, so that the members can be played by hand after the scenario."""
+"""The demo saves the members' keys, so that you can act as a member afterwards."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from members import GeneratedMember
 
 
 def write(members: Iterable[GeneratedMember], directory: Path) -> None:
-    """One file per key and certificate (PEM), which only their owner can read; older ones are replaced."""
+    """Write each key and certificate to a PEM file that only its owner can read. Replace existing files."""
     directory.mkdir(mode=0o700, parents=True, exist_ok=True)
     directory.chmod(0o700)
     for member in members:

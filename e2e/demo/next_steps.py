@@ -1,4 +1,4 @@
-"""What to type after the scenario: how to look around, go on, and remove it all."""
+"""These functions suggest commands to inspect the network, experiment with it, and remove it after the demo."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from pathlib import Path
 
 from e2e.harness.client import Written
 from e2e.harness.consortium import CLIENT_PORT
-from e2e.harness.environment import OPERATOR_NAMESPACE, ROOT
+from e2e.harness.environment import ROOT
 from e2e.harness.faults import CLUSTER, OwnCluster
 from e2e.harness.kubectl import Kubectl
 from e2e.harness.network import Network
@@ -18,68 +18,84 @@ from e2e.harness.network import Network
 
 @dataclass(frozen=True)
 class Hint:
-    """What commands are for, and the commands."""
+    """Commands to run, and a sentence that introduces them."""
 
     purpose: str
     commands: Sequence[str]
 
 
-def inspection(kubectl: Kubectl, name: str) -> list[Hint]:
-    """How to see the network and what the operator says about it; kubectl is named as the shell will find it."""
+def inspection(kubectl: Kubectl, name: str, operator: tuple[str, str]) -> list[Hint]:
+    """Return the commands that show the network. `operator` is the namespace and name of the operator's Deployment."""
     setup = [f"export KUBECONFIG={shlex.quote(kubectl.kubeconfig)}"] if kubectl.kubeconfig else []
     directory = os.path.dirname(kubectl.program)
     if directory and directory not in os.environ.get("PATH", "").split(os.pathsep):
         setup.append(f"export PATH={shlex.quote(directory)}:$PATH")
-    space = kubectl.namespace
+    prefix = _command(kubectl)
     return [
-        *([Hint("Look around, in this directory:", setup)] if setup else []),
+        *([Hint("Set up your shell in this directory:", setup)] if setup else []),
         Hint(
-            "The network, its events and its status:" if setup else "Look around: the network, its events, its status:",
+            "Inspect the network, its events, its status and the operator's log:",
             [
-                f"kubectl -n {space} get ccf,pods,pvc -o wide",
-                f"kubectl -n {space} events --for ccfnetwork/{name}",
-                f"kubectl -n {space} get ccf {name} -o yaml",
-                f"kubectl -n {OPERATOR_NAMESPACE} logs deploy/ccf-operator",
+                f"{prefix} get ccf,pods,pvc -o wide",
+                f"{prefix} events --for ccfnetwork/{name}",
+                f"{prefix} get ccf {name} -o yaml",
+                f"{_command(kubectl.within(operator[0]))} logs deploy/{operator[1]}",
             ],
         ),
     ]
 
 
-def go_on(network: Network, entry: Written, certificate: Path, keys: Path) -> list[Hint]:
-    """How to be the client, the members, and misfortune."""
-    interface = network.interface()
+def experiments(network: Network, entry: Written, certificate: Path, keys: Path) -> list[Hint]:
+    """Return the commands that read an entry, stop another node, and list the members' keys."""
+    interface, kubectl = network.interface(), network.kubectl
     hints = []
     if isinstance(network.setting.faults, OwnCluster):
-        address = network.kubectl.get("pod", interface.pod)["status"]["podIP"]
-        be_client = [
-            f"host={interface.server_name}:{CLIENT_PORT}",
-            f"curl --cacert {_here(certificate)} --resolve $host:{address} \\",
-            f'  "https://$host/app/journal?key={entry.key}"',
-        ]
-        hints.append(Hint("Be the client:", be_client))
-        kill = f"{_here(CLUSTER)} process kill {interface.pod} --namespace {network.kubectl.namespace}"
-        hints.append(Hint("Kill again (after a second one the operator recovers, and waits for the members):", [kill]))
-    hints.append(Hint("The members' keys, to vote and to hand in shares with:", [f"ls {_here(keys)}"]))
-    return hints
+        address = kubectl.get("pod", interface.pod)["status"]["podIP"]
+        kill = f"{_relative(CLUSTER)} process kill {interface.pod} --namespace {kubectl.namespace}"
+    else:
+        address = "127.0.0.1"
+        kill = f"{_command(kubectl)} exec {interface.pod} -c ccf -- /bin/sh -c 'kill -HUP 1'"
+        forward = f"{_command(kubectl)} port-forward pod/{interface.pod} {CLIENT_PORT}"
+        hints.append(Hint("Forward a node's port in a second terminal:", [forward]))
+    read = [
+        f"host={interface.server_name}:{CLIENT_PORT}",
+        f"curl --cacert {_relative(certificate)} --resolve $host:{address} \\",
+        f'  "https://$host/app/journal?key={entry.key}"',
+    ]
+    return [
+        *hints,
+        Hint("Read an entry as a client:", read),
+        Hint(
+            "Stop a node. If you stop a second one, the operator starts a recovery and waits for the members:", [kill]
+        ),
+        Hint(
+            "List the members' keys, which you need to vote and to submit recovery shares:", [f"ls {_relative(keys)}"]
+        ),
+    ]
 
 
 def removal(kubectl: Kubectl) -> list[Hint]:
-    """How to remove the scenario's namespace, and the cluster if it is the project's own."""
-    commands = [f"make demo-clean     # the namespace {kubectl.namespace}, the network and its volumes"]
-    if _own_cluster():
-        commands.append("make cluster-down   # the cluster, without a trace")
-    return [Hint("Remove it:", commands)]
+    """Return the commands that remove the demo. Only an existing cluster is addressed by a context."""
+    if kubectl.context:
+        return [Hint("Remove what the demo created:", [f"make demo-clean KUBE_CONTEXT={shlex.quote(kubectl.context)}"])]
+    return [
+        Hint(f"Remove namespace {kubectl.namespace}, with the network and its PVCs:", ["make demo-clean"]),
+        Hint("Remove the local test cluster:", ["make cluster-down"]),
+    ]
 
 
-def once_more() -> str:
-    """What can be done before there is a cluster to look at."""
-    again = "make demo tries again and keeps what is done"
-    return f"{again}; make cluster-down removes the cluster." if _own_cluster() else f"{again}."
+def after_failed_start() -> list[Hint]:
+    """Return the options that you have if the local test cluster could not be prepared."""
+    return [
+        Hint("Retry. The demo reuses what it has already built:", ["make demo"]),
+        Hint("Run the demo on the current context of your kubeconfig instead:", ["make demo CLUSTER=existing"]),
+        Hint("Remove the local test cluster:", ["make cluster-down"]),
+    ]
 
 
-def _own_cluster() -> bool:
-    return os.environ.get("CLUSTER", "own") == "own"
+def _command(kubectl: Kubectl) -> str:
+    return shlex.join(["kubectl", *kubectl.context_flags, "-n", kubectl.namespace])
 
 
-def _here(path: Path) -> str:
+def _relative(path: Path) -> str:
     return shlex.quote(str(path.relative_to(ROOT) if path.is_relative_to(ROOT) else path))

@@ -1,4 +1,4 @@
-"""What is shown while something is waited for: the nodes, or the candidates of a recovery, as a small table."""
+"""While the demo waits, it shows a table of the nodes or of the recovery's candidates."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from ccf_operator.api.status import NetworkStatus
 
 @dataclass(frozen=True)
 class ProgressTable:
-    """A table, all text: its headings, its rows, and in a line what in it is not done yet (empty: nothing)."""
+    """A table of text. `unfinished` summarizes the rows that are still in progress, and is empty if there are none."""
 
     headings: tuple[str, ...]
     rows: tuple[tuple[str, ...], ...]
@@ -19,26 +19,26 @@ class ProgressTable:
 
 
 def draw(status: NetworkStatus) -> ProgressTable:
-    """Candidates until a winner is chosen, else nodes that have not ended."""
+    """Return the candidates while a recovery has no winner. Otherwise, return the nodes that have not terminated."""
     if status.attempt is not None and status.attempt.winner is None:
         return candidates(status.attempt)
     alive = [record for record in status.nodes if record.ended is None]
     return ProgressTable(
-        ("node", "started to", "volume", "is"),
+        ("node", "command", "volume", "state"),
         tuple((r.name, r.command.value, r.volume, _state(r)) for r in alive),
         ", ".join(f"{r.name} {_state(r)}" for r in alive if r.joined_at is None),
     )
 
 
 def candidates(attempt: Attempt) -> ProgressTable:
-    """One row per surviving volume; the winner is marked."""
+    """Return one row for each surviving volume, and mark the winner."""
     chosen = attempt.winner.volume if attempt.winner is not None else None
     rows = tuple(
         (c.volume, c.node or "–", str(c.tx_id or "–"), "winner" if c.volume == chosen else _progress(c))
         for c in attempt.candidates
     )
     unfinished = ", ".join(f"{c.volume} {_progress(c)}" for c in attempt.candidates if c.result is None)
-    return ProgressTable(("volume", "candidate", "TxID", "is"), rows, unfinished)
+    return ProgressTable(("volume", "candidate", "TxID", "state"), rows, unfinished)
 
 
 def _progress(candidate: Candidate) -> str:
@@ -51,7 +51,7 @@ def _progress(candidate: Candidate) -> str:
 
 def _state(record: NodeRecord) -> str:
     if record.stop is not None:
-        return "being stopped"
+        return "stopping"
     if record.serving:
         return "serving"
     if record.joined_at is not None:

@@ -1,4 +1,4 @@
-"""The scenario, step by step, with only what a user has: manifests, kubectl, the CCF API, faults from outside."""
+"""These are the demo's steps. They use only manifests, kubectl, the CCF API and externally injected faults."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from e2e.harness.consortium import NodeInterface, patiently
 from e2e.harness.network import Network
 
 START_WITHIN, RECOVER_WITHIN, NOTICE_WITHIN = 300.0, 300.0, 120.0
-"""Seconds: for pods to start, for candidates or joiners to be through, for the operator to see what has happened."""
+"""Timeouts in seconds: for pods to start, for a recovery step to finish, and for the operator to detect a change."""
 
 T = TypeVar("T")
 
@@ -36,61 +36,70 @@ class Scenario:
         self._milestones: dict[str, datetime] = {}
 
     def run(self) -> None:
-        """All of it. Raises NeedsPerson, Stuck, or what a step could not do."""
-        self._a_network_opens()
-        self._a_client_writes()
-        self._a_node_dies()
-        self._the_majority_dies()
-        self._the_members_decide()
-        self._nothing_is_missing()
-        self._what_it_took()
+        """Run every step in an existing, empty namespace. Raises NeedsPerson, Stuck, Lost or the error of a step."""
+        self._open_network()
+        self._write_entries()
+        self._stop_one_node()
+        self._lose_quorum()
+        self._accept_recovery()
+        self._verify_entries()
+        self._show_timings()
 
-    def _a_network_opens(self) -> None:
+    def _open_network(self) -> None:
         network = self._network
-        self._screen.chapter("A network is applied, and its members open it")
-        network.kubectl.run("create", "namespace", network.kubectl.namespace)
+        self._screen.chapter("Create a network and open it")
         network.create()
         self._mark("applied")
-        self._screen.say("kubectl", f"apply: CCFNetwork {network.name}, {network.nodes} nodes")
-        self._follower.until("the nodes start and join", _in_phase(Phase.AWAITING_OPEN), within=START_WITHIN)
+        self._screen.say("kubectl", f"Applied CCFNetwork {network.name} with {network.nodes} nodes.")
+        self._follower.until("Waiting for the nodes to join", _in_phase(Phase.AWAITING_OPEN), within=START_WITHIN)
         self._mark("awaitingOpen")
         interface = network.interface()
         self._consortium.activate(interface)
         self._consortium.open(interface)
         self._mark("openVoted")
-        self._follower.until("every node serves", self._serves(0), within=NOTICE_WITHIN)
+        self._follower.until("Waiting for every node to be ready", self._serves(0), within=NOTICE_WITHIN)
         self._mark("serves")
-        self._screen.say("operator", f"{network.nodes} of {network.nodes} nodes serve", Tone.GOOD)
+        self._screen.say("operator", f"All {network.nodes} nodes are ready.", Tone.GOOD)
         self._consortium.install_app(network.interface())
 
-    def _a_client_writes(self) -> None:
-        self._screen.chapter("A client writes")
+    def _write_entries(self) -> None:
+        self._screen.chapter("Write entries as a client")
         self._write(self._network.interface(), 3)
 
-    def _a_node_dies(self) -> None:
-        self._screen.chapter("One node dies: the others go on")
+    def _stop_one_node(self) -> None:
+        self._screen.chapter("Stop one node: the service stays available")
         primary = self._network.primary()
         victim = next(name for name in self._network.serving() if name != primary)
         self._kill(victim)
-        self._follower.until("the operator notices", _in_phase(Phase.DEGRADED), within=NOTICE_WITHIN)
+        self._follower.until(
+            "Waiting for the operator to detect the failure", _in_phase(Phase.DEGRADED), within=NOTICE_WITHIN
+        )
         kept = self._write(self._network.interface(primary), 3)
-        self._screen.say("client", f"keeps {kept.tx_id}: committed, so it must never be lost")
+        self._screen.say("client", f"Transaction {kept.tx_id} is committed, so it must survive the recovery.")
 
-    def _the_majority_dies(self) -> None:
-        self._screen.chapter("The majority dies")
+    def _lose_quorum(self) -> None:
+        self._screen.chapter("Stop a second node: the service loses quorum")
         self._kill(self._network.primary())
         self._mark("killed")
-        self._follower.until("the loss is proven", lambda s: s.attempt, within=NOTICE_WITHIN)
+        self._follower.until("Waiting for proof that quorum is lost", lambda s: s.attempt, within=NOTICE_WITHIN)
         chosen = self._follower.until(
-            "the candidates recover", lambda s: s.attempt and s.attempt.winner, within=RECOVER_WITHIN
+            "Waiting for the candidates to recover their ledgers",
+            lambda s: s.attempt and s.attempt.winner,
+            within=RECOVER_WITHIN,
         )
         assert chosen.attempt is not None
         self._screen.progress(progress_table.candidates(chosen.attempt))
-        self._follower.until("losers go, joiners come", _in_phase(Phase.AWAITING_MEMBERS), within=RECOVER_WITHIN)
+        self._follower.until(
+            "Waiting for the other candidates to stop and for new nodes to join",
+            _in_phase(Phase.AWAITING_MEMBERS),
+            within=RECOVER_WITHIN,
+        )
 
-    def _the_members_decide(self) -> None:
-        self._screen.chapter("The members accept the recovered service")
-        asked = self._follower.until("the members are asked", _in_phase(Phase.AWAITING_MEMBERS), within=NOTICE_WITHIN)
+    def _accept_recovery(self) -> None:
+        self._screen.chapter("Accept the recovered service as the members")
+        asked = self._follower.until(
+            "Waiting for phase AwaitingMembers", _in_phase(Phase.AWAITING_MEMBERS), within=NOTICE_WITHIN
+        )
         assert asked.attempt is not None
         assert asked.attempt.winner is not None
         winner = asked.attempt.winner
@@ -100,55 +109,57 @@ class Scenario:
         self._consortium.submit_shares(interface)
         self._mark("shares")
         self._follower.until(
-            "the ledger is decrypted and every node serves", self._serves(recoveries=1), within=RECOVER_WITHIN
+            "Waiting for the service to decrypt its ledger and open", self._serves(recoveries=1), within=RECOVER_WITHIN
         )
         self._mark("servesAgain")
-        self._screen.say("operator", f"{self._network.nodes} of {self._network.nodes} nodes serve again", Tone.GOOD)
+        self._screen.say("operator", f"All {self._network.nodes} nodes are ready again.", Tone.GOOD)
 
-    def _nothing_is_missing(self) -> None:
-        self._screen.chapter("Nothing that was committed is missing")
+    def _verify_entries(self) -> None:
+        self._screen.chapter("Verify that no committed entry is lost")
         network, client = self._network, self._network.client
         before, after = (network.identity()[f"{which}.pem"] for which in ("previous_service_cert", "service_cert"))
         self._screen.say(
-            "client", f"takes the new service certificate: {_fingerprint(after)}, was {_fingerprint(before)}"
+            "client", f"The new service certificate is {_fingerprint(after)} (previously {_fingerprint(before)})."
         )
         interface, kept = network.interface(), client.committed[-1]
-        said = self._patiently("asking for the TxID from before", lambda: client.status(interface, kept.tx_id))
-        self._expect(said == TransactionStatus.COMMITTED, f"TxID {kept.tx_id} from before reads {said}")
-        value = self._patiently("reading its entry", lambda: client.read(interface, kept.key))
-        self._expect(value == kept.value, f"its entry {kept.key} reads back {value}")
-        missing = self._patiently("reading all entries", lambda: _told(client.missing(interface)))
-        everything = f"all {len(client.committed)} entries are Committed and read back"
-        self._expect(not missing, everything if not missing else f"missing: {missing}")
+        state = self._patiently("Checking the last transaction", lambda: client.status(interface, kept.tx_id))
+        self._expect(
+            state == TransactionStatus.COMMITTED, f"Transaction {kept.tx_id} from before the failure is {state}."
+        )
+        value = self._patiently("Reading its entry", lambda: client.read(interface, kept.key))
+        self._expect(value == kept.value, f"Its key {kept.key} has the value {value}.")
+        missing = self._patiently("Reading all entries", lambda: _describe(client.missing(interface)))
+        everything = f"All {len(client.committed)} entries are committed and have their original values."
+        self._expect(not missing, everything if not missing else f"These entries are missing: {missing}.")
         self._mark("readBack")
         self._write(interface, 1)
 
-    def _what_it_took(self) -> None:
-        self._screen.chapter("What it took")
+    def _show_timings(self) -> None:
+        self._screen.chapter("Timings")
         status = NetworkStatus.model_validate(self._network.status())
         milestones = {**timeline.milestones(status.history[0].timeline), **self._milestones}
-        self._screen.text("From kubectl apply to a service:")
+        self._screen.text("From kubectl apply until the service was ready:")
         self._screen.steps(timeline.steps(CREATION, milestones, "applied"))
-        self._screen.text("From the end of the majority to the last entry read back:")
+        self._screen.text("From the loss of quorum until the last entry was verified:")
         taken = timeline.steps(RECOVERY, milestones, "killed")
         self._screen.steps(taken)
         members = timeline.share(taken, Who.MEMBERS)
         self._screen.text(
-            f"Open again {seconds((milestones['open'] - milestones['killed']).total_seconds())} after the majority was "
-            f"gone. The members took {seconds(members)} of it here; in life they take as long as they need, and "
-            "nothing times out."
+            f"The service reopened {seconds((milestones['open'] - milestones['killed']).total_seconds())} after it "
+            f"lost quorum. The members' steps took {seconds(members)} of that time. Real members can take as long as "
+            "they need, because the operator waits without a timeout."
         )
 
     def _kill(self, pod: str) -> None:
         self._network.setting.faults.kill_process(self._network.kubectl, pod)
-        self._screen.say("fault", f"kills the process of {pod}", Tone.BAD)
+        self._screen.say("fault", f"Stopped the CCF process of node {pod}.", Tone.BAD)
 
     def _write(self, interface: NodeInterface, number: int) -> Written:
         entries = self._patiently(
-            "the client's entries are committed", lambda: self._network.client.write(interface, number)
+            "Waiting for the entries to be committed", lambda: self._network.client.write(interface, number)
         )
         for entry in entries:
-            self._screen.say("client", f"writes {entry.key} = {entry.value}: {entry.tx_id} Committed")
+            self._screen.say("client", f"Wrote {entry.key} = {entry.value}. Transaction {entry.tx_id} is committed.")
         return entries[-1]
 
     def _patiently(self, what: str, act: Callable[[], T]) -> T:
@@ -169,14 +180,14 @@ class Scenario:
 
 
 class Lost(Exception):
-    """Something committed is missing: the one thing that must never happen."""
+    """A committed entry is missing after the recovery."""
 
 
 def _in_phase(phase: Phase) -> Callable[[NetworkStatus], bool]:
     return lambda status: status.phase is phase
 
 
-def _told(missing: list[Written]) -> str:
+def _describe(missing: list[Written]) -> str:
     return ", ".join(f"{entry.key} at {entry.tx_id}" for entry in missing)
 
 

@@ -1,5 +1,6 @@
-"""How the scenario looks: lines with a time and a speaker; while something is waited for, a live part on a terminal
-and a plain line now and then elsewhere.
+"""This module prints the demo. Each line shows the elapsed time and who acts.
+
+While the demo waits, a terminal shows a live progress display. Other outputs get a plain progress line periodically.
 """
 
 from __future__ import annotations
@@ -23,11 +24,11 @@ from e2e.demo.status_diff import Tone
 from e2e.demo.timeline import Step, Who, bar
 
 TIME, MARGIN = 9, 18
-"""Columns of a line: of its time; of its time and speaker."""
+"""Width of the time column, and width of the time and speaker columns together."""
 HEARTBEAT = 10.0
-"""Seconds between two signs of life where nothing can be redrawn."""
+"""Seconds between progress lines if the output is not a terminal."""
 STEP = 57
-"""Columns of a line of the time line before its bar."""
+"""Width of a timeline row without its bar."""
 
 _TONES = {Tone.PLAIN: "", Tone.GOOD: "color(28)", Tone.BAD: "bold red", Tone.ASK: "color(166)"}
 _SPEAKERS = {"operator": "cyan", "client": "green", "fault": "bold red", "kubectl": "blue"}
@@ -35,10 +36,10 @@ _BARS = {Who.OPERATOR: "cyan", Who.MEMBERS: "magenta", Who.CLIENT: "green"}
 
 
 class Wait(Protocol):
-    """Something that is being waited for."""
+    """The progress display of a wait."""
 
     def show(self, detail: str, progress: ProgressTable | None = None) -> None:
-        """What is seen at the moment."""
+        """Show the current state."""
 
 
 class Screen:
@@ -54,13 +55,16 @@ class Screen:
         return self._console.width
 
     def chapter(self, title: str) -> None:
-        """Begin a part of the scenario."""
+        """Print the numbered heading of the next step."""
         self._chapters += 1
         self._console.print()
         self._console.rule(Text(f"{self._chapters}. {title}", style="bold"), align="left")
 
     def say(self, speaker: str, text: str, tone: Tone = Tone.PLAIN) -> None:
-        """A line of the scenario; long ids are cut."""
+        """Print a line of the scenario. Long IDs are shortened, except in commands."""
+        if tone is Tone.COMMAND:
+            self.command(" " * MARGIN + text)
+            return
         lead = text[: len(text) - len(text.lstrip())]
         lines = fold(shorten(text), self.width - MARGIN - len(lead))
         line = Text(f"{self._elapsed():>{TIME - 2}}  ", style="dim", end="")
@@ -71,23 +75,27 @@ class Screen:
         self._print(line)
 
     def text(self, text: str) -> None:
-        """A paragraph between the lines."""
+        """Print a paragraph."""
         for line in fold(text, self.width):
             self._print(Text(line))
 
+    def item(self, text: str) -> None:
+        """Print an item of a list."""
+        self._print(Text("  - " + "\n    ".join(fold(text, self.width - 4))))
+
     def command(self, command: str) -> None:
-        """Something to type: never cut or folded."""
+        """Print a command without shortening or wrapping it, so that you can paste it."""
         self._print(Text(f"  {command}", style="bold"))
 
     def progress(self, progress: ProgressTable) -> None:
-        """A table that stays."""
+        """Print a table that remains on the screen."""
         self._console.print(_indented(_table(progress), TIME))
 
     def steps(self, steps: Sequence[Step]) -> None:
-        """A time line: what, whose, from when, how long, and a bar."""
+        """Print a timeline with each step's actor, start and duration."""
         total = max((step.end for step in steps), default=0.0)
         table = Table(box=None, padding=(0, 1), pad_edge=False)
-        for heading, justify in (("step", "left"), ("by", "left"), ("from", "right"), ("took", "right"), ("", "left")):
+        for heading, justify in (("step", "left"), ("by", "left"), ("start", "right"), ("took", "right"), ("", "left")):
             table.add_column(heading, justify=justify, no_wrap=True)  # type: ignore[arg-type]
         for step in steps:
             begin, length = bar(step, total, max(self.width - STEP, 8))
@@ -97,10 +105,10 @@ class Screen:
 
     @contextmanager
     def waiting(self, what: str) -> Iterator[Wait]:
-        """Show that something is waited for, until the context ends."""
+        """Show a progress display until the context exits."""
         if self._console.is_terminal:
             spinner = "dots" if self._unicode else "line"
-            shown = _Shown(what, spinner, self.width)
+            shown = _LiveDisplay(what, spinner, self.width)
             with Live(shown, console=self._console, refresh_per_second=8, transient=True):
                 yield shown
         else:
@@ -109,7 +117,7 @@ class Screen:
 
     @contextmanager
     def heartbeat(self, what: str, every: float = HEARTBEAT) -> Iterator[Wait]:
-        """Say in a plain line, every so many seconds, that something is still waited for."""
+        """Print a plain progress line every `every` seconds until the context exits."""
         beat = _Heartbeat(what, every, lambda line: self.say("", line))
         beat.start()
         try:
@@ -133,8 +141,8 @@ class Screen:
         self._console.print(line, soft_wrap=True, highlight=False)
 
 
-class _Shown:
-    """The live part: what is waited for, for how long, what is seen, and a table."""
+class _LiveDisplay:
+    """Shows what the demo is waiting for, the elapsed time, the current state and a table."""
 
     def __init__(self, what: str, spinner: str, width: int) -> None:
         self._what, self._width = what, width
@@ -160,7 +168,7 @@ class _Shown:
 
 
 class _Heartbeat:
-    """A thread that says now and then what is still waited for; it ends with the wait."""
+    """A thread that prints a progress line periodically until the wait ends."""
 
     def __init__(self, what: str, every: float, say: Callable[[str], None]) -> None:
         self._what, self._every, self._say = what, every, say

@@ -1,25 +1,29 @@
-"""Around the scenario: the cluster before it, the hints after it, and an end in any case."""
+"""This module selects and prepares the cluster, runs the scenario, and shows what you can do next."""
 
 from __future__ import annotations
 
 import argparse
 import os
+import shutil
 import subprocess
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 from subprocess import SubprocessError
 
 from rich.console import Console
 
-from e2e.demo import keys, next_steps
+from e2e.cluster.binaries import binaries_directory
+from e2e.demo import existing_cluster, keys, next_steps
 from e2e.demo.cleanup import clean
+from e2e.demo.consent import NotConfirmed, select_target
 from e2e.demo.next_steps import Hint
 from e2e.demo.scenario import Lost, Scenario
 from e2e.demo.screen import Screen
-from e2e.demo.status_diff import Tone
+from e2e.demo.status_diff import Tone, next_step_lines
 from e2e.demo.status_watch import NeedsPerson, Stuck
-from e2e.harness.environment import ROOT, Environment, NotReady, prepare
+from e2e.harness.environment import OPERATOR_NAMESPACE, RELEASE, ROOT, NotReady, Say, existing_setting, prepare
 from e2e.harness.faults import CLUSTER
 from e2e.harness.kubectl import Kubectl, KubectlFailed
 from e2e.harness.network import Network
@@ -28,39 +32,63 @@ from simulator.versions import DEFAULT
 
 NAMESPACE = "ccf-demo"
 WIDTH = 100
-PREPARING = 30.0
-"""Seconds between two signs of life while others, who tell more, make the cluster ready."""
+PREPARATION_HEARTBEAT = 30.0
+"""Seconds between progress lines while the cluster is prepared. The build tools also print their own progress."""
 BUILD = ROOT / "build" / "demo"
 
-STOPS = (NotReady, Stuck, Lost, NeverHappened, KubectlFailed, SubprocessError, RuntimeError, OSError)
-"""What ends the scenario early, with a message that says why."""
+EXPECTED_ERRORS = (NotReady, Stuck, Lost, NeverHappened, KubectlFailed, SubprocessError, RuntimeError, OSError)
+"""Errors that stop the demo with a message instead of a traceback."""
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Run the scenario, or clean up after it."""
-    parser = argparse.ArgumentParser(prog="python -m e2e.demo", description="A CCF network lost and recovered, live.")
+    """Run the demo or remove it, and return the exit code."""
+    parser = argparse.ArgumentParser(
+        prog="python -m e2e.demo",
+        description="Show how the operator recovers a CCF network. See e2e/README.md for the environment variables.",
+    )
     parser.add_argument("what", nargs="?", choices=["run", "clean"], default="run", help="default: run")
-    demo = Demo(Screen(_console()))
+    screen = Screen(_console())
+    demo = Demo(screen)
     act = {"run": demo.run, "clean": demo.clean}[parser.parse_args(arguments).what]
     try:
         act()
     except KeyboardInterrupt:
-        demo.stop("stopped by you; what is there stays as it is")
+        demo.stop("You interrupted the demo. The objects that it created still exist.")
         return 130
-    except NeedsPerson as need:
-        demo.stop(f"the demo stops here: {need}", Hint("What to do:", [need.next_step]))
+    except NotConfirmed as refusal:
+        screen.say("demo", str(refusal), Tone.BAD)
         return 1
-    except STOPS as problem:
-        demo.stop(f"the demo stops here: {problem}")
+    except NeedsPerson as need:
+        demo.stop(f"The demo stopped. {need}", need.next_step)
+        return 1
+    except EXPECTED_ERRORS as problem:
+        demo.stop(f"The demo stopped: {problem}")
         return 1
     return 0
 
 
+def requests_existing_cluster(variables: Mapping[str, str]) -> bool:
+    """Return whether the variables select a kubeconfig context. Raises NotReady if they are invalid."""
+    chosen = variables.get("CLUSTER")
+    names_context = bool(variables.get("KUBE_CONTEXT") or variables.get("CONFIRM_CONTEXT"))
+    if not chosen:
+        return names_context
+    if chosen not in ("own", "existing"):
+        raise NotReady(f"CLUSTER={chosen} is not valid. Use CLUSTER=existing or CLUSTER=own.")
+    if chosen == "own" and names_context:
+        raise NotReady("You cannot combine CLUSTER=own with KUBE_CONTEXT or CONFIRM_CONTEXT.")
+    return chosen == "existing"
+
+
 def describe_ccf(variables: Mapping[str, str]) -> str:
-    """Say what the nodes run, given the environment variables that select it."""
+    """Return a sentence about what the nodes run, given the environment variables that select it."""
     if image := variables.get("CCF_IMAGE"):
-        return f"the nodes run the image {image}"
-    return f"CCF is simulated: the nodes run tests/simulator as CCF {variables.get('CCF_VERSION') or DEFAULT}"
+        return f"The nodes run the image {image}."
+    return f"CCF is simulated. The nodes run tests/simulator as CCF {variables.get('CCF_VERSION') or DEFAULT}."
+
+
+def _can_create_cluster() -> bool:
+    return os.geteuid() == 0 and (shutil.which("go") is not None or binaries_directory().is_dir())
 
 
 def _console() -> Console:
@@ -70,70 +98,101 @@ def _console() -> Console:
 
 
 class Demo:
-    """The scenario and what is around it: it knows the cluster as soon as there is one."""
+    """One run of the demo. It records how far it got, so that it can suggest the right commands after a failure."""
 
     def __init__(self, screen: Screen) -> None:
         self._screen = screen
-        self._kubectl: Kubectl | None = None
+        self._hints: list[Hint] = []
 
     def run(self) -> None:
-        """The scenario from the cluster to the hints."""
-        self._screen.chapter("A cluster with the operator on it")
-        setting = self._prepare().in_namespace(NAMESPACE)
-        self._kubectl = setting.kubectl
-        clean(setting.kubectl, self._screen)
-        network = Network(setting)
+        """Prepare the cluster, run the scenario, and show the next steps."""
+        self._screen.chapter("Prepare the cluster and the operator")
+        network, operator = self._prepare_existing() if self._uses_existing_cluster() else self._prepare_own()
+        self._screen.say("demo", "The operator is running.", Tone.GOOD)
+        self._screen.say("demo", describe_ccf(os.environ))
         keys.write(network.consortium.members, BUILD / "members")
         Scenario(network, self._screen).run()
         certificate = BUILD / "service_cert.pem"
         certificate.write_text(network.identity()["service_cert.pem"])
-        self._screen.chapter("The cluster is still up")
-        entry = network.client.committed[-1]
-        self._hint(next_steps.inspection(setting.kubectl, network.name))
-        self._hint(next_steps.go_on(network, entry, certificate, BUILD / "members"))
-        self._hint(next_steps.removal(setting.kubectl))
+        self._screen.chapter("The network is still running")
+        self._show(next_steps.inspection(network.kubectl, network.name, operator))
+        self._show(next_steps.experiments(network, network.client.committed[-1], certificate, BUILD / "members"))
+        self._show(next_steps.removal(network.kubectl))
 
     def clean(self) -> None:
-        """Remove what the scenario has left."""
-        self._kubectl = _kubectl()
-        if self._kubectl is None:
-            self._screen.text("There is no cluster, so there is nothing to clean up.")
+        """Remove what the demo created."""
+        if self._uses_existing_cluster():
+            existing_cluster.remove(select_target(os.environ, NAMESPACE), os.environ, self._screen)
             return
-        clean(self._kubectl, self._screen)
-        self._screen.text(f"Nothing is left of namespace {NAMESPACE}.")
-
-    def stop(self, why: str, *remedies: Hint) -> None:
-        """Say why the scenario ends before its end, and how to look at what is there."""
-        self._screen.say("demo", why, Tone.BAD)
-        self._hint(remedies)
-        if self._kubectl is None:
-            self._screen.text(next_steps.once_more())
+        kubectl = _own_kubectl()
+        if kubectl is None:
+            self._screen.text("The local test cluster is not running, so there is nothing to remove from it.")
         else:
-            self._hint([*next_steps.inspection(self._kubectl, Network.name), *next_steps.removal(self._kubectl)])
+            self._suggest_inspection(kubectl, (OPERATOR_NAMESPACE, RELEASE))
+            clean(kubectl, self._screen)
+            self._screen.text(f"Namespace {NAMESPACE} is removed from the local test cluster.")
+        self._show([Hint("If you ran the demo on another cluster, run:", ["make demo-clean CLUSTER=existing"])])
 
-    def _prepare(self) -> Environment:
-        with self._screen.heartbeat("still", every=PREPARING) as beat:
+    def stop(self, why: str, next_step: str = "") -> None:
+        """Report why the demo stopped early, and how to inspect or remove what it created."""
+        self._screen.say("demo", why, Tone.BAD)
+        for line in next_step_lines(next_step):
+            self._screen.say("operator", line.text, line.tone)
+        self._show(self._hints)
+
+    def _uses_existing_cluster(self) -> bool:
+        if requests_existing_cluster(os.environ):
+            return True
+        if os.environ.get("CLUSTER") == "own" or _can_create_cluster():
+            return False
+        self._screen.text("A local test cluster requires root and Go, so the demo uses your kubeconfig instead.")
+        return True
+
+    def _prepare_own(self) -> tuple[Network, existing_cluster.OperatorName]:
+        self._hints = next_steps.after_failed_start()
+        with self._preparing() as say:
+            setting = prepare(say).in_namespace(NAMESPACE)
+        operator = (OPERATOR_NAMESPACE, RELEASE)
+        self._suggest_inspection(setting.kubectl, operator)
+        clean(setting.kubectl, self._screen)
+        setting.kubectl.run("create", "namespace", NAMESPACE)
+        return Network(setting), operator
+
+    def _prepare_existing(self) -> tuple[Network, existing_cluster.OperatorName]:
+        target = select_target(os.environ, NAMESPACE)
+        existing_cluster.approve_installation(target, os.environ, self._screen)
+        self._hints = next_steps.removal(target.kubectl)
+        with self._preparing() as say:
+            image, operator = existing_cluster.install(target, os.environ, self._screen, say)
+            self._suggest_inspection(target.kubectl, operator)
+            existing_cluster.wait_for_operator(target.kubectl, operator)
+        spec = {"pods": {"hostSpread": "Preferred"}}  # kind and minikube have one Kubernetes node by default.
+        if storage_class := os.environ.get("STORAGE_CLASS"):
+            spec["storage"] = {"storageClassName": storage_class}
+        return Network(existing_setting(target.kubectl, image), spec=spec), operator
+
+    @contextmanager
+    def _preparing(self) -> Iterator[Say]:
+        with self._screen.heartbeat("Still working", every=PREPARATION_HEARTBEAT) as beat:
 
             def say(text: str) -> None:
                 beat.show(text)
                 self._screen.say("demo", text)
 
-            environment = prepare(say)
-        self._screen.say("demo", "the operator runs", Tone.GOOD)
-        self._screen.say("demo", describe_ccf(os.environ))
-        return environment
+            yield say
 
-    def _hint(self, hints: Sequence[Hint]) -> None:
+    def _suggest_inspection(self, kubectl: Kubectl, operator: existing_cluster.OperatorName) -> None:
+        self._hints = [*next_steps.inspection(kubectl, Network.name, operator), *next_steps.removal(kubectl)]
+
+    def _show(self, hints: Sequence[Hint]) -> None:
         for hint in hints:
             self._screen.text(hint.purpose)
             for command in hint.commands:
                 self._screen.command(command)
 
 
-def _kubectl() -> Kubectl | None:
-    """kubectl on the cluster that is there; none is brought up for it."""
-    if os.environ.get("CLUSTER") == "existing":
-        return Kubectl("kubectl", None, NAMESPACE)
+def _own_kubectl() -> Kubectl | None:
+    """Return kubectl for the local test cluster, or None if that cluster does not exist."""
     kubeconfig = _output("kubeconfig")
     if not Path(kubeconfig).exists():
         return None
@@ -143,5 +202,5 @@ def _kubectl() -> Kubectl | None:
 def _output(what: str) -> str:
     done = subprocess.run([CLUSTER, what], stdout=subprocess.PIPE, text=True, check=False)
     if done.returncode != 0:
-        raise NotReady(f"{CLUSTER} {what} failed; see above")
+        raise NotReady(f"This command failed, and its output is above: {CLUSTER} {what}")
     return done.stdout.strip()

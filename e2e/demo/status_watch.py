@@ -1,4 +1,4 @@
-"""Following a network's status: what is new is told as it comes; a network that needs a person ends the scenario."""
+"""The demo polls the network's status and prints each change. It stops if the network needs an administrator."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ from e2e.demo import progress_table, status_diff
 from e2e.demo.screen import Screen, Wait
 from e2e.harness.kubectl import KubectlFailed
 
-EVERY = 0.25
-"""Seconds between two passes."""
+POLL_INTERVAL = 0.25
+"""Seconds between two reads of the status."""
 BLOCKED_FOR = 5.0
-"""Seconds after which a network that is `Blocked` is taken to need a person."""
+"""Seconds that a network can be `Blocked` before the demo stops."""
 
 
 class NeedsPerson(Exception):
-    """The operator waits for a decision that no scenario can make. The message says why, `next_step` what to do."""
+    """The network needs an administrator. The message gives the reason, and `next_step` says what to do."""
 
     def __init__(self, why: str, next_step: str) -> None:
         super().__init__(why)
@@ -27,23 +27,24 @@ class NeedsPerson(Exception):
 
 
 class Stuck(Exception):
-    """What was waited for did not come; the message says what was seen last."""
+    """A wait timed out. The message includes the last known state."""
 
 
 class Followed(Protocol):
-    """A network as far as it is followed."""
+    """A network whose status can be polled."""
 
     def status(self) -> dict[str, Any]:
-        """Its status as the API server gives it. Raises KubectlFailed."""
+        """Return the status from the API server. Raises KubectlFailed."""
 
 
 class Follower:
-    """Looks at one network again and again and tells what has changed since the last pass.
+    """Polls one network every `every` seconds and prints the changes.
 
-    `every` and `blocked_for` are seconds: between two passes, and until a blocked network is taken to need a person."""
+    It gives up if the network is blocked for more than `blocked_for` seconds.
+    """
 
     def __init__(
-        self, network: Followed, screen: Screen, *, every: float = EVERY, blocked_for: float = BLOCKED_FOR
+        self, network: Followed, screen: Screen, *, every: float = POLL_INTERVAL, blocked_for: float = BLOCKED_FOR
     ) -> None:
         self._network, self._screen = network, screen
         self._every, self._blocked_for = every, blocked_for
@@ -51,14 +52,14 @@ class Follower:
         self._blocked_since: float | None = None
 
     def until(self, what: str, done: Callable[[NetworkStatus], object], *, within: float) -> NetworkStatus:
-        """The status once `done(status)` is true. Raises NeedsPerson, Stuck."""
+        """Return the status as soon as `done(status)` is true. Raises NeedsPerson or Stuck."""
         deadline = time.monotonic() + within
         with self._screen.waiting(what) as wait:
             while True:
                 status = self._read_status(wait)
                 if status is not None and done(status):
                     return status
-                self._refuse_to_hang(what, deadline, within)
+                self._raise_if_stuck(what, deadline, within)
                 time.sleep(self._every)
 
     def _read_status(self, wait: Wait) -> NetworkStatus | None:
@@ -73,14 +74,14 @@ class Follower:
         wait.show(status.message, progress_table.draw(status))
         return status
 
-    def _refuse_to_hang(self, what: str, deadline: float, within: float) -> None:
+    def _raise_if_stuck(self, what: str, deadline: float, within: float) -> None:
         now, status = time.monotonic(), self._status
         if status.phase is not Phase.BLOCKED:
             self._blocked_since = None
         else:
             self._blocked_since = self._blocked_since or now
             if now - self._blocked_since > self._blocked_for:
-                raise NeedsPerson(f"the operator needs a person: {status.reason}: {status.message}", status.next_step)
+                raise NeedsPerson(f"The network is blocked ({status.reason}). {status.message}", status.next_step)
         if now > deadline:
-            last = f"{status.phase.value}/{status.reason}: {status.message}"
-            raise Stuck(f"{what}: not within {within:g} s; the operator says {last}")
+            last = f"The phase is {status.phase.value} ({status.reason}). {status.message}"
+            raise Stuck(f"{what} timed out after {within:g} s. {last}")

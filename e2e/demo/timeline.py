@@ -1,7 +1,7 @@
-"""How long each step took, from the operator's own record and the demo's clock.
+"""This module calculates the duration of each step from the operator's timestamps and the demo's clock.
 
-The two clocks are the same machine's on the project's own cluster; elsewhere a difference of theirs shows in the first
-and the last steps. A step that seems to end before it began took no time.
+On the local test cluster, both use the same clock. On other clusters, clock skew distorts the steps that use a
+timestamp from each. A negative duration is shown as zero.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from ccf_operator.api.attempt_status import Timeline
 
 
 class Who(StrEnum):
-    """Whose time it was."""
+    """The actor that performs a step."""
 
     OPERATOR = "operator"
     MEMBERS = "members"
@@ -24,7 +24,7 @@ class Who(StrEnum):
 
 @dataclass(frozen=True)
 class Link:
-    """A step: from the last of the milestones `after` that is known, to the milestone `ends`."""
+    """Defines a step, which lasts from the latest known milestone in `after` until the milestone `ends`."""
 
     title: str
     who: Who
@@ -34,7 +34,7 @@ class Link:
 
 @dataclass(frozen=True)
 class Step:
-    """A step that was taken; times in seconds, `begin` since the start of the time line."""
+    """A completed step. Times are in seconds, and `begin` is relative to the start of the timeline."""
 
     title: str
     who: Who
@@ -47,30 +47,30 @@ class Step:
 
 
 CREATION = (
-    Link("nodes start and join", Who.OPERATOR, "awaitingOpen", ("applied",)),
-    Link("members open it", Who.MEMBERS, "openVoted", ("awaitingOpen",)),
-    Link("every node serves", Who.OPERATOR, "serves", ("openVoted",)),
+    Link("start and join nodes", Who.OPERATOR, "awaitingOpen", ("applied",)),
+    Link("open the service", Who.MEMBERS, "openVoted", ("awaitingOpen",)),
+    Link("wait for all nodes", Who.OPERATOR, "serves", ("openVoted",)),
 )
-"""From `kubectl apply` to a service that every node serves."""
+"""The steps from `kubectl apply` until every node is ready."""
 
 RECOVERY = (
-    Link("loss proven", Who.OPERATOR, "proven", ("killed",)),
-    Link("volumes fenced", Who.OPERATOR, "fenced", ("proven",)),
-    Link("candidates recover", Who.OPERATOR, "recovered", ("fenced",)),
-    Link("winner chosen", Who.OPERATOR, "chosen", ("recovered",)),
-    Link("losers gone", Who.OPERATOR, "losersGone", ("chosen",)),
-    Link("joiners caught up", Who.OPERATOR, "joined", ("chosen",)),
-    Link("members accept it", Who.MEMBERS, "accepted", ("joined", "losersGone")),
-    Link("members' shares", Who.MEMBERS, "shares", ("accepted",)),
-    Link("ledger decrypted, open", Who.OPERATOR, "open", ("shares",)),
-    Link("every node serves", Who.OPERATOR, "servesAgain", ("open",)),
-    Link("all read back", Who.CLIENT, "readBack", ("servesAgain",)),
+    Link("prove quorum loss", Who.OPERATOR, "proven", ("killed",)),
+    Link("fence volumes", Who.OPERATOR, "fenced", ("proven",)),
+    Link("recover ledgers", Who.OPERATOR, "recovered", ("fenced",)),
+    Link("choose the winner", Who.OPERATOR, "chosen", ("recovered",)),
+    Link("stop other candidates", Who.OPERATOR, "losersGone", ("chosen",)),
+    Link("join new nodes", Who.OPERATOR, "joined", ("chosen",)),
+    Link("accept the service", Who.MEMBERS, "accepted", ("joined", "losersGone")),
+    Link("submit shares", Who.MEMBERS, "shares", ("accepted",)),
+    Link("decrypt and open", Who.OPERATOR, "open", ("shares",)),
+    Link("wait for all nodes", Who.OPERATOR, "servesAgain", ("open",)),
+    Link("verify entries", Who.CLIENT, "readBack", ("servesAgain",)),
 )
-"""From the end of the majority to the last entry read back."""
+"""The steps from the loss of quorum until the last entry is verified."""
 
 
 def milestones(timeline: Timeline) -> dict[str, datetime]:
-    """The milestones of an attempt that are known, under the names that `RECOVERY` uses."""
+    """Return the attempt's known milestones, under the names that `RECOVERY` uses."""
     found = {
         "proven": timeline.proven_at,
         "fenced": timeline.fenced_at,
@@ -84,7 +84,7 @@ def milestones(timeline: Timeline) -> dict[str, datetime]:
 
 
 def steps(links: Sequence[Link], known: Mapping[str, datetime], start: str) -> list[Step]:
-    """The steps whose end is known, in the order of `links`. KeyError if `start` is not a known milestone."""
+    """Return the completed steps in the order of `links`. Raises KeyError if the milestone `start` is unknown."""
     zero = known[start]
     taken = []
     for link in links:
@@ -96,7 +96,7 @@ def steps(links: Sequence[Link], known: Mapping[str, datetime], start: str) -> l
 
 
 def share(taken: Sequence[Step], who: Who) -> float:
-    """Seconds during which at least one step of theirs was going on."""
+    """Return the seconds during which at least one of the actor's steps was in progress."""
     total, reached = 0.0, float("-inf")
     for begin, end in sorted((step.begin, step.end) for step in taken if step.who is who):
         total += max(end - max(begin, reached), 0.0)
@@ -105,7 +105,7 @@ def share(taken: Sequence[Step], who: Who) -> float:
 
 
 def bar(step: Step, total: float, width: int) -> tuple[int, int]:
-    """Where a step's bar begins and how long it is, in characters of a line of `width` that stands for `total`."""
+    """Return the offset and length of a step's bar, where `width` characters represent `total` seconds."""
     if total <= 0:
         return 0, 1
     begin = min(round(step.begin / total * width), width - 1)

@@ -46,11 +46,12 @@ def path(kind: str, namespace: str, name: str = "") -> str:
 
 
 @cache
-def connection(program: str, kubeconfig: str | None) -> httpx.Client:
+def connection(program: str, kubeconfig: str | None, flags: tuple[str, ...] = ()) -> httpx.Client:
     """A client of the API server, with the rights of the kubeconfig, for as long as this process lives."""
     directory = tempfile.TemporaryDirectory(prefix="e2e-kubectl-")
     socket = Path(directory.name, "proxy")
-    command = [program, *([f"--kubeconfig={kubeconfig}"] if kubeconfig else []), "proxy", f"--unix-socket={socket}"]
+    command = [program, *([f"--kubeconfig={kubeconfig}"] if kubeconfig else []), *flags]
+    command += ["proxy", f"--unix-socket={socket}"]
     # It ends with its standard input: so it does even if this process is killed.
     with_us = ["sh", "-c", '"$@" & read -r _; kill $!', "sh", *command]
     proxy = subprocess.Popen(with_us, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
@@ -65,9 +66,11 @@ def connection(program: str, kubeconfig: str | None) -> httpx.Client:
     return httpx.Client(transport=httpx.HTTPTransport(uds=str(socket)), base_url="http://localhost", timeout=60)
 
 
-def read(program: str, kubeconfig: str | None, where: str, query: Mapping[str, str]) -> dict[str, Any] | None:
+def read(
+    program: str, kubeconfig: str | None, where: str, query: Mapping[str, str], flags: tuple[str, ...] = ()
+) -> dict[str, Any] | None:
     """What the API server answers; None if there is nothing. Raises httpx.HTTPError."""
-    answer = connection(program, kubeconfig).get(where, params=query)
+    answer = connection(program, kubeconfig, flags).get(where, params=query)
     if answer.status_code == httpx.codes.NOT_FOUND:
         return None
     answer.raise_for_status()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import subprocess
+import tempfile
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager
 from typing import Protocol
@@ -31,15 +32,20 @@ class Forwarded:
 
     @contextmanager
     def to(self, kubectl: Kubectl, pod: str, port: int) -> Iterator[str]:
-        command = [kubectl.program, "--namespace", kubectl.namespace, "port-forward", f"pod/{pod}", f":{port}"]
-        process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=kubectl.environment())
-        try:
-            assert process.stdout is not None
-            said = process.stdout.readline()
-            found = re.search(r"127\.0\.0\.1:(\d+)", said)
-            if found is None:
-                raise ConnectionError(f"port-forward to {pod}:{port} said {said!r}")
-            yield f"127.0.0.1:{found.group(1)}"
-        finally:
-            process.terminate()
-            process.wait()
+        command = [kubectl.program, *kubectl.context_flags, "--namespace", kubectl.namespace]
+        command += ["port-forward", f"pod/{pod}", f":{port}"]
+        # kubectl logs an error whenever a client resets its connection. Show its log only if forwarding fails.
+        with tempfile.TemporaryFile("w+") as log:
+            environment = kubectl.environment()
+            process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log, text=True, env=environment)
+            try:
+                assert process.stdout is not None
+                output = process.stdout.readline()
+                found = re.search(r"127\.0\.0\.1:(\d+)", output)
+                if found is None:
+                    log.seek(0)
+                    raise ConnectionError(f"kubectl could not forward to {pod}:{port}: {output}{log.read()}")
+                yield f"127.0.0.1:{found.group(1)}"
+            finally:
+                process.terminate()
+                process.wait()

@@ -83,24 +83,24 @@ def prepare(say: Say) -> Environment:
 
     Raises NotReady with what to do.
     """
-    existing = os.environ.get("CLUSTER", "own")
+    existing = os.environ.get("CLUSTER") or "own"
     if existing not in ("own", "existing"):
         raise NotReady(f"CLUSTER={existing}: say CLUSTER=existing, or leave it out")
     environment = _existing() if existing == "existing" else _own(say)
-    say("installing the operator from its chart")
+    say("Installing the operator from its chart.")
     install(environment)
     if existing == "existing":
-        say("giving the CCF image to every machine")
+        say("Pulling the CCF image on every Kubernetes node.")
         _pull_everywhere(environment.setting)
     return environment
 
 
 def _own(say: Say) -> Environment:
-    say("bringing up the cluster (the first time its programs are built: some ten minutes)")
-    _call([str(CLUSTER), "up"], "the cluster did not come up")
+    say("Starting the local test cluster. The first run builds Kubernetes, which takes up to twenty minutes.")
+    _call([str(CLUSTER), "up"], "The local test cluster did not start.")
     binaries = Path(_output([str(CLUSTER), "binaries"]))
     kubectl = Kubectl(str(binaries / "kubectl"), _output([str(CLUSTER), "kubeconfig"]), "default")
-    say("building and loading the images")
+    say("Building and loading the images.")
     operator = _image(OPERATOR_IMAGE, ROOT / "Dockerfile")
     simulator = os.environ.get("CCF_IMAGE") or simulator_image(os.environ.get("CCF_VERSION"))
     setting = Setting(kubectl, Direct(), OwnCluster(), simulator, _command())
@@ -119,9 +119,13 @@ def _existing() -> Environment:
         )
     if ":" not in operator.rpartition("/")[2]:
         raise NotReady(f"OPERATOR_IMAGE={operator} has neither tag nor digest")
+    return Environment(existing_setting(Kubectl(kubectl, None, "default"), image), helm, operator)
+
+
+def existing_setting(kubectl: Kubectl, image: str) -> Setting:
+    """Return the setting for a cluster that can be reached only through its API server."""
     domain = os.environ.get("CLUSTER_DOMAIN", "cluster.local")
-    setting = Setting(Kubectl(kubectl, None, "default"), Forwarded(), OtherCluster(), image, _command(), domain)
-    return Environment(setting, helm, operator)
+    return Setting(kubectl, Forwarded(), OtherCluster(), image, _command(), domain)
 
 
 def _pull_everywhere(setting: Setting) -> None:
@@ -198,13 +202,13 @@ def install(environment: Environment, chart: Path = CHART) -> None:
     if done.returncode != 0:
         hint, helm = "", environment.helm if os.environ.get("CLUSTER") == "existing" else f"{CLUSTER} helm"
         if "another operation" in done.stderr:
-            hint = f". Wait for it; if it was killed: {helm} rollback {RELEASE} --namespace {OPERATOR_NAMESPACE}"
+            hint = f". Wait for it. If it was killed, run: {helm} rollback {RELEASE} --namespace {OPERATOR_NAMESPACE}"
         elif "no deployed releases" in done.stderr:
             hint = (
-                f". An uninstall was refused, and not taken back: {helm} history {RELEASE} --namespace "
-                f"{OPERATOR_NAMESPACE}, then the same with rollback and the last revision"
+                f". An uninstall was refused. Roll back to the last revision that this command lists: {helm} history "
+                f"{RELEASE} --namespace {OPERATOR_NAMESPACE}"
             )
-        raise NotReady(f"the chart could not be installed: {done.stderr.strip()}{hint}")
+        raise NotReady(f"Helm could not install the chart: {done.stderr.strip()}{hint}")
 
 
 def _image_content(image: str) -> str:
@@ -217,11 +221,11 @@ def _image_content(image: str) -> str:
 
 def _call(command: list[str], problem: str) -> None:
     if subprocess.run(command, check=False).returncode != 0:
-        raise NotReady(f"{problem}; see above")
+        raise NotReady(f"{problem} See the output above.")
 
 
 def _output(command: list[str]) -> str:
     done = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False)
     if done.returncode != 0:
-        raise NotReady(f"{' '.join(command)} failed; see above")
+        raise NotReady(f"This command failed, and its output is above: {' '.join(command)}")
     return done.stdout.strip()

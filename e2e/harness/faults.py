@@ -13,7 +13,7 @@ from typing import Protocol
 
 import pytest
 
-from e2e.harness.kubectl import Kubectl
+from e2e.harness.kubectl import Kubectl, KubectlFailed
 
 CLUSTER = Path(__file__).parents[1] / "cluster" / "cluster"
 KEPT = "by-a-scenario"
@@ -261,8 +261,15 @@ class OtherCluster(Company):
     """Any cluster: what kubectl can do."""
 
     def kill_process(self, kubectl: Kubectl, *pods: str, container: str = "ccf") -> None:
+        # Process 1 cannot get SIGKILL from inside its container. CCF survives SIGTERM with `ignore_first_sigterm`.
+        signal = "HUP" if container == "ccf" else "TERM"
+
         def kill(pod: str) -> None:
-            kubectl.run("exec", pod, "--container", container, "--", "/bin/sh", "-c", "kill -TERM 1")
+            try:
+                kubectl.run("exec", pod, "--container", container, "--", "/bin/sh", "-c", f"kill -{signal} 1")
+            except KubectlFailed as problem:
+                if "exit code 137" not in str(problem):  # The container can stop before the shell exits.
+                    raise
 
         with ThreadPoolExecutor(len(pods)) as at_once:
             list(at_once.map(kill, pods))

@@ -28,10 +28,17 @@ class Kubectl:
     program: str
     kubeconfig: str | None
     namespace: str
+    context: str | None = None
+    """The kubeconfig context to use instead of the current one. `shell` does not apply it."""
+
+    @property
+    def context_flags(self) -> tuple[str, ...]:
+        """Return the kubectl flags that select the context."""
+        return (f"--context={self.context}",) if self.context else ()
 
     def within(self, namespace: str) -> Kubectl:
         """The same in another namespace."""
-        return Kubectl(self.program, self.kubeconfig, namespace)
+        return Kubectl(self.program, self.kubeconfig, namespace, self.context)
 
     def environment(self) -> dict[str, str]:
         """The environment in which kubectl and helm find the cluster."""
@@ -40,7 +47,7 @@ class Kubectl:
     def run(self, *arguments: str, stdin: str | None = None, timeout: float = 60) -> str:
         """Run kubectl; its output. Raises KubectlFailed with what it said on the error stream."""
         done = subprocess.run(
-            [self.program, "--namespace", self.namespace, *arguments],
+            [self.program, *self.context_flags, "--namespace", self.namespace, *arguments],
             input=stdin,
             capture_output=True,
             text=True,
@@ -111,6 +118,6 @@ class Kubectl:
     def _read(self, kind: str, name: str = "", **query: str) -> Object | None:
         where = api_reader.path(kind, self.namespace, name)
         try:
-            return api_reader.read(self.program, self.kubeconfig, where, query)
+            return api_reader.read(self.program, self.kubeconfig, where, query, self.context_flags)
         except httpx.HTTPError as problem:
             raise KubectlFailed(f"{where}: {problem!r}") from problem

@@ -1,4 +1,4 @@
-"""Screens that can be read back."""
+"""These screens capture their output for tests."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from e2e.demo.screen import Screen
 
 
 class Page(io.StringIO):
-    """Where a screen's output goes; `marked` is set once the text `mark` has been written."""
+    """Captures a screen's output. `marked` is set when the output contains `mark`."""
 
     def __init__(self, mark: str = "") -> None:
         super().__init__()

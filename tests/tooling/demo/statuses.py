@@ -1,4 +1,4 @@
-"""Parts of statuses, as an operator writes them in a recovery."""
+"""These functions build the parts of a status that the operator writes during a recovery."""
 
 from __future__ import annotations
 

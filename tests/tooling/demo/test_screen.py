@@ -41,7 +41,7 @@ def test_lines_that_are_folded_stay_in_their_column() -> None:
     assert second[MARGIN + 2] != " "
 
 
-def test_what_is_to_be_typed_is_never_cut() -> None:
+def test_commands_are_never_shortened() -> None:
     page = Page()
     command = "curl " + "x" * 200 + " " + "0bce5f8e" * 8
     plain(page).command(command)
@@ -54,7 +54,7 @@ def test_square_brackets_are_text() -> None:
     assert "[red]value[/red]" in page.getvalue()
 
 
-def test_a_wait_without_a_terminal_gives_signs_of_life() -> None:
+def test_a_wait_without_a_terminal_prints_progress_lines() -> None:
     page = Page("… the nodes start: bank-2 starting (")
     screen = plain(page)
     with screen.heartbeat("the nodes start", every=0.001) as wait:

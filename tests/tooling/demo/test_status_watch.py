@@ -12,7 +12,7 @@ from tooling.demo.screens import Page, plain
 
 
 class Recorded:
-    """A network whose statuses are known beforehand; the last one stays."""
+    """A network that returns the given statuses in order, and then repeats the last one."""
 
     def __init__(self, statuses: Iterable[NetworkStatus | KubectlFailed]) -> None:
         self._left = list(statuses)
@@ -34,32 +34,32 @@ BLOCKED = NetworkStatus(
 )
 
 
-def test_what_happens_on_the_way_is_told() -> None:
+def test_intermediate_changes_are_printed() -> None:
     page = Page()
     follower(page, NetworkStatus(), NetworkStatus(next_step="vote"), RUNNING).until("it runs", _runs, within=10)
-    assert page.getvalue().index("vote") < page.getvalue().index("phase Running")
+    assert page.getvalue().index("vote") < page.getvalue().index("Running")
 
 
-def test_what_was_told_is_not_told_again_by_the_next_wait() -> None:
+def test_the_next_wait_does_not_repeat_a_change() -> None:
     page = Page()
     following = follower(page, RUNNING)
     following.until("it runs", _runs, within=10)
     following.until("it runs", _runs, within=10)
-    assert page.getvalue().count("phase Running") == 1
+    assert page.getvalue().count("Running") == 1
 
 
-def test_a_network_that_needs_a_person_ends_the_scenario_with_the_reason() -> None:
+def test_a_blocked_network_stops_the_demo_with_the_reason() -> None:
     with pytest.raises(NeedsPerson, match=r"ApprovalRequired.*a volume is missing") as need:
         follower(Page(), BLOCKED).until("it runs", _runs, within=10)
     assert need.value.next_step == "bring it back"
 
 
-def test_a_block_that_passes_is_waited_out() -> None:
+def test_a_temporary_block_does_not_stop_the_demo() -> None:
     following = Follower(Recorded([BLOCKED, RUNNING]), plain(Page()), every=0, blocked_for=60)
     assert following.until("it runs", _runs, within=10).phase is Phase.RUNNING
 
 
-def test_what_never_comes_ends_the_scenario_with_what_was_seen_last() -> None:
+def test_a_timeout_reports_the_last_status() -> None:
     degraded = NetworkStatus(phase=Phase.DEGRADED, reason="NodesEnded", message="bank-0 ended")
     following = follower(Page(), degraded)
     with pytest.raises(Stuck, match=r"it runs.*Degraded.*NodesEnded.*bank-0 ended"):

@@ -1,12 +1,12 @@
-"""Makes a release: the image, the plugin as one file, its krew manifest, the chart, and SBOMs.
+"""Build a release: the image, the single-file plugin, its krew manifest, the chart, install.yaml and SBOMs.
 
 Run: python -m hack.release build/release
 
-Two runs on one commit make the same files, byte for byte. The plugin has packages with native code: it is for the
-platform and the version of Python that it is made with.
+Two runs on the same commit produce identical files. The plugin contains native code, so it works only with the platform
+and the Python version that built it.
 
-The image is made by buildah, which is given `BUILDAH_OPTIONS`, too: `--build-arg BASE=…` names the base image, and
-must do so by digest if a later run is to make the same.
+`BUILDAH_OPTIONS` is passed to buildah, which builds the image. For a reproducible image, pin the base image by digest
+with `--build-arg BASE=…`. `OPERATOR_IMAGE` sets the image that install.yaml refers to.
 """
 
 from __future__ import annotations
@@ -28,25 +28,27 @@ from pathlib import Path
 
 import yaml
 
+from hack import install_manifest
+
 ROOT = Path(__file__).resolve().parents[1]
 CHART = ROOT / "charts" / "ccf-operator"
 DOWNLOADS = "https://registry.example/ccf-operator/releases"
-"""Where users find releases, unless `RELEASE_URL` says otherwise."""
+"""The default URL from which users download releases. `RELEASE_URL` overrides it."""
 _EPOCH = "315532800"
-"""1980, the earliest time that a zip can hold, in seconds since 1970."""
+"""The Unix time of 1980-01-01, which is the earliest time that a zip file can store."""
 _UMASK = 0o022
-"""Of the programs that make files: their modes are part of the plugin and the image."""
-_OF_THE_INSTALLATION = ("RECORD", "INSTALLER", "REQUESTED", "direct_url.json")
-"""Files of an installed package that tell of the place where it was installed."""
+"""The umask of the build tools. It is fixed because file modes are part of the plugin and the image."""
+_INSTALLER_FILES = ("RECORD", "INSTALLER", "REQUESTED", "direct_url.json")
+"""Package metadata that depends on where the package was installed."""
 
 
 def version() -> str:
-    """The version that is released."""
+    """Return the version to release."""
     return str(runpy.run_path(str(ROOT / "operator/ccf_operator/__init__.py"))["__version__"])
 
 
 def archive(files: Mapping[str, bytes], executable: frozenset[str] = frozenset()) -> bytes:
-    """A .tar.gz that depends on nothing but the names and contents of its files."""
+    """Return a .tar.gz archive that depends only on the names and contents of its files."""
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w", format=tarfile.USTAR_FORMAT) as tar:
         for name, content in sorted(files.items()):
@@ -57,13 +59,13 @@ def archive(files: Mapping[str, bytes], executable: frozenset[str] = frozenset()
 
 
 def chart() -> bytes:
-    """The chart as `helm install` takes it."""
+    """Return the packaged chart for `helm install`."""
     files = (file for file in CHART.rglob("*") if file.is_file())
     return archive({f"{CHART.name}/{file.relative_to(CHART)}": file.read_bytes() for file in files})
 
 
 def image() -> bytes:
-    """The operator's image, as `docker load` and `skopeo copy docker-archive:…` take it."""
+    """Return the operator's image as an archive for `docker load` or `skopeo copy docker-archive:…`."""
     with tempfile.TemporaryDirectory() as directory:
         made = Path(directory) / "image.tar"
         command = ["buildah", "bud", *shlex.split(os.environ.get("BUILDAH_OPTIONS", "")), "--timestamp", _EPOCH]
@@ -73,7 +75,7 @@ def image() -> bytes:
 
 
 def plugin() -> bytes:
-    """`kubectl-ccf` with all that it needs but Python, as one executable file."""
+    """Return `kubectl-ccf` as one executable file that contains every dependency except Python."""
     with tempfile.TemporaryDirectory() as directory:
         work = Path(directory)
         source, site, made = work / "source", work / "site", work / "kubectl-ccf"
@@ -87,7 +89,7 @@ def plugin() -> bytes:
         _python(*into, "--require-hashes", "--only-binary", ":all:", "-r", str(ROOT / "hack/requirements/plugin.lock"))
         _python(*into, "--no-deps", "--no-index", "--find-links", str(work), f"kubectl-ccf=={version()}")
         shutil.rmtree(site / "bin", ignore_errors=True)
-        for name in _OF_THE_INSTALLATION:
+        for name in _INSTALLER_FILES:
             for file in site.glob(f"*.dist-info/{name}"):
                 file.unlink()
         interpreter = f"/usr/bin/env python{sys.version_info.major}.{sys.version_info.minor}"
@@ -97,7 +99,7 @@ def plugin() -> bytes:
 
 
 def krew_manifest(archive_name: str, digest: str) -> str:
-    """What `kubectl krew install --manifest` reads."""
+    """Return the manifest for `kubectl krew install --manifest`."""
     machine = {"x86_64": "amd64", "aarch64": "arm64"}.get(platform.machine(), platform.machine())
     where = {
         "selector": {"matchLabels": {"os": platform.system().lower(), "arch": machine}},
@@ -111,9 +113,9 @@ def krew_manifest(archive_name: str, digest: str) -> str:
         "metadata": {"name": "ccf"},
         "spec": {
             "version": f"v{version()}",
-            "shortDescription": "See and handle CCF networks",
-            "description": "Shows CCF networks, what must be done about them, and does the members' part of it.",
-            "caveats": f"Needs Python {sys.version_info.major}.{sys.version_info.minor}.",
+            "shortDescription": "Inspect and manage CCF networks",
+            "description": "Shows the status and next steps of CCF networks, and signs members' governance requests.",
+            "caveats": f"This plugin requires Python {sys.version_info.major}.{sys.version_info.minor}.",
             "platforms": [where],
         },
     }
@@ -121,13 +123,19 @@ def krew_manifest(archive_name: str, digest: str) -> str:
 
 
 def bill_of_materials(lock: Path) -> bytes:
-    """The packages of a lock file, as CycloneDX."""
-    said = _python("cyclonedx_py", "requirements", "--output-reproducible", "--output-format", "JSON", str(lock))
-    return said if said.endswith(b"\n") else said + b"\n"
+    """Return a CycloneDX SBOM of the packages in a lock file."""
+    sbom = _python("cyclonedx_py", "requirements", "--output-reproducible", "--output-format", "JSON", str(lock))
+    return sbom if sbom.endswith(b"\n") else sbom + b"\n"
 
 
 def main(directory: Path) -> None:
-    """Write everything, with its digests, into a directory that is made anew."""
+    """Replace the directory's contents with the release files and their SHA256SUMS."""
+    try:
+        install = install_manifest.build(
+            os.environ.get("OPERATOR_IMAGE") or f"{install_manifest.REPOSITORY}:{version()}"
+        )
+    except ValueError as problem:
+        sys.exit(f"OPERATOR_IMAGE is invalid: {problem}")
     shutil.rmtree(directory, ignore_errors=True)
     directory.mkdir(parents=True)
     packed = f"kubectl-ccf-{platform.system().lower()}-{platform.machine()}.tar.gz"
@@ -137,6 +145,7 @@ def main(directory: Path) -> None:
         packed: program,
         "ccf.yaml": krew_manifest(packed, hashlib.sha256(program).hexdigest()).encode(),
         f"ccf-operator-{version()}.tgz": chart(),
+        "install.yaml": install.encode(),
         "ccf-operator.cdx.json": bill_of_materials(ROOT / "requirements.lock"),
         "kubectl-ccf.cdx.json": bill_of_materials(ROOT / "hack/requirements/plugin.lock"),
     }

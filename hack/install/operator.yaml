@@ -1,0 +1,331 @@
+# Generated from the chart by `make install-manifest`. Do not edit.
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: ccf-operator
+  namespace: ccf-operator
+  labels:
+    app.kubernetes.io/name: ccf-operator
+    app.kubernetes.io/instance: ccf-operator
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: ccf-operator-ccf-operator-machines
+  labels:
+    app.kubernetes.io/name: ccf-operator
+    app.kubernetes.io/instance: ccf-operator
+rules:
+- apiGroups:
+  - ''
+  resources:
+  - nodes
+  - persistentvolumes
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
+  - ''
+  resources:
+  - namespaces
+  verbs:
+  - get
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: ccf-operator-ccf-operator
+  labels:
+    app.kubernetes.io/name: ccf-operator
+    app.kubernetes.io/instance: ccf-operator
+rules:
+- apiGroups:
+  - ccf.dev
+  resources:
+  - ccfnetworks
+  verbs:
+  - get
+  - list
+  - watch
+  - patch
+- apiGroups:
+  - ccf.dev
+  resources:
+  - ccfnetworks/status
+  verbs:
+  - update
+- apiGroups:
+  - ccf.dev
+  resources:
+  - ccfrecoverydecisions
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
+  - ccf.dev
+  resources:
+  - ccfrecoverydecisions/status
+  verbs:
+  - patch
+- apiGroups:
+  - ccf.dev
+  resources:
+  - ccfbackups
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+  - delete
+- apiGroups:
+  - ccf.dev
+  resources:
+  - ccfbackupschedules
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
+  - ccf.dev
+  resources:
+  - ccfbackups/status
+  - ccfbackupschedules/status
+  verbs:
+  - patch
+- apiGroups:
+  - ccf.dev
+  resources:
+  - ccfnetworks/finalizers
+  verbs:
+  - update
+- apiGroups:
+  - ''
+  resources:
+  - pods
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+  - patch
+  - delete
+- apiGroups:
+  - ''
+  resources:
+  - pods/log
+  verbs:
+  - get
+- apiGroups:
+  - ''
+  resources:
+  - configmaps
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+  - patch
+  - delete
+- apiGroups:
+  - ''
+  resources:
+  - persistentvolumeclaims
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+  - patch
+- apiGroups:
+  - snapshot.storage.k8s.io
+  resources:
+  - volumesnapshots
+  verbs:
+  - get
+  - create
+- apiGroups:
+  - ''
+  resources:
+  - services
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+  - patch
+- apiGroups:
+  - policy
+  resources:
+  - poddisruptionbudgets
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+  - patch
+  - delete
+- apiGroups:
+  - networking.k8s.io
+  resources:
+  - networkpolicies
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+  - patch
+- apiGroups:
+  - events.k8s.io
+  resources:
+  - events
+  verbs:
+  - list
+  - create
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: ccf-operator-ccf-operator-machines
+  labels:
+    app.kubernetes.io/name: ccf-operator
+    app.kubernetes.io/instance: ccf-operator
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: ccf-operator-ccf-operator-machines
+subjects:
+- kind: ServiceAccount
+  name: ccf-operator
+  namespace: ccf-operator
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: ccf-operator-ccf-operator
+  labels:
+    app.kubernetes.io/name: ccf-operator
+    app.kubernetes.io/instance: ccf-operator
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: ccf-operator-ccf-operator
+subjects:
+- kind: ServiceAccount
+  name: ccf-operator
+  namespace: ccf-operator
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: ccf-operator
+  namespace: ccf-operator
+  labels:
+    app.kubernetes.io/instance: ccf-operator
+    app.kubernetes.io/name: ccf-operator
+spec:
+  replicas: 1
+  strategy:
+    type: RollingUpdate
+    rollingUpdate:
+      maxSurge: 0
+      maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/instance: ccf-operator
+      app.kubernetes.io/name: ccf-operator
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/instance: ccf-operator
+        app.kubernetes.io/name: ccf-operator
+    spec:
+      serviceAccountName: ccf-operator
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      terminationGracePeriodSeconds: 15
+      containers:
+      - name: operator
+        image: registry.example/ccf-operator:VERSION
+        imagePullPolicy: IfNotPresent
+        env:
+        - name: POD_NAME
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.name
+        - name: POD_NAMESPACE
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.namespace
+        - name: NODE_NAME
+          valueFrom:
+            fieldRef:
+              fieldPath: spec.nodeName
+        - name: CCF_OPERATOR_IMAGE
+          value: registry.example/ccf-operator:VERSION
+        - name: CCF_OPERATOR_WATCH_NAMESPACES
+          value: ''
+        - name: CCF_OPERATOR_POD_LABELS
+          value: app.kubernetes.io/name=ccf-operator,app.kubernetes.io/instance=ccf-operator
+        - name: CCF_OPERATOR_CLUSTER_DOMAIN
+          value: cluster.local
+        - name: CCF_OPERATOR_LOG_LEVEL
+          value: info
+        - name: CCF_OPERATOR_LOG_FORMAT
+          value: json
+        ports:
+        - name: health
+          containerPort: 8080
+        startupProbe:
+          httpGet:
+            path: /healthz
+            port: health
+          periodSeconds: 1
+          failureThreshold: 60
+        livenessProbe:
+          httpGet:
+            path: /healthz
+            port: health
+          periodSeconds: 10
+          timeoutSeconds: 5
+          failureThreshold: 6
+        readinessProbe:
+          httpGet:
+            path: /readyz
+            port: health
+          periodSeconds: 5
+          timeoutSeconds: 5
+        resources:
+          limits:
+            memory: 512Mi
+          requests:
+            cpu: 50m
+            memory: 128Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          readOnlyRootFilesystem: true
+          capabilities:
+            drop:
+            - ALL
+        volumeMounts:
+        - name: tmp
+          mountPath: /tmp
+      volumes:
+      - name: tmp
+        emptyDir:
+          sizeLimit: 16Mi
+      tolerations:
+      - key: node.kubernetes.io/not-ready
+        operator: Exists
+        effect: NoExecute
+        tolerationSeconds: 10
+      - key: node.kubernetes.io/unreachable
+        operator: Exists
+        effect: NoExecute
+        tolerationSeconds: 10

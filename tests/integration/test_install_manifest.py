@@ -1,0 +1,51 @@
+"""install.yaml matches the chart, a real API server accepts it, and the demo leaves such an installation alone."""
+
+from __future__ import annotations
+
+import io
+import json
+
+import pytest
+from rich.console import Console
+
+from e2e.demo import existing_cluster
+from e2e.demo.consent import select_target
+from e2e.demo.screen import Screen
+from e2e.harness.environment import NotReady
+from hack import install_manifest
+from integration.conftest import OPERATOR_USER
+from integration.control_plane import running
+
+
+@pytest.mark.quick
+def test_the_committed_objects_match_the_chart(binaries) -> None:
+    rendered = install_manifest.render(binaries / "helm")
+    assert install_manifest.RENDERED.read_text() == rendered, "run: make install-manifest"
+
+
+def test_it_installs_on_an_empty_cluster_and_the_demo_does_not_remove_it(binaries, tmp_path, monkeypatch) -> None:
+    with running(binaries, tmp_path, OPERATOR_USER) as cluster:
+        monkeypatch.setenv("KUBECONFIG", str(cluster.kubeconfig))
+        monkeypatch.setenv("PATH", str(binaries))
+        target = select_target({}, "ccf-demo")
+        kubectl, screen = target.kubectl.within("ccf-operator"), Screen(Console(file=io.StringIO()))
+        manifest = install_manifest.build("example.test/operator:1")
+        installed = kubectl.run("apply", "--server-side", "-f", "-", "-o", "name", stdin=manifest).split()
+        account = "--as=system:serviceaccount:ccf-operator:ccf-operator"
+        assert cluster.kubectl("auth", "can-i", "create", "pods", "-A", account).returncode == 0
+        assert cluster.kubectl("auth", "can-i", "get", "secrets", "-A", account).returncode != 0
+
+        variables = {"CONFIRM_CONTEXT": target.context, "CCF_IMAGE": "ccf:1", "STORAGE_CLASS": "disk"}
+        storage = {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "provisioner": "example.test/disk"}
+        kubectl.run("create", "-f", "-", stdin=json.dumps({**storage, "metadata": {"name": "disk"}}))
+        with pytest.raises(NotReady, match="not ready"):
+            existing_cluster.install(target, variables, screen, print)
+        kubectl.run("create", "namespace", "ccf-demo")
+        with pytest.raises(NotReady, match=existing_cluster.LABEL):
+            existing_cluster.install(target, variables, screen, print)
+
+        # The operator also needs a CRD that the demo created.
+        kubectl.run("label", "crd", "ccfbackups.ccf.dev", f"{existing_cluster.LABEL}={existing_cluster.OWNER}")
+        existing_cluster.remove(target, variables, screen)
+        remaining = json.loads(kubectl.run("get", *installed, "namespace/ccf-demo", "-o", "json"))["items"]
+        assert [one["metadata"].get("deletionTimestamp") for one in remaining] == [None] * (len(installed) + 1)

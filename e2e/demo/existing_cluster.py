@@ -218,7 +218,7 @@ def _namespace(name: str) -> Object:
 
 def _create(kubectl: Kubectl, objects: Sequence[Object]) -> None:
     for one in objects:
-        metadata = {**one["metadata"], "labels": {**one["metadata"].get("labels", {}), LABEL: OWNER}}
+        metadata: Object = {**one["metadata"], "labels": {**one["metadata"].get("labels", {}), LABEL: OWNER}}
         within = kubectl.within(metadata.get("namespace", kubectl.namespace))
         within.run("create", "--filename=-", stdin=json.dumps({**one, "metadata": metadata}))
 

@@ -16,12 +16,12 @@ import yaml
 CHART = Path(__file__).parents[1] / "charts/ccf-operator"
 
 _INTRODUCTION = """\
-# Values of the chart
+# Helm chart values
 
 This page is generated from the chart by `make docs`. To get the same values as a file that you can edit, run
 `helm show values charts/ccf-operator`. The chart's schema rejects any value that is not listed here.
 
-| value | type | default | description |
+| Value | Type | Default | Description |
 |---|---|---|---|
 """
 

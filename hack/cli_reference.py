@@ -21,9 +21,9 @@ _INTRODUCTION = """\
 
 This page is generated from the plugin's help. To update it, run `make docs`.
 
-`kubectl ccf` is a kubectl plugin. To [install it](../how-to/install-the-plugin.md), run `pip install ./plugin` in a
-clone of this repository. `kubectl ccf --version` shows its version. `make release` builds the plugin as a single file
-that needs only Python, and writes a manifest for `kubectl krew install`.
+`kubectl ccf` is a kubectl plugin. To [install it](../get-started/install-the-plugin.md), run `pip install ./plugin`
+in a clone of this repository. `kubectl ccf --version` shows its version. `make release` builds the plugin as a single
+file that needs only Python, and writes a manifest for `kubectl krew install`.
 
 - **Cluster access.** The plugin runs kubectl with your kubeconfig. Every command accepts `--kubeconfig`, `--context`
   and `--namespace` (`-n`). Put these flags after `ccf`, because kubectl does not pass earlier flags to a plugin.

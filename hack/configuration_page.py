@@ -16,7 +16,7 @@ from ccf_operator.ccf.versions.settings import FIELDS, Origin, origin
 from hack.written_page import write_page
 
 _INTRODUCTION = """\
-# CCF's configuration, and where it comes from
+# CCF configuration
 
 This page is generated from the code by `make docs`.
 
@@ -24,22 +24,22 @@ The operator writes the configuration file of every node. If you have an existin
 find the equivalent of each key. Nodes read their configuration at startup, so a change applies only to nodes that are
 created afterwards. In a key, `*` stands for the name of an interface, and `[]` stands for the items of a list.
 
-## From the spec
+## Keys that you set in the spec
 
-To find which CCF versions support a key, see [the page on versions](versions.md#keys-of-the-configuration).
+To find which CCF versions support a key, see [CCF versions](versions.md#configuration-keys).
 
-| key | field of `spec` |
+| Key | Field of `spec` |
 |---|---|
 """
 
 _OWNED = """
-## The operator's own
+## Keys that the operator manages
 
 The operator sets or omits the following keys. If a spec contains one of them in camelCase, the API server rejects the
 spec and explains why. This includes interface keys in `clientInterface`. Keys in `command` are rejected as unknown
 fields without an explanation, because `spec.command` is the container's command, which is a list.
 
-| keys | why you cannot set them |
+| Keys | Why you cannot set them |
 |---|---|
 """
 

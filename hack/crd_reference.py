@@ -1,4 +1,4 @@
-"""This script generates a reference page for each CRD, with the type, default and description of every field.
+"""This script generates the reference pages of the CRDs, with the type, default and description of every field.
 
 Run: python -m hack.crd_reference docs/reference
 """
@@ -12,15 +12,16 @@ from pathlib import Path
 from typing import Any
 
 from ccf_operator.api.crd import INTERNAL, Schema, definitions
+from ccf_operator.model import labels
 
 _BOUNDS = {
-    "minimum": "at least {}",
-    "maximum": "at most {}",
-    "minLength": "at least {} characters",
-    "maxLength": "at most {} characters",
-    "minItems": "at least {} items",
-    "maxItems": "at most {} items",
-    "maxProperties": "at most {} entries",
+    "minimum": "At least {}.",
+    "maximum": "At most {}.",
+    "minLength": "At least {} characters.",
+    "maxLength": "At most {} characters.",
+    "minItems": "At least {} items.",
+    "maxItems": "At most {} items.",
+    "maxProperties": "At most {} entries.",
 }
 _OBVIOUS_LIMITS = {"minLength": 1}
 """Limits that are too obvious to show."""
@@ -28,56 +29,69 @@ _OBVIOUS_LIMITS = {"minLength": 1}
 
 def pages() -> dict[str, str]:
     """Return the Markdown of each page, by file name."""
-    return {f"{definition['spec']['names']['singular']}.md": page(definition) for definition in definitions()}
+    return {name: text for definition in definitions() for name, text in pages_of(definition).items()}
 
 
-def page(definition: Mapping[str, Any]) -> str:
-    """Return the page of a CRD that has exactly one version."""
+def pages_of(definition: Mapping[str, Any]) -> dict[str, str]:
+    """Return the pages of a CRD that has exactly one version. CCFNetwork has a spec page and a status page."""
     names, [version] = definition["spec"]["names"], definition["spec"]["versions"]
+    kind, singular = names["kind"], names["singular"]
     root: Schema = version["schema"]["openAPIV3Schema"]
-    api = f"{definition['spec']['group']}/{version['name']}"
     short = ", ".join(f"`{name}`" for name in names["shortNames"])
-    head = (
-        f"# {names['kind']}\n\nThis page is generated from the models by `make docs`. `kubectl explain "
-        f"{names['singular']}.spec` shows the same descriptions.\n\n{root['description']}\n\nUse `apiVersion: {api}` "
-        f"and `kind: {names['kind']}`. The short name for kubectl is {short}. The messages of validation rules "
-        "appear above each table, or in parentheses after a field's description.\n"
+    usage = (
+        f"{root['description']}\n\nUse `apiVersion: {definition['spec']['group']}/{version['name']}` and "
+        f"`kind: {kind}`. The short name for kubectl is {short}.\n"
     )
-    return "".join(
-        [head, *_rules(root), *_columns(version["additionalPrinterColumns"]), *_objects(root), *_internal(root)]
+    spec = "".join([*_section(root, "spec"), *_rules(root, heading="\n## Validation of the whole object\n")])
+    status = "".join([*_columns(version["additionalPrinterColumns"]), *_section(root, "status"), *_internal(root)])
+    if kind != labels.KIND:
+        return {f"{singular}.md": _head(kind, singular) + usage + spec + status}
+    spec_page, status_page = f"{singular}-spec.md", f"{singular}-status.md"
+    after_spec = f"\nSee also the [status fields]({status_page}) and the [effects of spec changes](spec-changes.md).\n"
+    after_status = f"See also the [spec fields]({spec_page}) and the [conditions and reasons](conditions.md).\n"
+    return {
+        spec_page: _head(f"{kind} spec", f"{singular}.spec") + usage + after_spec + spec,
+        status_page: _head(f"{kind} status", f"{singular}.status") + after_status + status,
+    }
+
+
+def _head(title: str, explained: str) -> str:
+    return (
+        f"# {title}\n\nThis page is generated from the models by `make docs`. `kubectl explain {explained}` shows the "
+        "same descriptions.\n\n"
     )
 
 
-def _rules(schema: Schema) -> Iterator[str]:
-    """Yield the validation messages of an object as a list."""
+def _rules(schema: Schema, *, heading: str = "") -> Iterator[str]:
+    """Yield the validation messages of an object as a labelled list."""
     if messages := _messages(schema):
+        yield f"{heading}\n**Validation rules.** The API server rejects an invalid object with one of these messages:\n"
         yield "".join(f"\n- {message}" for message in messages) + "\n"
 
 
 def _columns(columns: list[Schema]) -> Iterator[str]:
     yield "\n## Columns\n\n`kubectl get` shows these columns. Those marked *wide* require `-o wide`.\n\n"
-    yield "| column | description | source |\n|---|---|---|\n"
+    yield "| Column | Description | Source |\n|---|---|---|\n"
     for column in columns:
         wide = " *wide*" if column["priority"] else ""
         yield f"| {column['name']}{wide} | {column['description']} | `{column['jsonPath']}` |\n"
 
 
-def _objects(root: Schema) -> Iterator[str]:
-    for name in ("spec", "status"):
-        yield f"\n## {name}\n\n{root['properties'][name]['description']}\n"
-        yield from _object(root["properties"][name], name, heading="")
+def _section(root: Schema, name: str) -> Iterator[str]:
+    schema = root["properties"][name]
+    return _object(schema, name, heading=f"\n## {name}\n\n{schema['description']}\n")
 
 
 def _object(schema: Schema, path: str, *, heading: str) -> Iterator[str]:
-    """Yield the table of an object's fields, followed by the tables of its nested objects."""
+    """Yield the table of an object's fields and its validation rules, followed by those of its nested objects."""
     yield heading
-    yield from _rules(schema)
-    yield "\n| field | type | default | description |\n|---|---|---|---|\n"
+    yield "\n| Field | Type | Default | Description |\n|---|---|---|---|\n"
     required = schema.get("required", [])
     fields = {name: field for name, field in schema["properties"].items() if not _is_internal(field)}
     for name, field in fields.items():
         default = "**required**" if name in required else _default(field)
         yield f"| `{name}` | {_type(field, f'{path}.{name}')} | {default} | {_meaning(field)} |\n"
+    yield from _rules(schema)
     for name, field in fields.items():
         inner, place = _innermost(field, f"{path}.{name}")
         if "properties" in inner:
@@ -103,7 +117,7 @@ def _internal(root: Schema) -> Iterator[str]:
         yield (
             "\n## Internal status fields\n\nThe operator uses these fields to continue its work after a restart. They "
             "can help you to debug a problem. Do not edit them, and do not rely on them in scripts or alerts.\n"
-            "\n| field | type | description |\n|---|---|---|\n"
+            "\n| Field | Type | Description |\n|---|---|---|\n"
         )
     for path, field in fields.items():
         yield f"| `{path}` | {_type(field, None)} | {_meaning(field).removeprefix(INTERNAL).strip()} |\n"
@@ -142,15 +156,17 @@ def _meaning(field: Schema) -> str:
     """Return the description of a field, followed by its limits and validation messages."""
     inner, _ = _innermost(field, "")
     limits = {key: field[key] for key in _BOUNDS if key in field and field[key] != _OBVIOUS_LIMITS.get(key)}
-    bounds = [_BOUNDS[key].format(limit) for key, limit in limits.items()]
+    rules = [_BOUNDS[key].format(limit).replace(" 1 items", " 1 item") for key, limit in limits.items()]
     if "properties" not in inner:
-        bounds += _messages(inner)
+        rules += _messages(inner)
     description = _escaped(field.get("description", ""))
-    return f"{description} *({'; '.join(bounds)})*" if bounds else description
+    return f"{description}<br>**Validation:** {' '.join(rules)}" if rules else description
 
 
 def _messages(schema: Schema) -> list[str]:
-    return [_escaped(rule["message"]) for rule in schema.get("x-kubernetes-validations", [])]
+    """Return the validation messages. Omit a rule for creation whose message starts that of the rule for updates."""
+    messages = [_escaped(rule["message"]) for rule in schema.get("x-kubernetes-validations", [])]
+    return [message for message in messages if not any(other.startswith(f"{message} ") for other in messages)]
 
 
 def _escaped(text: str) -> str:

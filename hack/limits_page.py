@@ -25,7 +25,7 @@ causes an error message instead of exhausting memory. The limits are not configu
 _CONSEQUENCES = """
 Ledger files, ledger entries and snapshots have no size limit. They are read in pieces.
 
-## What happens past a limit
+## What happens when a limit is exceeded
 
 | Input | Result |
 |---|---|

@@ -17,7 +17,7 @@ _INTRODUCTION = """\
 This page is generated from the code by `make docs`.
 
 The operator serves Prometheus metrics at `/metrics` on port 8080, which is named `health`. To set up scraping and
-alerts, see [Monitor networks](../how-to/monitor.md).
+alerts, see [Monitor networks](../operate/monitor.md).
 
 Each network metric has the labels `namespace` and `network`. A state metric has one series for each possible state. The
 series of the current state is 1, and the others are 0. When you delete a network, its series are removed.
@@ -30,7 +30,7 @@ def page() -> str:
     own = [family for family in Metrics().registry.collect() if family.name not in METRICS]
     rows = [(name, "gauge", text) for name, text in METRICS.items()]
     rows += [(f"{one.name}_total" if one.type == "counter" else one.name, one.type, one.documentation) for one in own]
-    lines = ["| metric | type | description |", "|---|---|---|"]
+    lines = ["| Metric | Type | Description |", "|---|---|---|"]
     return _INTRODUCTION + "\n".join(lines + [f"| `{name}` | {kind} | {text} |" for name, kind, text in rows]) + "\n"
 
 

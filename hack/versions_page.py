@@ -24,15 +24,17 @@ def _minutes(duration: timedelta) -> int:
 
 
 _INTRODUCTION = """\
-# Versions of CCF
+# CCF versions
 
 This page is generated from the code by `make docs`.
 
-| version | support |
+| Version | Support |
 |---|---|
 """
 
 _AFTER_LINES = f"""
+## Version detection
+
 Before the operator creates a node from a new image, it probes the image for its CCF version. A short-lived pod runs the
 node's command with `--version`, and the operator records the result in `status.images`. If an image does not report its
 version, set `spec.ccfVersion`. If the network has already run an image whose version is unknown, the operator
@@ -41,7 +43,7 @@ configures its nodes for {ASSUMED}. Later 7.0 releases accept that configuration
 `status.ccf.version` is the oldest version that any node runs. If no node reports a version, it is the version of the
 image. The version of each node is in `status.nodes[].ccfVersion`.
 
-## Tags that move
+## Mutable image tags
 
 The operator records each probe result with the image digest that the kubelet reports. If a node's pod has a different
 digest and the node has not reported its version, the operator probes the image again. New joining nodes wait up to
@@ -110,7 +112,7 @@ operator cannot refuse an image for being too old.
 
 The operator refuses an image for the following reasons:
 
-| refusal | cause | next step |
+| Refusal | Cause | Next step |
 |---|---|---|
 """
 
@@ -149,7 +151,7 @@ _CAPABILITIES = """
 
 During an upgrade, a scale-down or a drain, the operator stops a node only after the node is retired. A retiring primary
 hands over to a successor (CCF facts §7.2), so no signal is needed. CCF's `ignore_first_sigterm` helps only if the
-primary's pod is evicted or deleted before the node is retired. You can [enable it](../how-to/drain-machines.md) with
+primary's pod is evicted or deleted before the node is retired. You can [enable it](../operate/drain-nodes.md) with
 `spec.ignoreFirstSigterm`. It is disabled by default for two reasons:
 
 - When CCF runs as process 1, it then ignores every later SIGTERM, including the kubelet's, and exits on SIGHUP (§10).
@@ -158,21 +160,21 @@ primary's pod is evicted or deleted before the node is retired. You can [enable 
 - A node that has not started consensus yet crashes on the first SIGTERM (§14.6). An example is a joining node that is
   waiting to be trusted.
 
-## Behaviour by version
+## Behavior by version
 
-This table lists the first 6.0 and 7.0 release with each behaviour, and its effect on networks that the operator runs.
+This table lists the first 6.0 and 7.0 release with each behavior, and its effect on networks that the operator runs.
 The sources are pull requests of [microsoft/CCF](https://github.com/microsoft/CCF) (#), its changelog, and
-[observations of real nodes](ccf-facts.md). An entry marked *inferred* has not been confirmed on a running node or in
+[CCF facts](../development/ccf-facts.md) (§). An entry marked *inferred* has not been confirmed on a running node or in
 CCF's source.
 
-| 6.0 | 7.0 | behaviour | source |
+| 6.0 | 7.0 | Behavior | Source |
 |---|---|---|---|
 """
 
 _FAULTS = """
 ## CCF bugs with no known fix
 
-| bug | source | what the operator does |
+| Bug | Source | What the operator does |
 |---|---|---|
 | A joining node exits if its volume holds a damaged ledger. | #6612 | `stage` verifies the files that a node starts \
 from. |
@@ -189,7 +191,7 @@ Writes that a Kubernetes node loses in a power failure remain only on other volu
 """
 
 _FEATURES = """
-## Features of interfaces
+## Interface features
 
 A node that enables an interface feature can join only if all other nodes support that feature. The operator therefore
 enables a feature only on nodes that it creates after the last older node has left. A running node keeps its original
@@ -199,19 +201,19 @@ As a result, 7.0 nodes that replaced nodes of 6.0.21 to 6.0.26 lack `SnapshotCre
 operator then cannot request snapshots, and backups omit the open ledger file, as they do on 6.0. To fix this, replace
 the nodes once more with `kubectl ccf replace`. Upgrades from 6.0.27 or later are not affected.
 
-| feature | first 6.0 release | first 7.0 release |
+| Feature | First 6.0 release | First 7.0 release |
 |---|---|---|
 """
 
 _KEYS = """
-## Keys of the configuration
+## Configuration keys
 
 A node exits immediately if its configuration has a key that its version does not support. The operator omits such keys
 from the settings that it controls. If [a field of the spec](ccf-configuration.md) requires an unsupported key, the
 operator does not create the node, and `status.obstacles` names the field. All versions support the keys that are not
 listed here.
 
-| 6.0 | 7.0 | keys | source |
+| 6.0 | 7.0 | Keys | Source |
 |---|---|---|---|
 """
 

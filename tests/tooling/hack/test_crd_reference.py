@@ -20,7 +20,7 @@ def page(properties: Schema, **spec: Any) -> str:
     [version] = made["spec"]["versions"]
     schema = {"type": "object", "description": "Asked for.", "properties": properties, **spec}
     version["schema"]["openAPIV3Schema"]["properties"] = {"spec": schema, "status": {**schema, "properties": {}}}
-    return crd_reference.page(made)
+    return crd_reference.pages_of(made)["ccfnetwork-spec.md"]
 
 
 def test_a_field_with_its_limits_and_its_default() -> None:
@@ -32,9 +32,22 @@ def test_a_field_with_its_limits_and_its_default() -> None:
         required=["mode"],
         **{"x-kubernetes-validations": [{"rule": "…", "message": "write <name>"}]},
     )
-    assert "| `nodes` | integer | `3` | How many \\| so. *(at least 1; at most 9)* |" in shown
+    assert "| `nodes` | integer | `3` | How many \\| so.<br>**Validation:** At least 1. At most 9. |" in shown
     assert "| `mode` | `On` \\| `Off` | **required** |  |" in shown
-    assert "\n- write &lt;name>\n\n| field |" in shown
+    assert shown.partition("**Validation rules.**")[2].split("\n\n")[1] == "- write &lt;name>"
+
+
+def test_a_rule_for_creation_and_updates_is_shown_once():
+    rules = [{"rule": "…", "message": message} for message in ("Too small.", "Too small. You can keep it.", "Other.")]
+    shown = page({}, **{"x-kubernetes-validations": rules})
+    assert "\n\n- Too small. You can keep it.\n- Other.\n" in shown
+
+
+def test_the_spec_and_the_status_of_a_network_have_separate_pages():
+    headings = {name: re.findall(r"(?m)^###? (spec|status)\b", text) for name, text in crd_reference.pages().items()}
+    assert set(headings["ccfnetwork-spec.md"]) == {"spec"}
+    assert set(headings["ccfnetwork-status.md"]) == {"status"}
+    assert set(headings["ccfbackup.md"]) == {"spec", "status"}
 
 
 def test_objects_in_lists_and_maps_have_tables_of_their_own() -> None:
@@ -47,7 +60,7 @@ def test_objects_in_lists_and_maps_have_tables_of_their_own() -> None:
             "size": {"x-kubernetes-int-or-string": True},
         }
     )
-    assert "| `members` | list of [object](#specmembers) |  |  *(at most 4 items)* |" in shown
+    assert "| `members` | list of [object](#specmembers) |  | <br>**Validation:** At most 4 items. |" in shown
     assert "| `named` | map to list of [object](#specnamed) |" in shown
     assert "| `plain` | map to string |" in shown
     assert "| `size` | integer or string |" in shown
@@ -55,7 +68,7 @@ def test_objects_in_lists_and_maps_have_tables_of_their_own() -> None:
 
 
 def test_internal_fields_are_listed_apart():
-    public, _, internal = crd_reference.page(definition()).partition("## Internal status fields")
+    public, _, internal = crd_reference.pages()["ccfnetwork-status.md"].partition("## Internal status fields")
     assert "| `phase` |" in public
     assert "`counters`" not in public
     assert "### status.counters" not in public
@@ -75,7 +88,7 @@ def test_users_are_not_told_to_read_an_internal_field():
         file.read_text()
         for file in files
         if file.suffix in (".md", ".yaml", ".lua", ".py", ".sh")
-        and file.name not in ("ccfnetwork.md", "api-changes.md")
+        and file.name not in ("ccfnetwork-status.md", "compatibility.md")
     ]
     mentioned = {path for text in texts for path in re.findall(r"status(?:\.\w+)+", re.sub(r"\[[^]\n]*\]", "", text))}
     assert "status.highWaterMark.txID" in mentioned

@@ -1,4 +1,4 @@
-"""docs/reference/ccf-dependencies.md lists every endpoint and ledger table of CCF that the code uses."""
+"""docs/development/ccf-dependencies.md lists every endpoint and ledger table of CCF that the code uses."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import ccf_operator
 from pages import ROOT
 
 PACKAGE = Path(ccf_operator.__file__).parent
-PAGE = (ROOT / "docs/reference/ccf-dependencies.md").read_text()
+PAGE = (ROOT / "docs/development/ccf-dependencies.md").read_text()
 ROWS = [line.split("|")[1:-1] for line in PAGE.partition("## Dependencies")[2].splitlines() if line.startswith("| ")]
 NAME = re.compile(r"(/(?:node|gov|app)/[^\s?,]+|public:ccf\.[\w.]*\w)(?:\?.*)?")
 

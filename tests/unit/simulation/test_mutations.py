@@ -55,7 +55,7 @@ from unit.simulation import scenarios
 from unit.simulation.invariants import rules_checked
 
 PACKAGE = "ccf_operator"
-RULES_PAGE = Path(__file__).parents[3] / "docs" / "explanation" / "rules.md"
+RULES_PAGE = Path(__file__).parents[3] / "docs" / "development" / "recovery-rules.md"
 NOT_RAISED = pytest.fail.Exception
 """What a test fails with that expects an exception."""
 

@@ -2,7 +2,7 @@
 # and root. `make demo` can also use an existing cluster, which requires neither Go nor root.
 SHELL := bash
 .DELETE_ON_ERROR:
-.PHONY: help test test-slow binaries images lint types unit component simulation golden tooling contract integration e2e e2e-all bench bench-ledger bench-reader bench-rollout bench-backup soak fuzz demo demo-clean cluster cluster-down plugin release install-manifest crd docs clean
+.PHONY: help test test-slow binaries images lint types unit component simulation golden tooling contract integration e2e e2e-all bench bench-ledger bench-reader bench-rollout bench-backup soak fuzz demo demo-clean cluster cluster-down plugin release install-manifest crd docs docs-site clean
 
 PYTHON ?= python3
 VENV := .venv
@@ -34,6 +34,7 @@ test: ## Run the quick suite: lint, types, unit tests, a short simulation, and t
 test-slow: $(STAMP) ## Run the slow suite: a longer simulation, and the tests that `make test` omits
 	@$(MAKE) --no-print-directory --jobs=2 binaries images
 	@HISTORIES=$(or $(HISTORIES),50) $(LEVELS) slow simulation tooling contract integration e2e
+	@$(MAKE) --no-print-directory docs-site
 
 # Installing packages, checking types and building images each use one CPU, so the suites run them concurrently with
 # the Go builds. A failed build is ignored here: the level that needs it builds it again and reports the error.
@@ -163,6 +164,15 @@ docs: crd ## Generate the reference pages, the recovery diagram and the dashboar
 	$(BIN)/python -m hack.dashboard charts/ccf-operator/dashboard.json
 	$(BIN)/python -m hack.versions_page docs/reference/versions.md
 	$(BIN)/python -m hack.configuration_page docs/reference/ccf-configuration.md
+	PYTHONPATH=operator:tests $(BIN)/python -m hack.status_picture docs/images/status.svg
+
+docs-site: build/docs-tools/installed ## Build the documentation site in build/site; a broken link or anchor fails the build
+	NO_MKDOCS_2_WARNING=1 build/docs-tools/bin/mkdocs build
+
+build/docs-tools/installed: hack/requirements/docs.lock
+	$(PYTHON) -m venv --clear $(@D)
+	$(@D)/bin/pip install --quiet --disable-pip-version-check --no-compile --require-hashes -r $<
+	@touch $@
 
 clean: ## Remove the build output, the caches and the virtual environment
 	rm -rf build $(VENV) .mypy_cache .pytest_cache .ruff_cache .hypothesis

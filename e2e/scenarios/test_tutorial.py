@@ -1,4 +1,4 @@
-"""docs/tutorial.md, followed from the top to the end by somebody who answers `y` to every question."""
+"""Follows docs/get-started/recovery-tutorial.md, and answers `y` to every prompt."""
 
 from __future__ import annotations
 
@@ -37,26 +37,26 @@ def terminal(environment: Environment) -> Iterator[Terminal]:
 
 @pytest.mark.alone
 def test_the_tutorial(terminal: Terminal) -> None:
-    page = Reading("tutorial.md", __file__)
+    page = Reading("get-started/recovery-tutorial.md", __file__)
 
     def follow(section: str) -> str:
         return terminal.follow(page.section(section), within=LONGEST)
 
-    assert follow("A cluster").count(" Ready ") == 3
-    installed = follow("The operator")
+    assert follow("Start a cluster").count(" Ready ") == 3
+    installed = follow("Install the operator")
     assert "submit-share" in installed
     assert "image local/ccf-operator:e2e" in installed
-    follow("The members and their keys")
-    assert "kubectl ccf open bank" in follow("The network")
-    assert "3/3" in follow("The members open it")
-    assert "Open" in follow("An application")
-    wrote = follow("Write and read")
+    follow("Create the members")
+    assert "kubectl ccf open bank" in follow("Create the network")
+    assert "3/3" in follow("Open the service")
+    assert "Open" in follow("Install an application")
+    wrote = follow("Write an entry")
     assert '{"key":"greeting","value":"hello"}' in wrote.replace(" ", "")
     assert '"status":"Committed"' in wrote.replace(" ", "")
-    lost = follow("Kill a majority")
+    lost = follow("Stop a majority of the nodes")
     assert all(shown in lost for shown in ("AwaitingMembers/AcceptService", "Recovered", "submit-share"))
-    assert "Succeeded" in follow("The members accept it")
-    read = follow("Read it again").replace(" ", "")
+    assert "Succeeded" in follow("Accept the recovered service")
+    read = follow("Read the entry again").replace(" ", "")
     assert '{"key":"greeting","value":"hello"}' in read
     assert '"status":"Committed"' in read
     assert follow("Clean up").count("Bound") >= 3

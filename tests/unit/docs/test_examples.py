@@ -14,7 +14,7 @@ DOCKERFILE = "examples/ccf-image/Dockerfile"
 
 
 @pytest.mark.parametrize(
-    "file", ["examples/minimal.yaml", "examples/bank.yaml", DOCKERFILE, "docs/how-to/build-a-ccf-image.md"]
+    "file", ["examples/minimal.yaml", "examples/bank.yaml", DOCKERFILE, "docs/get-started/build-a-ccf-image.md"]
 )
 def test_the_newest_release_is_named(file: str) -> None:
     assert set(re.findall(r"\b\d\.\d+\.\d+\b", (ROOT / file).read_text())) == {str(NEWEST)}

@@ -1,4 +1,4 @@
-"""Every command of the tutorial and the how-to pages is run by a test, or says why not; no link leads nowhere."""
+"""Every command in a procedure is run by a test or says why not, and every link and page can be reached."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from pages import ROOT, Block, Reading, blocks, commands
 
 DOCS = ROOT / "docs"
 FOLLOWED = [
-    "tutorial.md",
-    "recovery.md",
-    *(str(page.relative_to(DOCS)) for page in sorted((DOCS / "how-to").glob("*.md"))),
+    str(page.relative_to(DOCS))
+    for section in ("get-started", "operate", "runbooks")
+    for page in sorted((DOCS / section).glob("*.md"))
 ]
-WRITTEN = [*DOCS.rglob("*.md"), ROOT / "README.md", ROOT / "e2e/README.md", ROOT / "e2e/cluster/README.md"]
+WRITTEN = [*DOCS.rglob("*.md"), *ROOT.glob("*.md"), ROOT / "e2e/README.md", ROOT / "e2e/cluster/README.md"]
 SHOWN = [block for page in FOLLOWED for block in commands(page)]
 SKIPPED = {f"{block} {block.why_not}": block for block in SHOWN if block.why_not}
 
@@ -37,17 +37,20 @@ def test_what_is_not_run_says_why(skipped: str) -> None:
 
 @pytest.mark.parametrize("page", WRITTEN, ids=lambda page: str(page.relative_to(ROOT)))
 def test_links_lead_somewhere(page: Path) -> None:
-    for target in re.findall(r"\]\(([^)\s]+)\)", page.read_text()):
+    for target in re.findall(r'(?:\]\(|<img src=")([^)"\s]+)[)"]', page.read_text()):
         if "://" in target:
             continue
         path, _, anchor = target.partition("#")
         file = (page.parent / path).resolve() if path else page
         assert file.exists(), f"{page.name}: {target}"
+        if page.is_relative_to(DOCS):
+            assert file.is_relative_to(DOCS), f"{page.name}: {target} is not part of the site"
         if anchor:
             assert anchor in set(anchors(file)), f"{page.name}: {target}"
 
 
-def test_every_page_is_in_the_index() -> None:
+def test_every_page_is_two_clicks_from_the_readme() -> None:
+    assert "](docs/README.md)" in (ROOT / "README.md").read_text()
     index = (DOCS / "README.md").read_text()
     pages = {str(page.relative_to(DOCS)) for page in DOCS.rglob("*.md")} - {"README.md"}
     assert {page for page in pages if f"]({page})" not in index} == set()
@@ -61,7 +64,7 @@ def test_the_page_on_upgrades_says_of_each_field_whether_it_replaces_nodes() -> 
 
 
 def anchors(page: Path) -> Iterator[str]:
-    """As GitHub makes them of headings."""
+    """Yield the anchors that GitHub generates for the page's headings."""
     for heading in re.findall(r"^#+ (.*)$", page.read_text(), re.MULTILINE):
         yield re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-")
 

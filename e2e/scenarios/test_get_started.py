@@ -1,0 +1,79 @@
+"""Follows the quickstart, then uninstalls and reinstalls the operator with the commands in docs/get-started."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from e2e.harness.environment import Environment, install
+from e2e.harness.waiting import eventually
+from pages import ROOT, Reading
+from simulator.versions import DEFAULT
+from terminal import Terminal
+
+NAMESPACE = "quickstart"
+BLOCK_SECONDS = 420
+
+
+@pytest.fixture
+def variables(environment: Environment) -> Iterator[dict[str, str]]:
+    """Provide a reader's environment variables on a cluster without networks. Restore the operator afterwards."""
+    setting = environment.setting
+    if os.environ.get("CLUSTER") == "existing":
+        pytest.skip("this test uninstalls the operator")
+    if setting.command or os.environ.get("CCF_VERSION", "") not in ("", str(DEFAULT)):
+        pytest.skip("the quickstart uses the default command and CCF version")
+    kubectl = setting.kubectl
+    shutil.rmtree(ROOT / "build" / NAMESPACE, ignore_errors=True)
+    kubectl.delete("namespace", [NAMESPACE])
+
+    def networks() -> list[str]:
+        return kubectl.run("get", "ccfnetworks", "--all-namespaces", "--output", "name").split()
+
+    eventually("no network exists (after a demo, run make demo-clean)", lambda: not networks(), within=120, every=1)
+    setting.faults.recycle_volumes()
+    setting.faults.disturb("an uninstalled chart")
+
+    inherited = {name: value for name, value in kubectl.environment().items() if not name.startswith("CCF_")}
+    directories = [str(Path(program).parent) for program in (sys.executable, environment.helm, kubectl.program)]
+    registry, _, tag = environment.operator_image.partition("/ccf-operator:")
+    yield inherited | {
+        "PATH": os.pathsep.join([*directories, os.environ["PATH"]]),
+        "CCF_IMAGE": setting.image,
+        "REGISTRY": registry,
+        "TAG": tag,
+    }
+    install(environment)
+    kubectl.delete("namespace", [NAMESPACE], "--wait=false")
+
+
+@pytest.mark.alone
+def test_quickstart_uninstall_and_install(environment: Environment, variables: dict[str, str]) -> None:
+    kubectl = environment.setting.kubectl.within(NAMESPACE)
+    with Terminal(ROOT, variables) as terminal:
+        page = Reading("get-started/quickstart.md", __file__)
+        terminal.follow(page.section("Create the network"), BLOCK_SECONDS)
+        terminal.follow(page.section("Open the service"))
+        assert "Running" in terminal.follow(page.section("Check the network"), BLOCK_SECONDS)
+        page.finish()
+
+    with Terminal(ROOT, variables) as terminal:
+        page = Reading("get-started/uninstall.md", __file__)
+        terminal.follow(page.section("Delete the networks"), BLOCK_SECONDS)
+        terminal.follow(page.section("Remove the operator"), BLOCK_SECONDS)
+        assert terminal.run("kubectl get deployments --namespace ccf-operator --output name").strip() == ""
+        assert "ccfnetworks.ccf.dev" in terminal.run("kubectl get crd --output name")
+        assert len(kubectl.names("pvc")) == 3
+        terminal.follow(page.section("Delete the ledgers"))
+        assert kubectl.names("pvc") == set()
+        page.finish()
+
+        page = Reading("get-started/install.md", __file__)
+        terminal.follow(page.section("Install with Helm"))
+        assert "successfully rolled out" in terminal.follow(page.section("Check the installation"), BLOCK_SECONDS)
+        page.finish()

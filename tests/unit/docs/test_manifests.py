@@ -1,0 +1,59 @@
+"""Every complete manifest of the operator's kinds in the documentation is valid."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+import yaml
+from pydantic import ValidationError
+
+from ccf_operator.api.backup import CCFBackupSpec
+from ccf_operator.api.backup_schedule import CCFBackupScheduleSpec
+from ccf_operator.api.decision import CCFRecoveryDecisionSpec
+from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.model import labels
+from pages import ROOT, blocks
+
+SPECS = {
+    labels.KIND: CCFNetworkSpec,
+    labels.DECISION_KIND: CCFRecoveryDecisionSpec,
+    labels.BACKUP_KIND: CCFBackupSpec,
+    labels.SCHEDULE_KIND: CCFBackupScheduleSpec,
+}
+LITERAL_HERE_DOCUMENT = re.compile(r"<<'EOF'[^\n]*\n(.*?)^EOF$", re.DOTALL | re.MULTILINE)
+
+
+def manifests():
+    """Yield the manifests in YAML blocks, and in here-documents that the shell does not expand."""
+    for page in sorted((ROOT / "docs").rglob("*.md")):
+        for block in blocks(str(page.relative_to(ROOT / "docs"))):
+            for text in [block.text] if block.language == "yaml" else LITERAL_HERE_DOCUMENT.findall(block.text):
+                if re.search(rf"^apiVersion: {re.escape(labels.GROUP)}/", text, re.MULTILINE):
+                    for document in filter(None, yaml.safe_load_all(text)):
+                        if document.get("apiVersion", "").startswith(labels.GROUP):
+                            yield pytest.param(document, id=str(block))
+
+
+def validate(manifest):
+    assert manifest["apiVersion"] == labels.API_VERSION
+    assert manifest["metadata"].keys() & {"name", "generateName"}
+    SPECS[manifest["kind"]].model_validate(manifest["spec"], extra="forbid")
+
+
+@pytest.mark.parametrize("manifest", list(manifests()))
+def test_the_manifest_is_valid(manifest):
+    validate(manifest)
+
+
+def test_the_tutorials_manifest_is_found():
+    assert any(found.id.startswith("get-started/recovery-tutorial.md") for found in manifests())
+
+
+@pytest.mark.parametrize("mistake", [{"node": 3}, {"storage": {"class": "fast"}}, {"nodes": 0}])
+def test_a_mistake_is_rejected(mistake):
+    manifest = yaml.safe_load((ROOT / "examples/minimal.yaml").read_text())
+    validate(manifest)
+    manifest["spec"] |= mistake
+    with pytest.raises(ValidationError):
+        validate(manifest)
